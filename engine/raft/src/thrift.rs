@@ -13,7 +13,7 @@
 //! latest; it lacks no more than half a message takes; with every proposal the choice is made anew; nobody is left out while
 //! members change or leadership is handed over.
 //!
-//! Deliberately absent: when a stream makes this worth while, and when a quorum is late. The host decides both.
+//! Deliberately absent: when this is worth while, how long a turn lasts, and when a quorum is late. The host decides these.
 
 use crate::{
     core::RaftCore,

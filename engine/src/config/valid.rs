@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{ConfigError, NodeConfig, SETTINGS, Switch};
 use crate::address::Address;
 use crate::limits::Limits;
-use crate::ports::settings::{LiveSettings, SnapshotSettings};
+use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use crate::shard::board::{Reloaded, Services};
 use crate::shard::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
 use crate::snapshot::ChunkBytes;
@@ -370,6 +370,7 @@ impl ValidNodeConfig {
             connections_max: self.connections_max as usize,
             reply_bytes_max: self.reply_bytes_max as usize,
             commit_delay_max_us: self.commit_delay_max_us,
+            large_round: LargeRound::default(),
             disk_stall_ticks: self.ticks(self.disk_stall_ms),
             digest_ticks: self.ticks(self.digest_ms),
             catch_up_bytes: self.catch_up_bytes,

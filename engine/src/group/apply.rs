@@ -66,7 +66,6 @@ impl Group {
                 }
             }
         }
-        self.note_serving();
     }
 
     /// Entries read from the disk for applying; `records` are verified and contiguous.
@@ -103,10 +102,9 @@ impl Group {
             self.snapshots.note_applied(length);
             self.digests.note(header.index, self.machine.digest().hash);
         }
-        self.note_serving();
     }
 
-    fn note_serving(&mut self) {
+    pub(super) fn note_serving(&mut self) {
         if !self.serving && self.serve_from.is_some_and(|index| self.machine.last_applied() >= index) {
             self.serving = true;
         }

@@ -77,7 +77,11 @@ impl Group {
 
         // Apply and reply.
         self.count_commits(ready.commit_index, io);
-        self.apply_committed(io);
+        match input {
+            Input::Records(records) => io.rounds.received(records.len()), // a turn applies, perhaps after their flush began
+            _ => self.apply_committed(io),
+        }
+        self.note_serving();
         for read in ready.reads.drain(..) {
             self.reads.confirm(read.context, read.index);
             self.answer_questions(read, io);

@@ -15,9 +15,14 @@
 //!
 //! Invariants: a lone client never waits for others, nor does a request that comes later than `delay_max_us` after the last
 //! round began; nobody waits for others longer than that; without a clock nobody does. The rule sees times and numbers, and
-//! decides nothing but when.
+//! decides only when: a round begins, a follower gets its entries, a follower applies.
+
+mod trial;
 
 use ringraft_raft::mutants::{Mutant, is_active};
+
+use self::trial::Trial;
+use super::settings::LargeRound;
 
 /// Rounds of a steady stream begin so many times as far apart as a round takes. At 3 the nodes need about two thirds of the
 /// CPU that they need without the rule, and the median of a stream is 2.5 rounds.
@@ -93,11 +98,19 @@ pub(crate) struct Rounds {
     late_us: Option<u64>,
     /// More of the latest rounds were late than in time.
     lateness: u32,
+    large: LargeRound,
+    trial: Trial,
+    /// The quorum that gets the latest round, if it gets many rounds in a row.
+    kept_quorum: Option<usize>,
+    /// Bytes of entries that leaders sent since the last turn.
+    received_bytes: usize,
+    /// The last turn put off applying.
+    flushed_first: bool,
 }
 
 impl Rounds {
-    pub(crate) fn new(delay_max_us: u64) -> Self {
-        Self { delay_max_us, ..Self::default() }
+    pub(crate) fn new(delay_max_us: u64, large: LargeRound) -> Self {
+        Self { delay_max_us, large, ..Self::default() }
     }
 
     /// The setting has another value.
@@ -118,7 +131,25 @@ impl Rounds {
     /// The entries of this round go to no more replicas than a commit needs, which take turns: whose turn it is. `None`: they
     /// go to all.
     pub(crate) fn quorum_turn(&self) -> Option<usize> {
-        self.late_us.map(|_| self.next)
+        self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
+    }
+
+    /// Whether the followers that this round leaves out may stay so in groups where nobody waits for a commit.
+    pub(crate) fn keeps_quorum(&self) -> bool {
+        self.kept_quorum.is_some()
+    }
+
+    /// A leader sent so many bytes of entries.
+    pub(crate) fn received(&mut self, bytes: usize) {
+        self.received_bytes += bytes;
+    }
+
+    /// Whether this turn leaves applying to the next one, which comes while the disk works: a leader waits for the flush, and not
+    /// for that. Ask once in each turn. It never says so twice in a row, so applying keeps up with any stream.
+    pub(crate) fn flushes_first(&mut self, can_flush: bool) -> bool {
+        let is_much = std::mem::take(&mut self.received_bytes) >= self.large.bytes;
+        self.flushed_first = is_much && can_flush && !self.flushed_first;
+        self.flushed_first
     }
 
     /// When those that a commit does not need are to help with the round under way; `None`: they need not.
@@ -155,17 +186,14 @@ impl Rounds {
         let before = if self.takes_us == 0 { took_us } else { self.takes_us };
         let sample = took_us.min(4 * before); // a stall says little about the next round
         self.takes_us = (15 * before + sample) / 16;
+        self.trial.applied(sample);
     }
 
     /// Whether the requests that wait become entries now. `can_flush`: the log takes another flush.
     pub(crate) fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
-            // The others get them soon, with the next round. Where clients wait for the end of a round, whoever is first counts.
-            self.lateness = self.lateness.saturating_sub(1);
-            let needs_only_quorum =
-                self.timely >= TIMELY_MIN && self.lateness < LATE_MANY && self.asked_us + FORGET_US <= now_us;
-            self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
+            self.choose_followers(now_us, open.queued);
         } else if open.proposed == 0 {
             self.late_us = None;
         }
@@ -176,6 +204,22 @@ impl Rounds {
         let reads = self.read_us + FORGET_US > now_us;
         self.next_look_us = (self.timely >= TIMELY_MIN && !reads && now_us < next_us).then_some(next_us);
         begins
+    }
+
+    /// Decides who gets the round that begins. In a stream the followers take turns, which saves work. Where clients wait for the
+    /// end of each round, only its time counts.
+    fn choose_followers(&mut self, now_us: u64, requests: usize) {
+        self.lateness = self.lateness.saturating_sub(1);
+        let must_go_to_all = self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
+        let is_stream = self.timely >= TIMELY_MIN;
+        self.kept_quorum = if !is_stream && requests >= self.large.requests && self.gap_us() > 0 {
+            self.trial.begin(must_go_to_all)
+        } else {
+            self.trial.skip();
+            None
+        };
+        let needs_only_quorum = self.keeps_quorum() || (is_stream && !must_go_to_all);
+        self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
     }
 
     /// Rounds of a steady stream begin so far apart.
@@ -241,7 +285,7 @@ mod tests {
 
     impl Model {
         fn new() -> Self {
-            let rounds = Rounds::new(4_000);
+            let rounds = Rounds::new(4_000, LargeRound::default());
             Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new() }
         }
 
@@ -362,12 +406,29 @@ mod tests {
     }
 
     #[test]
-    fn rounds_that_clients_wait_for_go_to_all() {
-        let mut model = Model::new();
-        for _ in 0..40 {
-            model.closed_loop(64, 50);
-            assert_eq!(model.rounds.quorum_turn(), None);
+    fn only_large_rounds_that_clients_wait_for_are_tried_with_a_quorum() {
+        for (clients, delay_max_us, expected) in [(1, 4_000, 0), (8, 4_000, 0), (64, 0, 0), (64, 4_000, 30)] {
+            let (mut model, mut back, mut to_quorum) = (Model::new(), clients, 0);
+            model.rounds.set_delay_max(delay_max_us);
+            while model.began.len() < 500 {
+                let rounds = model.began.len();
+                back = model.step(back);
+                to_quorum += usize::from(model.began.len() > rounds && model.rounds.quorum_turn().is_some());
+            }
+            assert_eq!(to_quorum, expected, "{clients} clients, and a quorum is no faster");
         }
+    }
+
+    #[test]
+    fn a_follower_puts_off_applying_for_one_turn_and_only_for_a_large_flush() {
+        let mut rounds = Rounds::new(4_000, LargeRound::default());
+        let much = rounds.large.bytes;
+        let turns = [(much - 1, true), (1, true), (much, false), (much, true), (much, true), (much, true)];
+        let put_off = turns.map(|(bytes, can_flush)| {
+            rounds.received(bytes);
+            rounds.flushes_first(can_flush)
+        });
+        assert_eq!(put_off, [false, false, false, true, false, true]);
     }
 
     #[test]
@@ -410,7 +471,12 @@ mod tests {
 
     /// A shard that expects more than one request.
     fn expectant() -> Rounds {
-        Rounds { began_us: 1_000, takes_us: 1_000, most_open: [50; ROUNDS], ..Rounds::new(2_000) }
+        Rounds {
+            began_us: 1_000,
+            takes_us: 1_000,
+            most_open: [50; ROUNDS],
+            ..Rounds::new(2_000, LargeRound::default())
+        }
     }
 
     #[test]
@@ -427,7 +493,7 @@ mod tests {
         let mut off = expectant();
         off.set_delay_max(0);
         assert!(off.begins(1_500, one, true));
-        let mut without_clock = Rounds { most_open: [50; ROUNDS], ..Rounds::new(2_000) };
+        let mut without_clock = Rounds { most_open: [50; ROUNDS], ..Rounds::new(2_000, LargeRound::default()) };
         without_clock.applied(0);
         assert!(without_clock.begins(0, one, true));
     }

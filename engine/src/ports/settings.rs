@@ -60,6 +60,8 @@ pub struct LiveSettings {
     pub reply_bytes_max: usize,
     /// Longest time that a write waits for others to be flushed with; 0: none does.
     pub commit_delay_max_us: u64,
+    /// Which commit rounds are large.
+    pub large_round: LargeRound,
     /// Ticks without a finished flush after which leaders step down.
     pub disk_stall_ticks: u32,
     /// Ticks between two exchanges of state digests.
@@ -78,10 +80,27 @@ impl Default for LiveSettings {
             connections_max: 4_096,
             reply_bytes_max: 16 << 20,
             commit_delay_max_us: 3_000,
+            large_round: LargeRound::default(),
             disk_stall_ticks: 80,
             digest_ticks: 40,
             catch_up_bytes: 1 << 20,
             snapshots: SnapshotSettings::default(),
         }
+    }
+}
+
+/// From which size on a commit round is large. Only the simulator, whose loads are small, has other values than the default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LargeRound {
+    /// With so many requests, a leader tries whether a quorum alone commits faster.
+    pub requests: usize,
+    /// With so many bytes of entries, at least 1, a follower starts their flush before it applies earlier entries. To apply less
+    /// takes no longer than the extra turn.
+    pub bytes: usize,
+}
+
+impl Default for LargeRound {
+    fn default() -> Self {
+        Self { requests: 16, bytes: 8 << 10 }
     }
 }

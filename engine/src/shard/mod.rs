@@ -98,7 +98,7 @@ impl<D: Disk> Shard<D> {
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
         let others = settings.topology.nodes().iter().map(|node| node.id).filter(|node| *node != settings.node);
         let peers = Peers::new(others, settings.peer_queue_bytes_max);
-        let (counters, commit_delay_max_us) = (Counters::default(), live.commit_delay_max_us);
+        let (counters, rounds) = (Counters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
             settings,
@@ -114,7 +114,7 @@ impl<D: Disk> Shard<D> {
                 peers,
                 counters,
                 metrics: Recorder::default(),
-                rounds: Rounds::new(commit_delay_max_us),
+                rounds,
                 snapshots: Budget::default(),
                 losses: Losses::default(),
                 fatal: None,
@@ -485,16 +485,21 @@ impl<D: Disk> Shard<D> {
         let (open, can_flush) = (self.groups.open_writes(), self.io.wal.can_submit());
         let is_late = self.io.rounds.is_late(self.io.now_us);
         let may_propose = self.io.rounds.begins(self.io.now_us, open, can_flush);
+        let keeps_quorum = self.io.rounds.keeps_quorum();
+        let flushes_first = self.io.rounds.flushes_first(can_flush);
+        self.io.more_work |= flushes_first;
         let io = &mut self.io;
         self.groups.turn(|group| {
             if may_propose && group.has_proposals() {
                 group.propose(io);
-            } else if may_propose || is_late {
+            } else if is_late || (may_propose && (!keeps_quorum || group.open_writes().proposed > 0)) {
                 group.send_to_all(io); // this round brings nothing of this group to those who were left out
             }
             group.confirm_reads(io);
             group.ask_leader(io);
-            group.continue_apply(io);
+            if !flushes_first {
+                group.continue_apply(io);
+            }
             group.continue_ranges(io);
             group.give_back(io);
             group.tell_watchers(io);

@@ -44,6 +44,8 @@ use super::{RESERVED, digest};
 
 /// Keys that are fetched together at most.
 pub(super) const AHEAD: usize = 16;
+/// A processor fetches memory in pieces of this size.
+const CACHE_LINE_BYTES: usize = 64;
 
 /// Seed of the table's hash function. Any value does: no result depends on the order of the table.
 const TABLE_SEED: u64 = 0x7269_6e67_7261_6674;
@@ -268,9 +270,13 @@ impl Store {
     pub(super) fn fetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; AHEAD];
         let count = hashes.iter_mut().zip(keys).map(|(hash, key)| *hash = self.hasher.hash_one(key)).count();
-        let touched = hashes[..count].iter().fold(0, |touched, hash| {
-            let item = self.table.find(*hash, |item| item.key_hash == *hash);
-            touched ^ item.map_or(0, |item| item.bytes.first().unwrap_or(&0) ^ item.bytes.last().unwrap_or(&0))
+        let mut found: [&[u8]; AHEAD] = [&[]; AHEAD];
+        for (bytes, hash) in found.iter_mut().zip(&hashes[..count]) {
+            *bytes = self.table.find(*hash, |item| item.key_hash == *hash).map_or(&[], |item| &item.bytes);
+        }
+        let touched = found[..count].iter().fold(0, |touched, bytes| {
+            let byte = |at: usize| bytes.get(at).unwrap_or(&0);
+            touched ^ byte(0) ^ byte(CACHE_LINE_BYTES) ^ byte(2 * CACHE_LINE_BYTES) ^ bytes.last().unwrap_or(&0)
         });
         std::hint::black_box(touched);
     }

@@ -6,7 +6,7 @@
 
 mod town;
 
-use ringraft_engine::ports::settings::{LiveSettings, SnapshotSettings};
+use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use ringraft_engine::shard::board::Reloaded;
 use ringraft_engine::topology::{NodeState, Topology};
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, Request};
@@ -423,6 +423,7 @@ fn new_settings_reach_every_shard_and_who_asked_hears_of_it() {
         connections_max: 2,
         reply_bytes_max: 1 << 20,
         commit_delay_max_us: 0,
+        large_round: LargeRound::default(),
         disk_stall_ticks: 50,
         digest_ticks: 5,
         catch_up_bytes: 8 << 10,

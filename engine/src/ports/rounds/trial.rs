@@ -1,0 +1,133 @@
+//! Finds out whether large commit rounds end sooner if only a quorum gets their entries at once.
+//!
+//! They do where the nodes share processors, a disk or the leader's network link: the other followers are not in the way.
+//! They do not where each node has its own, since the faster follower then decides. So a shard tries both ways, again and
+//! again, each time with another quorum.
+//!
+//! ```text
+//!   | 32 rounds to all | 32 rounds to a quorum | 960 rounds the faster way | 32 rounds to all | ...
+//! ```
+//! Invariants: the other followers get their entries with every 16th round at the latest; a quorum is kept only if its
+//! mean round was clearly shorter.
+
+/// Rounds that are timed each way.
+const TRIED: usize = 32;
+/// Rounds from one trial to the next.
+const PERIOD: usize = 1_024;
+/// One of so many rounds goes to all in any case.
+const TO_ALL_EVERY: usize = 16;
+/// A quorum wins if it needs less than this share of the time.
+const WINNING_PERCENT: u64 = 95;
+
+/// The state of the trials of one shard.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Trial {
+    /// Large rounds so far.
+    rounds: usize,
+    to_all: Times,
+    to_quorum: Times,
+    /// The latest round of the shard is a large one.
+    is_in_round: bool,
+    /// A round that was to try the quorum had to go to all.
+    is_spoiled: bool,
+}
+
+/// How long some entries took.
+#[derive(Clone, Copy, Debug, Default)]
+struct Times {
+    sum_us: u64,
+    count: u64,
+}
+
+impl Times {
+    fn mean_us(self) -> Option<u64> {
+        self.sum_us.checked_div(self.count)
+    }
+}
+
+impl Trial {
+    /// A large round begins. Returns which quorum gets it; `None`: all do.
+    pub(super) fn begin(&mut self, must_go_to_all: bool) -> Option<usize> {
+        let (period, round) = (self.rounds / PERIOD, self.rounds % PERIOD);
+        if round == 0 {
+            *self = Self { rounds: self.rounds, ..Self::default() };
+        }
+        self.rounds += 1;
+        self.is_in_round = true;
+        let is_tried = round / TRIED == 1;
+        self.is_spoiled |= is_tried && must_go_to_all;
+        let wants_quorum = !self.is_spoiled && (is_tried || self.quorum_wins());
+        // In the middle of each 16, so that a trial sees what the other followers cost when they catch up.
+        let goes_to_all = must_go_to_all || round % TO_ALL_EVERY == TO_ALL_EVERY / 2;
+        (wants_quorum && !goes_to_all).then_some(period)
+    }
+
+    fn quorum_wins(&self) -> bool {
+        let means = self.to_quorum.mean_us().zip(self.to_all.mean_us());
+        means.is_some_and(|(quorum_us, all_us)| 100 * quorum_us < WINNING_PERCENT * all_us)
+    }
+
+    /// A round begins that is not part of a trial.
+    pub(super) fn skip(&mut self) {
+        self.is_in_round = false;
+    }
+
+    /// An entry was applied so long after it was proposed. The caller cuts stalls short.
+    pub(super) fn applied(&mut self, took_us: u64) {
+        let times = match self.is_in_round.then(|| (self.rounds - 1) % PERIOD / TRIED) {
+            Some(0) => &mut self.to_all,
+            Some(1) => &mut self.to_quorum,
+            _ => return,
+        };
+        times.sum_us += took_us;
+        times.count += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// One period in which rounds take as long as `takes_us` says. Returns how many went to a quorum.
+    fn period(trial: &mut Trial, takes_us: impl Fn(usize, Option<usize>) -> u64) -> usize {
+        let (mut count, mut in_a_row) = (0, 0);
+        for round in 0..PERIOD {
+            let quorum = trial.begin(false);
+            trial.applied(takes_us(round, quorum));
+            count += usize::from(quorum.is_some());
+            in_a_row = if quorum.is_some() { in_a_row + 1 } else { 0 };
+            assert!(in_a_row < TO_ALL_EVERY, "the other followers wait too long");
+        }
+        count
+    }
+
+    #[test]
+    fn a_quorum_is_kept_only_while_it_is_clearly_faster() {
+        let mut trial = Trial::default();
+        let kept = [400, 490, 900, 400].map(|us| period(&mut trial, |_, quorum| quorum.map_or(500, |_| us)) > TRIED);
+        assert_eq!(kept, [true, false, false, true]);
+    }
+
+    #[test]
+    fn each_trial_has_another_quorum() {
+        let mut trial = Trial::default();
+        let one_is_far = |_, quorum: Option<usize>| quorum.map_or(500, |quorum| [900, 400][quorum % 2]);
+        assert_eq!([(); 2].map(|()| period(&mut trial, one_is_far) > TRIED), [false, true]);
+    }
+
+    #[test]
+    fn the_rounds_in_which_the_others_catch_up_count_against_a_quorum() {
+        let takes_us = |round, quorum: Option<usize>| if round < TRIED { 500 } else { quorum.map_or(2_000, |_| 450) };
+        assert!(period(&mut Trial::default(), takes_us) <= TRIED);
+    }
+
+    #[test]
+    fn a_quorum_does_not_win_by_rounds_that_went_to_all() {
+        let mut trial = Trial::default();
+        for round in 0..2 * TRIED {
+            assert_eq!(trial.begin(true), None);
+            trial.applied(if round < TRIED { 500 } else { 100 });
+        }
+        assert!((0..100).all(|_| trial.begin(false).is_none()));
+    }
+}

@@ -30,7 +30,7 @@ use crate::durable;
 use crate::shard::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology, file};
 
-const FILE: &str = "identity.json";
+const FILE: &str = crate::config::IDENTITY_FILE;
 const TEMPORARY_FILE: &str = "identity.json.new";
 const LOCK: &str = "LOCK";
 /// There while a backup is being restored: what is beside it is no node yet.

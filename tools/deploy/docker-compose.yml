@@ -28,6 +28,7 @@ x-node: &node
 x-environment: &environment
   RINGRAFT_CLUSTER_ID: 000102030405060708090a0b0c0d0e0f
   RINGRAFT_PEERS: 1=node1:7100,2=node2:7100,3=node3:7100,4=node4:7100,5=node5:7100
+  RINGRAFT_GROUPS: "1" # on one machine, more leaders would only compete
   RINGRAFT_REPLICATION_FACTOR: "5"
   RINGRAFT_DATA_DIR: /data
   RINGRAFT_LISTEN: 0.0.0.0:7100

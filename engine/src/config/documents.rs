@@ -357,8 +357,7 @@ impl DocumentFlags {
 
 /// Gives a cluster without an id the one that follows from its peers: programs without such a setting agree on it.
 pub(super) fn complete(resolved: &mut Resolved) -> Result<(), ConfigError> {
-    let brought = resolved.founders.is_some() && resolved.origins.get("peers") == resolved.founders.as_ref();
-    if resolved.is_set("cluster_id") || !brought {
+    if resolved.is_set("cluster_id") || !resolved.has_foreign_peers() {
         return Ok(());
     }
     let peers = resolved

@@ -80,13 +80,19 @@ pub(super) fn plain_text(value: &Value) -> String {
     }
 }
 
+/// The default of this setting follows from others, so a file that named it would change it.
+const DERIVED: &str = "groups";
+
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
 pub fn default_file(format: Format) -> String {
     let (values, required) = (NodeConfig::default().values(), NodeConfig::default().missing());
     if format == Format::Json {
-        let table: Map<String, Value> =
-            values.into_iter().map(|(key, value)| (key.to_owned(), json_of(key, &value))).collect();
+        let table: Map<String, Value> = values
+            .into_iter()
+            .filter(|(key, _)| *key != DERIVED)
+            .map(|(key, value)| (key.to_owned(), json_of(key, &value)))
+            .collect();
         return format!("{:#}\n", Value::Object(table));
     }
     let mut text =
@@ -99,7 +105,13 @@ pub fn default_file(format: Format) -> String {
             _ => format!("{key} = {}", json_of(key, &value)),
         };
         // What has no default must be filled in.
-        let mark = if required.contains(&key) { "# required: " } else { "" };
+        let mark = if required.contains(&key) {
+            "# required: "
+        } else if key == DERIVED {
+            "# "
+        } else {
+            ""
+        };
         let explained = comment(&format!("{}{shared}{reload}", info.text.trim()));
         let _ = write!(text, "\n{explained}\n# {}\n{mark}{assigned}\n", bounds(info));
     }
@@ -165,9 +177,12 @@ mod tests {
             let mut config = NodeConfig { tick_ms: 77, ..NodeConfig::default() };
             config.assign_file(Path::new(name), &text).unwrap_or_else(|error| panic!("{name}: {error}"));
             assert_eq!(config, NodeConfig::default(), "{name}");
+            config.groups = 24;
+            config.assign_file(Path::new(name), &text).unwrap();
+            assert_eq!(config.groups, 24, "{name} leaves the groups to the number of shards");
             let unwrapped = text.replace("\n# ", " ");
             for info in SETTINGS {
-                assert!(text.contains(info.key), "{name}: {}", info.key);
+                assert!(text.contains(info.key) || info.key == DERIVED, "{name}: {}", info.key);
                 assert!(format == Format::Json || unwrapped.contains(info.text.trim()), "{name}: {}", info.key);
             }
         }

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::file;
 use super::resolved::{Environment, Resolved};
-use super::{ConfigError, NodeArgs, NodeConfig, SETTINGS, ValidNodeConfig, documents, values};
+use super::{ConfigError, NodeArgs, NodeConfig, SETTINGS, ValidNodeConfig, documents, groups, values};
 
 impl Resolved {
     /// Takes every key of a configuration file; `path` is for messages.
@@ -69,6 +69,7 @@ impl NodeArgs {
         }
         self.documents.take(&mut resolved)?;
         documents::complete(&mut resolved)?;
+        groups::complete(&mut resolved)?;
         Ok(resolved)
     }
 
@@ -114,7 +115,7 @@ impl NodeConfig {
         let mut resolved = Resolved::default();
         for (key, value) in shared {
             if SETTINGS.iter().any(|info| info.shared && info.key == key) {
-                resolved.set(key, value, "identity.json")?;
+                resolved.set(key, value, groups::IDENTITY_FILE)?;
             }
         }
         Ok(resolved.config)

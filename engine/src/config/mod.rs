@@ -10,6 +10,7 @@ mod declare;
 mod descriptors;
 mod documents;
 mod file;
+mod groups;
 mod load;
 mod resolved;
 mod valid;
@@ -21,6 +22,7 @@ pub use declare::SettingInfo;
 use declare::{help_of_text, help_text, hidden_flags, is_reloaded, is_shared, settings, shared_note};
 pub use documents::DocumentFlags;
 pub use file::{Format, complete_file, default_file};
+pub(crate) use groups::IDENTITY_FILE;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
@@ -35,8 +37,9 @@ settings! {
     numbers {
         /// Id of this node. Each node has its own, and an id is never reused.
         id: u64 = 0, 0..=18_446_744_073_709_551_615, "a number, at least 1", "RINGRAFT_ID", own | "node-id" | "node_id";
-        /// Number of Raft groups in the cluster; fixed when the cluster is created.
-        groups: u32 = 1, 1..=16_384, "groups", "RINGRAFT_GROUPS", shared;
+        /// Number of Raft groups in the cluster; fixed when the cluster is created. If you leave it out, a new cluster gets
+        /// 6 for each shard, and an existing node keeps its number.
+        groups: u32 = 6, 1..=16_384, "groups", "RINGRAFT_GROUPS", shared;
         /// Number of replicas of each group, if the cluster has that many nodes. Group 0, which stores the cluster's
         /// topology, has up to five.
         replication_factor: u32 = 3, 1..=9, "replicas", "RINGRAFT_REPLICATION_FACTOR", shared;

@@ -36,6 +36,11 @@ impl Resolved {
         self.origins.contains_key(key)
     }
 
+    /// Whether the peers come from a name of the reference documents.
+    pub(super) fn has_foreign_peers(&self) -> bool {
+        self.founders.is_some() && self.origins.get("peers") == self.founders.as_ref()
+    }
+
     /// Says something to the operator.
     pub(super) fn warn(&mut self, text: String) {
         self.warnings.push(text);

@@ -114,7 +114,7 @@ fn what_has_no_default_must_be_given() {
 #[test]
 fn relations_are_checked() {
     assert!(error(&["--id=7"]).contains("peers names the nodes 1,2,3 but not this one (7)"));
-    assert!(error(&["--shards=2"]).contains("groups = 1 leaves some of the 2 shards without work"));
+    assert!(error(&["--shards=2", "--groups=1"]).contains("groups = 1 leaves some of the 2 shards without work"));
     assert!(error(&["--shards=200", "--groups=200"]).contains("to two nodes"));
     assert_eq!(
         error(&["--inflight-bytes-max=8192"]),

@@ -201,7 +201,16 @@ pub fn restore(
     restored
 }
 
-/// The same, while nobody else does it. `folders`: of the log, and of the data.
+/// The number of groups of the cluster that a backup is from; `None`: the file does not tell, and [`restore`] says why.
+#[must_use]
+pub fn groups_of(backup: &Path) -> Option<u32> {
+    let (mut begin, mut reader) = (Vec::new(), BackupReader::default());
+    File::open(backup).ok()?.take(READ_BYTES as u64).read_to_end(&mut begin).ok()?;
+    reader.push(&begin, |_, _| {}).ok()?;
+    Some(reader.head()?.groups)
+}
+
+/// Restores, while nobody else does it. `folders`: of the log, and of the data.
 fn copy_alone(
     config: &ValidNodeConfig,
     folders: [&Path; 2],

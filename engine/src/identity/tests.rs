@@ -1,12 +1,12 @@
 //! Tests of identities: who may use a data directory, and as whom.
 
 use super::*;
-use crate::config::NodeConfig;
+use crate::config::{NodeArgs, NodeConfig};
 use crate::exit;
 use proptest::prelude::*;
 
 fn config(directory: &Path, change: impl FnOnce(&mut NodeConfig)) -> ValidNodeConfig {
-    let mut config = NodeConfig { id: 1, data_dir: directory.to_owned(), ..NodeConfig::default() };
+    let mut config = NodeConfig { id: 1, groups: 1, data_dir: directory.to_owned(), ..NodeConfig::default() };
     let text =
         "cluster_id = \"00112233445566778899aabbccddeeff\"\npeers = \"1=a:1,2=b:1,3=c:1\"\nopen_network = \"on\"";
     config.assign_file(Path::new("test"), text).unwrap();
@@ -249,4 +249,18 @@ fn a_node_that_never_ran_gives_its_id_up_and_no_other_does() {
     finish_creation(&path).unwrap();
     assert!(!joining(5).0.unwrap().give_up(&config).unwrap(), "it may have voted");
     assert_eq!(Identity::node_in(&path).unwrap(), Some(5));
+}
+
+#[test]
+fn without_a_setting_a_node_keeps_its_groups_and_a_new_one_gets_six_for_each_shard() {
+    let directory = tempfile::tempdir().unwrap();
+    let (path, file) = (directory.path().join("node"), directory.path().join("node.toml"));
+    let groups = |more: &str| {
+        std::fs::write(&file, format!("data_dir = {path:?}\n{more}")).unwrap();
+        let arguments = NodeArgs { config: Some(file.clone()), ..NodeArgs::default() };
+        arguments.resolve_file().unwrap().config.groups
+    };
+    assert_eq!(["", "shards = 4", "shards = 4\ngroups = 5"].map(groups), [6, 24, 5]);
+    drop(Identity::open(&config(&path, init)).unwrap());
+    assert_eq!(["", "groups = 5"].map(groups), [1, 5]);
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ringraft_engine::config::NodeArgs;
+use ringraft_engine::config::{ConfigError, NodeArgs, NodeConfig, ValidNodeConfig};
 use ringraft_engine::host::restore;
 
 use super::node::{exit_code, keep_files_private, load};
@@ -18,7 +18,7 @@ Examples:
   ringraft node --config /etc/ringraft.toml
   ringraft join --data-dir /var/lib/ringraft/data --address 10.0.0.2:7100 --seed 10.0.0.1:7100
 
-Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one. Keys keep their versions, and \
+Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
 new versions are higher. Users, roles and sessions are not restored.";
 
 /// Between two lines about the progress.
@@ -35,9 +35,21 @@ pub(crate) struct Restore {
     node: NodeArgs,
 }
 
+/// Without a setting the new cluster has the groups of the old one, so that keys that shared a group still do.
+fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, ConfigError> {
+    let config = load(&arguments.node)?;
+    let is_set = arguments.node.resolve()?.origins.contains_key("groups");
+    match arguments.backups.first().filter(|_| !is_set).and_then(|backup| restore::groups_of(backup)) {
+        Some(groups) => {
+            NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) }.validate()
+        }
+        None => Ok(config),
+    }
+}
+
 pub(crate) fn run(arguments: &Restore) -> ExitCode {
     keep_files_private();
-    let config = match load(&arguments.node) {
+    let config = match configuration(arguments) {
         Ok(config) => config,
         Err(error) => {
             eprintln!("ringraft: {error}");

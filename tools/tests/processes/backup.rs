@@ -73,6 +73,9 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
 
     let folder = place.path().join("new").display().to_string();
     let small = ["--segment-bytes=32MiB", "--segment-pool=1"];
+    let (alone, id) = (format!("--data-dir={folder}-alone"), format!("--cluster-id={}", "7".repeat(32)));
+    let said = does(&[&["restore", &file, "--id=1", "--peers=1=127.0.0.1:7100", &alone, &id][..], &small].concat());
+    assert!(said.contains("keys in 3 groups"), "as many as the old cluster had: {said}");
     let start = ["cluster", "start", "--dir", &folder, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
     does(&[&start[..], &small].concat());
     let stopped = Stopped(&folder);

@@ -15,12 +15,12 @@ mod outcome;
 use std::process::ExitCode;
 
 use clap::Parser;
-use mimalloc::MiMalloc;
 use ringraft_engine::host::standard_error;
+use ringraft_heap::Allocator;
 use ringraft_tools::output;
 
 #[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
+static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
     // The first touch of a huge page clears 2 MiB at once, milliseconds in a virtual machine; the data path touches fresh

@@ -1,30 +1,30 @@
-//! One HTTP/2 connection for tonic's client, made again when it breaks.
+//! Unary gRPC calls on one HTTP/2 connection, which is made again when it breaks.
 //!
-//! It takes the place of tonic's own channel, which passes each call through three queues and tasks: in a closed loop on the
+//! It takes the place of tonic's client, which passes each call through three queues and tasks: in a closed loop on the
 //! machine of the cluster, what the generator spends is missing there.
 //!
 //! Invariants: calls that begin in one turn of the runtime share writes; calls wait while there is no connection, and end
 //! with [`Code::Cancelled`](tonic::Code::Cancelled) when theirs breaks. Nothing else bounds their time: callers do.
 
-use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::Pin;
-use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use h2::RecvStream;
 use h2::client::{Builder, Connection, SendRequest};
-use hyper::body::{Body, Bytes, Frame};
-use hyper::{Request, Response, Uri};
+use hyper::body::Bytes;
+use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
+use hyper::http::uri::PathAndQuery;
+use hyper::{HeaderMap, Request, Uri};
+use prost::Message;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tonic::Status;
-use tonic::codegen::Service;
 
 /// What the server may send of one answer before it was read, and of all: as tonic's channel has it.
 const STREAM_WINDOW: u32 = 2 << 20;
 const CONNECTION_WINDOW: u32 = 5 << 20;
+/// Longest answer, as in other gRPC clients.
+const ANSWER_BYTES_MAX: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Between two attempts to make a connection again.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
@@ -46,11 +46,6 @@ impl Channel {
         let (keeper, kept) = watch::channel(Some(sender));
         tokio::spawn(keep(origin.clone(), connection, keeper));
         Ok(Self { origin, sender: kept })
-    }
-
-    /// The URL that calls begin with.
-    pub(super) fn origin(&self) -> Uri {
-        self.origin.clone()
     }
 }
 
@@ -87,61 +82,67 @@ fn broken(error: h2::Error) -> Status {
     Status::cancelled(error.to_string())
 }
 
-impl Service<Request<tonic::body::Body>> for Channel {
-    type Response = Response<Answer>;
-    type Error = Status;
-    type Future = Pin<Box<dyn Future<Output = Result<Response<Answer>, Status>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
-        Poll::Ready(Ok(()))
+/// One call with one message each way ("gRPC over HTTP2", doc/PROTOCOL-HTTP2.md of grpc).
+pub(super) async fn unary<A: Message + Default>(
+    mut channel: Channel,
+    path: &'static str,
+    request: impl Message,
+) -> Result<A, Status> {
+    let sender = channel.sender.wait_for(Option::is_some).await.ok().and_then(|sender| sender.clone());
+    let mut sender = sender.ok_or_else(|| Status::cancelled("the connection is given up"))?;
+    let (answer, mut stream) = sender.send_request(head(channel.origin, path)?, false).map_err(broken)?;
+    stream.send_data(framed(&request), true).map_err(broken)?;
+    let (head, mut body) = answer.await.map_err(broken)?.into_parts();
+    let mut bytes = Vec::new();
+    while let Some(data) = body.data().await.transpose().map_err(broken)? {
+        body.flow_control().release_capacity(data.len()).map_err(broken)?;
+        bytes.extend_from_slice(&data);
+        if bytes.len() > ANSWER_BYTES_MAX {
+            return Err(Status::out_of_range(format!("the answer is longer than {ANSWER_BYTES_MAX} bytes")));
+        }
     }
-
-    fn call(&mut self, request: Request<tonic::body::Body>) -> Self::Future {
-        let mut kept = self.sender.clone();
-        Box::pin(async move {
-            let sender = kept.wait_for(Option::is_some).await.ok().and_then(|sender| sender.clone());
-            let mut sender = sender.ok_or_else(|| Status::cancelled("the connection is given up"))?;
-            let (head, mut body) = request.into_parts();
-            let (answer, mut stream) = sender.send_request(Request::from_parts(head, ()), false).map_err(broken)?;
-            let mut last = Bytes::new();
-            while let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {
-                if let Ok(data) = frame?.into_data() {
-                    let before = std::mem::replace(&mut last, data);
-                    if !before.is_empty() {
-                        stream.send_data(before, false).map_err(broken)?;
-                    }
-                }
-            }
-            stream.send_data(last, true).map_err(broken)?;
-            Ok(answer.await.map_err(broken)?.map(Answer))
-        })
-    }
+    // An answer without a message may have its status in the head.
+    decoded(&bytes, &body.trailers().await.map_err(broken)?.unwrap_or(head.headers))
 }
 
-/// The body of an answer.
-pub struct Answer(RecvStream);
+fn head(origin: Uri, path: &'static str) -> Result<Request<()>, Status> {
+    let mut uri = origin.into_parts();
+    uri.path_and_query = Some(PathAndQuery::from_static(path));
+    let head = Request::post(uri)
+        .header(TE, HeaderValue::from_static("trailers"))
+        .header(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    head.body(()).map_err(|error| Status::internal(error.to_string()))
+}
 
-impl Body for Answer {
-    type Data = Bytes;
-    type Error = Status;
+/// A message behind its prefix: a zero for "not compressed", and its length.
+fn framed(message: &impl Message) -> Bytes {
+    let length = message.encoded_len();
+    let mut bytes = Vec::with_capacity(5 + length);
+    bytes.push(0);
+    bytes.extend((length as u32).to_be_bytes());
+    message.encode(&mut bytes).expect("a vector grows");
+    bytes.into()
+}
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        if let Some(data) = ready!(self.0.poll_data(context)) {
-            let data = data.map_err(broken)?;
-            self.0.flow_control().release_capacity(data.len()).map_err(broken)?;
-            return Poll::Ready(Some(Ok(Frame::data(data))));
+/// The message of an answer, if the call succeeded.
+fn decoded<A: Message + Default>(bytes: &[u8], trailers: &HeaderMap) -> Result<A, Status> {
+    if trailers.get("grpc-status").is_none_or(|code| code != "0") {
+        return Err(Status::from_header_map(trailers).unwrap_or_else(|| Status::unknown("the answer has no status")));
+    }
+    match bytes.split_first_chunk::<5>() {
+        Some(([0, length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => {
+            A::decode(message).map_err(|error| Status::internal(error.to_string()))
         }
-        let trailers = ready!(self.0.poll_trailers(context)).map_err(broken)?;
-        Poll::Ready(trailers.map(|trailers| Ok(Frame::trailers(trailers))))
+        _ => Err(Status::internal("the answer is not one uncompressed message")),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use hyper::HeaderMap;
+    use hyper::Response;
     use tokio::net::TcpListener;
 
-    use super::super::grpc::{Empty, unary};
+    use super::super::grpc::Empty;
     use super::*;
 
     /// Answers one call of a connection with an empty message, and hangs up.
@@ -154,6 +155,20 @@ mod tests {
         stream.send_trailers(ended).unwrap();
         connection.graceful_shutdown();
         while connection.accept().await.is_some() {}
+    }
+
+    #[test]
+    fn only_one_whole_message_with_status_zero_is_a_success() {
+        let status = |code: &str| HeaderMap::from_iter([("grpc-status".parse().unwrap(), code.parse().unwrap())]);
+        let code = |bytes: &[u8], trailers| decoded::<u32>(bytes, &trailers).map_err(|status| status.code());
+        let seven = framed(&7_u32);
+        assert_eq!(*seven, [0, 0, 0, 0, 2, 8, 7]);
+        assert_eq!(code(&seven, status("0")), Ok(7));
+        assert_eq!(code(&seven, status("14")), Err(tonic::Code::Unavailable));
+        assert_eq!(code(&seven, HeaderMap::new()), Err(tonic::Code::Unknown));
+        for wrong in [&[][..], &seven[..6], &seven.repeat(2), &[1, 0, 0, 0, 0]] {
+            assert_eq!(code(wrong, status("0")), Err(tonic::Code::Internal), "{wrong:?}");
+        }
     }
 
     #[test]
@@ -171,7 +186,7 @@ mod tests {
             let mut answered = 0;
             while answered < 3 {
                 // One that begins while the connection ends is told so.
-                match unary::<_, Empty>(channel.clone(), "/service/Method", Empty {}).await {
+                match unary::<Empty>(channel.clone(), "/service/Method", Empty {}).await {
                     Ok(Empty {}) => answered += 1,
                     Err(status) => assert_eq!(status.code(), tonic::Code::Cancelled, "{status}"),
                 }

@@ -3,8 +3,8 @@
 //! The messages are declared by hand, with only the fields that are used: etcd's API is stable and the rest would only
 //! cost decoding.
 
-use super::channel::Channel;
-use super::grpc::{Api, Empty, GrpcTarget, kind_of, unary};
+use super::channel::{Channel, unary};
+use super::grpc::{Api, Empty, GrpcTarget, kind_of};
 use super::{Seen, TargetFacts};
 use crate::recorder::ErrorKind;
 use crate::workload::mark_of;

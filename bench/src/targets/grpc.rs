@@ -1,4 +1,4 @@
-//! Systems that speak gRPC: puts and gets as unary calls, by tonic on a current-thread tokio runtime.
+//! Systems that speak gRPC: puts and gets as unary calls, on a current-thread tokio runtime.
 //!
 //! One HTTP/2 connection per channel, channels over endpoints round robin, so that other nodes pass calls on as they do
 //! for clients that know one address. What the calls look like is an [`Api`].
@@ -9,7 +9,6 @@
 //! two other tasks, and each would cost a wake-up and a write to its socket.
 
 use std::future::Future;
-use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -17,11 +16,7 @@ use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, 
 use tokio::net::unix::pipe::Receiver;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
-use tonic::client::Grpc;
-use tonic::codec::{BufferSettings, Codec};
 use tonic::codegen::http::Uri;
-use tonic::codegen::http::uri::PathAndQuery;
-use tonic_prost::{ProstDecoder, ProstEncoder};
 
 use super::channel::Channel;
 use super::{Busy, Completion, Seen, Target, TargetError, TargetFacts};
@@ -160,38 +155,6 @@ async fn connect(address: &str) -> Result<Channel, TargetError> {
     let failed =
         |error: std::io::Error| TargetError::Connect { address: address.to_owned(), reason: error.to_string() };
     Channel::connect(origin).await.map_err(failed)
-}
-
-/// Protobuf messages in buffers of 512 bytes that grow as needed. tonic begins with 8 KiB each, which costs a call of a small
-/// message more than its bytes do.
-struct SmallCodec<Q, A>(PhantomData<(Q, A)>);
-
-impl<Q: prost::Message + 'static, A: prost::Message + Default + 'static> Codec for SmallCodec<Q, A> {
-    type Encode = Q;
-    type Decode = A;
-    type Encoder = ProstEncoder<Q>;
-    type Decoder = ProstDecoder<A>;
-
-    fn encoder(&mut self) -> ProstEncoder<Q> {
-        ProstEncoder::new(BufferSettings::new(512, 32 << 10))
-    }
-
-    fn decoder(&mut self) -> ProstDecoder<A> {
-        ProstDecoder::new(BufferSettings::new(512, 32 << 10))
-    }
-}
-
-/// One call.
-pub(super) async fn unary<Q, A>(channel: Channel, path: &'static str, request: Q) -> Result<A, tonic::Status>
-where
-    Q: prost::Message + 'static,
-    A: prost::Message + Default + 'static,
-{
-    let origin = channel.origin();
-    let mut client = Grpc::with_origin(channel, origin);
-    let codec = SmallCodec(PhantomData);
-    let answer = client.unary(tonic::Request::new(request), PathAndQuery::from_static(path), codec).await?;
-    Ok(answer.into_inner())
 }
 
 /// What a failed call counts as.

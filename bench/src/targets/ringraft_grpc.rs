@@ -5,8 +5,8 @@
 
 use ringraft_net::wire::Consistency;
 
-use super::channel::Channel;
-use super::grpc::{Api, Empty, GrpcTarget, kind_of, unary};
+use super::channel::{Channel, unary};
+use super::grpc::{Api, Empty, GrpcTarget, kind_of};
 use super::{Seen, TargetFacts};
 use crate::recorder::ErrorKind;
 use crate::workload::mark_of;

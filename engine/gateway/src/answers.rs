@@ -156,6 +156,16 @@ impl Lane {
         Self { places: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() }
     }
 
+    /// The connection and a place for a gRPC write that can begin at once; `None`: it is something else, or it cannot.
+    fn admit_write(&self, request: &Request) -> Option<(Arc<Connection>, OwnedSemaphorePermit)> {
+        let is_write = is_grpc(request.headers()) && !may_be_long(request) && !is_stream(request.uri().path());
+        let connection = request.extensions().get::<Arc<Connection>>()?;
+        if !is_write || connection.room.available_permits() == 0 {
+            return None;
+        }
+        Some((Arc::clone(connection), self.places.clone()?.try_acquire_owned().ok()?))
+    }
+
     fn units_of(&self, connection: &Connection, bytes: usize) -> u32 {
         units(bytes).min(connection.room_max).min(self.room_max)
     }
@@ -233,8 +243,21 @@ impl<S: Routes> Service<Request> for Bounded<S> {
     }
 
     fn call(&mut self, request: Request) -> Self::Future {
-        let Self { lane, service } = self.clone();
-        Box::pin(async move { Ok(serve(&lane, request, service).await) })
+        let lane = self.lane.clone();
+        let Some((connection, place)) = lane.admit_write(&request) else {
+            let service = self.service.clone();
+            return Box::pin(async move { Ok(serve(&lane, request, service).await) });
+        };
+        // Such a call neither waits nor is asked twice, so its future is small.
+        let answer = self.service.call(request);
+        Box::pin(async move {
+            let (head, body) = answer.await.into_response().into_parts();
+            let body = whole(body).await.and_then(|(bytes, trailers)| {
+                let room = lane.room_now(&connection, bytes.len()).ok_or_else(lost)?;
+                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, (Some(place), room)) }))
+            });
+            Ok(body.map_or_else(|failure| status::of(failure).into_http(), |body| Response::from_parts(head, body)))
+        })
     }
 }
 
@@ -287,8 +310,7 @@ async fn deliver(
         let (mut head, body) = ask(routes.clone(), request, turn.clone()).await?.into_parts();
         let told = head.extensions.remove::<Again>();
         again = again.or(told);
-        let body = body.collect().await.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
-        let (trailers, bytes) = (body.trailers().cloned(), body.to_bytes());
+        let (bytes, trailers) = whole(body).await?;
         if turn.is_some() {
             connection.has_read(bytes.len());
         }
@@ -312,6 +334,19 @@ async fn deliver(
         let hold = Hold::new(connection, (place, room));
         return Ok(Response::from_parts(head, Body::new(Outgoing { bytes, trailers, hold })));
     }
+}
+
+/// The bytes of an answer, and its trailers. Answers come in one piece, which is not copied.
+async fn whole(mut body: Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
+    let (mut bytes, mut trailers) = (Bytes::new(), None);
+    while let Some(frame) = body.frame().await {
+        match frame.map_err(|error| Failure::new(Code::Internal, error.to_string()))?.into_data() {
+            Ok(data) if bytes.is_empty() => bytes = data,
+            Ok(data) => bytes = [bytes, data].concat().into(),
+            Err(frame) => trailers = frame.into_trailers().ok(),
+        }
+    }
+    Ok((bytes, trailers))
 }
 
 /// Whether the answer may be a long one. That to a write of keys is short.

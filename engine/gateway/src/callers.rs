@@ -11,11 +11,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use axum::extract::{FromRequestParts, Request, State as Shared};
+use axum::extract::{FromRequestParts, Request};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, HeaderValue};
-use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -56,14 +55,14 @@ impl Client {
 const OPEN_PATHS: [&str; 4] = ["/livez", "/readyz", "/health", "/openapi.json"];
 
 /// Refuses whoever has shown nothing that counts, before his request takes a place or its body any memory.
-pub(crate) async fn check(Shared(state): Shared<State>, request: Request, next: Next) -> Response {
-    let Some(Client::Wrong(from, error)) = request.extensions().get::<Client>() else { return next.run(request).await };
+pub(crate) fn refusal(request: &Request, state: &State) -> Option<Response> {
+    let Some(Client::Wrong(from, error)) = request.extensions().get::<Client>() else { return None };
     if OPEN_PATHS.contains(&request.uri().path()) {
-        return next.run(request).await;
+        return None;
     }
     let failure = state.unknown_from(*from, *error);
     let kind = request.headers().get(CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
-    if kind.starts_with(b"application/grpc") { status::of(failure).into_http() } else { failure.into_response() }
+    Some(if kind.starts_with(b"application/grpc") { status::of(failure).into_http() } else { failure.into_response() })
 }
 
 fn shown(headers: &HeaderMap) -> Result<Proven, TokenError> {

@@ -63,7 +63,7 @@ pub(crate) async fn serve(settings: &Settings, routes: Router) -> (String, watch
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = watch::channel(false);
     let mut listeners = Listeners::new(settings, stopped);
-    listeners.serve(listener, routes);
+    listeners.serve(listener, crate::gate::Entrance::new(routes));
     tokio::spawn(listeners.run(Duration::ZERO));
     (address, stop)
 }

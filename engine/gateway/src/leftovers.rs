@@ -12,16 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{self, Poll};
 
 use axum::body::{Body, Bytes, HttpBody};
-use axum::extract::{Request, State as Shared};
+use axum::extract::Request;
 use axum::http::header::EXPECT;
-use axum::middleware::Next;
-use axum::response::Response;
 use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
 use tokio::time::{Instant, timeout_at};
 
 use crate::request_head::{is_grpc, told_length};
-use crate::state::State;
+use crate::settings::Settings;
 
 /// A client whose body is longer than this many times the bound hears why only if it looks before it is done.
 const FACTOR: usize = 4;
@@ -83,91 +81,33 @@ impl HttpBody for SharedBody {
     }
 }
 
-/// Lets a request be answered when its body was read.
-pub(crate) async fn read(Shared(state): Shared<State>, request: Request, next: Next) -> Response {
-    if request.body().is_end_stream() || is_grpc(request.headers()) {
-        return next.run(request).await;
-    }
-    let settings = state.settings();
-    let until = Instant::now() + settings.body_timeout;
-    let bytes_max = settings.body_bytes_max.saturating_mul(FACTOR);
-    let is_short = told_length(request.headers()).is_none_or(|length| length <= bytes_max);
-    let asks_first = request.headers().contains_key(EXPECT);
-    let (head, body) = request.into_parts();
-    let body = SharedBody(Arc::new(Mutex::new(Part { body, is_begun: false, is_over: false })));
-    let response = next.run(Request::from_parts(head, Body::new(body.clone()))).await;
-    if is_short && (!asks_first || body.part().is_begun) {
-        // Whoever is too slow for that hears the answer all the same, if it looks.
-        let _ = timeout_at(until, body.throw_away(bytes_max)).await;
-    }
-    response
+/// What the route of a request may leave of its body.
+pub(crate) struct Leftovers {
+    body: SharedBody,
+    until: Instant,
+    bytes_max: usize,
+    asks_first: bool,
 }
 
-#[cfg(test)]
-mod tests {
-    use axum::middleware::from_fn_with_state;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpStream;
-
-    use super::*;
-    use crate::fake::{Fake, OTHER, run, serve};
-    use crate::http;
-
-    /// Writes a whole request before it looks at the answer, as most clients do.
-    async fn exchange(address: &str, head: &str, length: usize) -> String {
-        let mut stream = TcpStream::connect(address).await.unwrap();
-        stream.write_all(format!("{head}\r\nHost: x\r\nConnection: close\r\n").as_bytes()).await.unwrap();
-        stream.write_all(format!("Content-Length: {length}\r\n\r\n").as_bytes()).await.unwrap();
-        for piece in vec![b'v'; length].chunks(16 << 10) {
-            stream.write_all(piece).await.unwrap_or_else(|error| panic!("{head}: {error}"));
-            tokio::task::yield_now().await;
+impl Leftovers {
+    /// Shares the body with the route; `None`: nothing of it is to be read here.
+    pub(crate) fn of(request: &mut Request, settings: &Settings) -> Option<Self> {
+        let (bytes_max, headers) = (settings.body_bytes_max.saturating_mul(FACTOR), request.headers());
+        if request.body().is_end_stream() || is_grpc(headers) || told_length(headers) > Some(bytes_max) {
+            return None;
         }
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap_or_else(|error| panic!("{head}: {error}"));
-        answer
+        let asks_first = headers.contains_key(EXPECT);
+        let body = std::mem::take(request.body_mut());
+        let body = SharedBody(Arc::new(Mutex::new(Part { body, is_begun: false, is_over: false })));
+        *request.body_mut() = Body::new(body.clone());
+        Some(Self { body, until: Instant::now() + settings.body_timeout, bytes_max, asks_first })
     }
 
-    #[test]
-    fn whoever_is_answered_early_can_write_to_the_end() {
-        run(async {
-            let fake = Fake::start().await;
-            fake.script().leader = OTHER;
-            let state = fake.state(|settings| settings.body_bytes_max = 1 << 20);
-            assert!(state.view_now().await.is_some());
-            let routes = http::finish(http::router(&state)).layer(from_fn_with_state(state.clone(), read));
-            let (address, _stop) = serve(state.settings(), routes).await;
-            let raw = "Content-Type: text/plain";
-            for (head, length, status) in [
-                (format!("PUT /kv/k HTTP/1.1\r\n{raw}"), 1 << 20, 307),
-                (format!("PUT /kv/k?x=1 HTTP/1.1\r\n{raw}"), 1 << 20, 400),
-                (format!("PUT /kv/k HTTP/1.1\r\n{raw}\r\nContent-Encoding: gzip"), 1 << 20, 415),
-                (String::from("PUT /kv/k HTTP/1.1\r\nContent-Type: image/png"), 1 << 20, 415),
-                (String::from("DELETE /kv/k HTTP/1.1"), 1 << 20, 307),
-                (String::from("POST /batch?x=1 HTTP/1.1"), 1 << 20, 400),
-                (String::from("POST /batch HTTP/1.1"), 3 << 20, 413),
-                (String::from("POST /admin/transfer?x=1 HTTP/1.1"), 1 << 20, 400),
-                (String::from("PATCH /kv/k HTTP/1.1"), 1 << 20, 405),
-                (String::from("PUT /nowhere HTTP/1.1"), 1 << 20, 404),
-            ] {
-                let answer = exchange(&address, &head, length).await;
-                assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{head}: {answer}");
-            }
-        });
-    }
-
-    #[test]
-    fn whoever_asks_first_is_not_made_to_send_a_body() {
-        run(async {
-            let fake = Fake::start().await;
-            let state = fake.state(|_| {});
-            let routes = http::finish(http::router(&state)).layer(from_fn_with_state(state.clone(), read));
-            let (address, _stop) = serve(state.settings(), routes).await;
-            let mut stream = TcpStream::connect(&address).await.unwrap();
-            let head = "PUT /nowhere HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n";
-            stream.write_all(head.as_bytes()).await.unwrap();
-            let mut begin = [0; 12];
-            stream.read_exact(&mut begin).await.unwrap();
-            assert_eq!(&begin, b"HTTP/1.1 404");
-        });
+    /// Reads the rest, when the answer is ready.
+    pub(crate) async fn read(self) {
+        if !self.asks_first || self.body.part().is_begun {
+            // A client that is too slow for that still gets the answer, if it looks.
+            let _ = timeout_at(self.until, self.body.throw_away(self.bytes_max)).await;
+        }
     }
 }

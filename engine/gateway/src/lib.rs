@@ -21,6 +21,7 @@ mod commands;
 mod errors;
 #[cfg(test)]
 mod fake;
+mod gate;
 pub mod grpc;
 pub mod http;
 mod leftovers;

@@ -8,20 +8,22 @@
 //!
 //! It knows no routes.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use axum::Router;
+use axum::body::Body;
 use axum::http::Request;
+use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
-use hyper_util::service::TowerToHyperService;
 use ringraft_net::socket::{self, Options};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained, proven};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -34,6 +36,7 @@ use tracing::{debug, warn};
 
 use crate::answers::Connection;
 use crate::callers::Client;
+use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
 use crate::settings::Settings;
 use crate::state::Names;
@@ -124,16 +127,16 @@ impl Listeners {
     }
 
     /// Serves these routes on a socket, from now on.
-    pub(crate) fn serve(&mut self, listener: TcpListener, routes: Router) {
+    pub(crate) fn serve(&mut self, listener: TcpListener, routes: Entrance) {
         self.serve_with(listener, routes, self.settings.tls.clone(), false);
     }
 
     /// The same without TLS, whatever is set for clients: for probes and programs that watch, which see no data.
-    pub(crate) fn serve_plain(&mut self, listener: TcpListener, routes: Router) {
+    pub(crate) fn serve_plain(&mut self, listener: TcpListener, routes: Entrance) {
         self.serve_with(listener, routes, Tls::default(), true);
     }
 
-    fn serve_with(&mut self, listener: TcpListener, routes: Router, tls: Tls, for_watchers: bool) {
+    fn serve_with(&mut self, listener: TcpListener, routes: Entrance, tls: Tls, for_watchers: bool) {
         let acceptor = Acceptor {
             for_watchers,
             permits: Arc::clone(&self.permits),
@@ -173,7 +176,7 @@ struct Acceptor {
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
-    routes: Router,
+    routes: Entrance,
     tls: Tls,
 }
 
@@ -297,13 +300,13 @@ async fn connection<S: Socket>(
     stream: S,
     client: Client,
     is_http2: bool,
-    (routes, watcher): (Router, Watcher),
+    (routes, watcher): (Entrance, Watcher),
     settings: &Settings,
 ) -> Result<(), AnyError> {
     let at_loopback = AtLoopback::of(stream.local_address()?);
     let stream = TokioIo::new(stream);
     let connection = Arc::new(Connection::new(settings));
-    let routes = TowerToHyperService::new(routes);
+    let routes = RefCell::new(routes);
     let secured = S::SECURED;
     let stranger = if let Client::Unnamed(stranger) = &client { Some(Arc::clone(stranger)) } else { None };
     let is_idle = async {
@@ -324,7 +327,7 @@ async fn connection<S: Socket>(
 
 /// The routes, told on which connection a request came.
 struct OfConnection {
-    routes: TowerToHyperService<Router>,
+    routes: RefCell<Entrance>,
     client: Client,
     connection: Arc<Connection>,
     at_loopback: Option<AtLoopback>,
@@ -332,9 +335,9 @@ struct OfConnection {
 }
 
 impl Service<Request<Incoming>> for OfConnection {
-    type Response = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Response;
-    type Error = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Error;
-    type Future = <TowerToHyperService<Router> as Service<Request<Incoming>>>::Future;
+    type Response = Response;
+    type Error = Infallible;
+    type Future = Answering;
 
     fn call(&self, mut request: Request<Incoming>) -> Self::Future {
         request.extensions_mut().insert(Arc::clone(&self.connection));
@@ -346,7 +349,7 @@ impl Service<Request<Incoming>> for OfConnection {
         if let Some(secured) = self.secured {
             request.extensions_mut().insert(secured);
         }
-        self.routes.call(request)
+        self.routes.borrow_mut().call(request.map(Body::new))
     }
 }
 
@@ -387,6 +390,7 @@ async fn begins_http2(stream: &TcpStream) -> io::Result<bool> {
 
 #[cfg(test)]
 mod tests {
+    use axum::Router;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tonic::Request;
     use tonic::transport::Endpoint;

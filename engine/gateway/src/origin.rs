@@ -10,15 +10,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use axum::extract::{Request, State as Shared};
+use axum::extract::Request;
 use axum::http::header::{HOST, ORIGIN};
 use axum::http::uri::Authority;
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
 
 use crate::errors::{Code, Failure};
 use crate::settings::Settings;
-use crate::state::State;
 
 /// Marks a request whose connection does not leave this machine by the loopback device.
 #[derive(Clone, Copy, Debug)]
@@ -36,14 +33,7 @@ impl AtLoopback {
 pub(crate) struct Secured;
 
 /// Refuses what a web page of another site asks.
-pub(crate) async fn check(Shared(state): Shared<State>, request: Request, next: Next) -> Response {
-    match refusal(&request, state.settings()) {
-        Some(failure) => failure.into_response(),
-        None => next.run(request).await,
-    }
-}
-
-fn refusal(request: &Request, settings: &Settings) -> Option<Failure> {
+pub(crate) fn refusal(request: &Request, settings: &Settings) -> Option<Failure> {
     let asked = request.headers().get(HOST).map(|host| host.to_str().unwrap_or("?"));
     let asked = asked.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default();
     let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, host)| host.eq_ignore_ascii_case(asked));

@@ -11,18 +11,19 @@ use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use axum::{Router, middleware};
+use axum::Router;
 use ringraft_net::client::tokio::Client;
 use ringraft_net::client::{Options, OptionsError};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::runtime::Builder;
 use tokio::sync::watch;
 
+use crate::gate::Entrance;
 use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
 use crate::state::State;
 use crate::telemetry::Spans;
-use crate::{grpc, http, leftovers, origin};
+use crate::{gate, grpc, http};
 
 /// Longest wait for requests under way at the end.
 const DRAIN: Duration = Duration::from_secs(3);
@@ -116,6 +117,9 @@ impl Drop for Running {
 /// [`StartError`].
 pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError> {
     check(&settings)?;
+    if !settings.pprof_address.is_empty() {
+        ringraft_heap::start_sampling();
+    }
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
     let serve = move || match Builder::new_current_thread().enable_all().build() {
@@ -206,13 +210,12 @@ async fn serve(
     (spans, sources): (Option<&Spans>, &Sources),
     stopped: watch::Receiver<bool>,
 ) {
-    let finish = |routes: Router| {
-        let routes = http::finish(routes).layer(middleware::from_fn_with_state(state.clone(), origin::check));
-        let routes = routes.layer(middleware::from_fn_with_state(state.clone(), crate::callers::check));
-        let routes = routes.layer(middleware::from_fn_with_state(state.clone(), leftovers::read));
+    let finish = |routes: Router, has_grpc: bool| {
+        let routes = gate::guard(http::finish(routes), state);
         match spans {
-            Some(spans) => spans.layer(routes),
-            None => routes,
+            Some(spans) => Entrance::new(spans.layer(routes)), // a span has its name from the router
+            None if has_grpc => Entrance::with_keys(routes, state),
+            None => Entrance::new(routes),
         }
     };
     let mut listeners = Listeners::new(state.settings(), stopped);
@@ -220,16 +223,16 @@ async fn serve(
         let routes = http::router(state);
         // Whoever gave gRPC a port of its own does not want it here.
         let routes = if bound.grpc.is_some() { routes } else { routes.merge(grpc::router(state)) };
-        listeners.serve(listener, finish(routes));
+        listeners.serve(listener, finish(routes, bound.grpc.is_none()));
     }
     if let Some(listener) = bound.grpc {
-        listeners.serve(listener, finish(grpc::router(state)));
+        listeners.serve(listener, finish(grpc::router(state), true));
     }
     if let Some(listener) = bound.metrics {
-        listeners.serve_plain(listener, finish(http::watchers_router(state)));
+        listeners.serve_plain(listener, finish(http::watchers_router(state), false));
     }
     if let Some(listener) = bound.pprof {
-        listeners.serve_plain(listener, finish(http::profile_router(sources.profile.clone())));
+        listeners.serve_plain(listener, finish(http::profile_router(sources.profile.clone()), false));
     }
     listeners.run(DRAIN).await;
 }

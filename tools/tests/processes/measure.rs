@@ -50,9 +50,16 @@ fn a_running_node_gives_profiles() {
     cluster.add_arguments(1, &[&format!("--pprof-address={address}")]).expect("a node");
     cluster.start().expect("it starts");
     cluster.serve();
-    let load = ["bench", "--rate=1000", "--warmup=0s", "--duration=5s", "--endpoints", &cluster.address(1)];
+    let load = [
+        "bench",
+        "--rate=1000",
+        "--value-size=4000",
+        "--warmup=0s",
+        "--duration=5s",
+        "--endpoints",
+        &cluster.address(1),
+    ];
     let mut load = Command::new(binary()).args(load).stdout(Stdio::null()).spawn().expect("a load");
-    assert_eq!(get(&address, "/debug/pprof/heap").status, 404);
     assert_eq!(get(&address, "/debug/pprof/profile?seconds=61").status, 400);
     let reply = get(&address, "/debug/pprof/profile?seconds=1");
     if may_look() {
@@ -64,6 +71,10 @@ fn a_running_node_gives_profiles() {
         assert!(String::from_utf8_lossy(&reply.body).contains("perf"));
     }
     assert!(load.wait().expect("it ends").success(), "the node went on serving");
+    assert_eq!(get(&address, "/debug/pprof/heap?seconds=1").status, 400, "there are no differences of heap profiles");
+    let reply = get(&address, "/debug/pprof/heap?gc=1");
+    let text = String::from_utf8_lossy(&reply.body);
+    assert!(reply.status == 200 && text.contains("inuse_space") && text.contains("ringraft_wal::"), "{text}");
 }
 
 /// Whether `perf` is there and may look into the kernel.

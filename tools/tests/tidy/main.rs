@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 use rules::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 3] = ["bench/src/real_time.rs", "net/src/glommio.rs", "wal/src/lock.rs"];
+const UNSAFE_FILES: [&str; 4] =
+    ["bench/src/real_time.rs", "engine/heap/src/lib.rs", "net/src/glommio.rs", "wal/src/lock.rs"];
 /// Files longer than the rule: (path, lines).
 const LONG_FILES: [(&str, usize); 0] = [];
 /// Functions longer than the rule: (path, function, lines).

@@ -40,20 +40,22 @@ impl SourceFile {
 }
 
 /// Which crate stands on which: package, its folder, what it may depend on, what its tests and benches may besides.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 10] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 11] = [
+    ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-raft", "engine/raft/", &[], &[]),
     ("ringraft-wal", "wal/", &["raft"], &[]),
     ("ringraft-net", "net/", &["raft"], &[]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
     ("ringraft-scripts", "engine/scripts/", &["net"], &[]),
     ("ringraft-sim", "engine/sim/", &["access", "engine", "net", "raft", "wal"], &[]),
-    ("ringraft-gateway", "engine/gateway/", &["access", "net"], &[]),
+    ("ringraft-gateway", "engine/gateway/", &["access", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "net", "raft", "scripts", "wal"], &["sim"]),
     ("ringraft-bench", "bench/", &["net"], &["engine", "raft", "wal"]),
-    ("ringraft-tools", "tools/", &["access", "bench", "engine", "gateway", "net", "raft", "sim", "wal"], &[]),
+    ("ringraft-tools", "tools/", &["access", "bench", "engine", "gateway", "heap", "net", "raft", "sim", "wal"], &[]),
 ];
 
-const PARTS: [&str; 10] = ["raft", "wal", "net", "access", "scripts", "engine", "sim", "gateway", "bench", "tools"];
+const PARTS: [&str; 11] =
+    ["heap", "raft", "wal", "net", "access", "scripts", "engine", "sim", "gateway", "bench", "tools"];
 
 fn crate_of(
     path: &str,

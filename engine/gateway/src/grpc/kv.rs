@@ -25,7 +25,7 @@ use crate::state::State;
 
 /// The service.
 #[derive(Clone, Debug)]
-pub(super) struct KvApi {
+pub(crate) struct KvApi {
     state: State,
 }
 

@@ -53,16 +53,27 @@ const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors
 /// Bytes of an answer: what clients take that were not told otherwise.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
+/// How the paths of [`Keys`] begin.
+pub(crate) const KEYS_PATH: &str = "/kv.v1.KVService/";
+
+/// The service for keys and values, within its bounds.
+pub(crate) type Keys = Bounded<KvServiceServer<kv::KvApi>>;
+
+pub(crate) fn keys(state: &State) -> Keys {
+    let service = KvServiceServer::new(kv::KvApi::new(state.clone()))
+        .max_decoding_message_size(state.settings().body_bytes_max)
+        .max_encoding_message_size(ANSWER_BYTES_MAX);
+    Bounded { lane: state.clients_lane().beside(), service }
+}
+
 /// The routes of the gRPC services.
 pub fn router(state: &State) -> Router {
     let bytes_max = state.settings().body_bytes_max;
-    let kv = KvServiceServer::new(kv::KvApi::new(state.clone()))
-        .max_decoding_message_size(bytes_max)
-        .max_encoding_message_size(ANSWER_BYTES_MAX);
+    let kv = keys(state);
     let admin = AdminServiceServer::new(admin::AdminApi::new(state.clone())).max_decoding_message_size(bytes_max);
     let health = HealthServer::new(HealthService::new(state.clone())).max_decoding_message_size(bytes_max);
     let mut routes = Router::new()
-        .route_service(&path_of(&kv), Bounded { lane: state.clients_lane().beside(), service: kv })
+        .route_service(&path_of(&kv.service), kv)
         .route_service(&path_of(&admin), Bounded { lane: state.operators_lane(), service: admin })
         .route_service(&path_of(&health), health);
     // Both versions: older tools know but the first.
@@ -92,5 +103,10 @@ mod tests {
     #[test]
     fn reflection_knows_the_files() {
         assert!(reflection().build_v1().is_ok() && reflection().build_v1alpha().is_ok());
+    }
+
+    #[test]
+    fn the_path_of_keys_is_that_of_the_service() {
+        assert_eq!(KEYS_PATH, format!("/{}/", proto::kv::kv_service_server::SERVICE_NAME));
     }
 }

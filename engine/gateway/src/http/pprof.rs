@@ -1,7 +1,7 @@
-//! Processor time of the own process, in the format of `go tool pprof` and speedscope.
+//! Processor time and memory of the own process, in the format of `go tool pprof` and speedscope.
 //!
 //! It has an address of its own: whoever reaches it sees how the node works, and costs it some time.
-//! Invariants: one profile at a time; who hangs up ends his; a profile lasts at most [`SECONDS_MAX`].
+//! Invariants: one profile of each kind at a time; who hangs up ends his; a profile lasts at most [`SECONDS_MAX`].
 //! The format: profile.proto of github.com/google/pprof. Who records is [`Sources::profile`](crate::Sources::profile).
 
 use std::collections::HashMap;
@@ -15,6 +15,7 @@ use axum::extract::State as Shared;
 use axum::http::{HeaderValue, Response, StatusCode, Uri};
 use axum::routing::get;
 use prost::Message;
+use ringraft_heap::{Allocations, SAMPLE_BYTES};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
@@ -30,7 +31,8 @@ const SECONDS_MAX: u64 = 60;
 #[derive(Clone)]
 struct Profiles {
     profiler: Profiler,
-    under_way: Arc<Mutex<()>>,
+    cpu_under_way: Arc<Mutex<()>>,
+    heap_under_way: Arc<Mutex<()>>,
 }
 
 /// `/debug/pprof/` alone.
@@ -38,13 +40,23 @@ pub fn profile_router(profiler: Profiler) -> Router {
     Router::new()
         .route("/debug/pprof/profile", get(profile))
         .route("/debug/pprof/heap", get(heap))
-        .with_state(Profiles { profiler, under_way: Arc::default() })
+        .with_state(Profiles { profiler, cpu_under_way: Arc::default(), heap_under_way: Arc::default() })
 }
 
-async fn heap() -> Response<Body> {
-    let message = "there are no heap profiles: the allocator does not note who asked for memory; /metrics has the memory \
-                   of the process, and of the log's cache";
-    text(&Failure::new(Code::NotFound, message))
+async fn heap(Shared(profiles): Shared<Profiles>, uri: Uri) -> Response<Body> {
+    // Go's servers collect garbage first if `gc` says so. Here there is none.
+    if let Err(failure) = Query::of(&uri, &["gc"]) {
+        return text(&failure);
+    }
+    let one = profiles.heap_under_way.lock_owned().await;
+    let made = spawn_blocking(move || {
+        let _one = one;
+        encode_heap(&ringraft_heap::profile())
+    });
+    match made.await {
+        Ok(bytes) => answer::response(StatusCode::OK, "application/octet-stream", bytes),
+        Err(error) => text(&Failure::new(Code::Internal, error.to_string())),
+    }
 }
 
 async fn profile(profiles: Shared<Profiles>, uri: Uri) -> Response<Body> {
@@ -61,14 +73,14 @@ fn text(failure: &Failure) -> Response<Body> {
 async fn record(Shared(profiles): Shared<Profiles>, uri: Uri) -> Answer {
     let seconds = Query::of(&uri, &["seconds"])?.number("seconds", SECONDS_MAX)?.filter(|seconds| *seconds > 0);
     let seconds = seconds.unwrap_or(SECONDS);
-    let Ok(one) = profiles.under_way.try_lock_owned() else {
+    let Ok(one) = profiles.cpu_under_way.try_lock_owned() else {
         return Err(Failure::new(Code::Overloaded, "another profile is being recorded: try again when it is done"));
     };
     let stop = StopOnDrop(Arc::default());
     let (stopped, profiler) = (Arc::clone(&stop.0), profiles.profiler);
     let recorded = spawn_blocking(move || {
         let _one = one; // until it has ended, also if nobody waits for it any more
-        profiler(Duration::from_secs(seconds), &stopped).map(|profile| encode(&profile))
+        profiler(Duration::from_secs(seconds), &stopped).map(|profile| encode_cpu(&profile))
     });
     match recorded.await {
         Ok(Ok(bytes)) => Ok(answer::response(StatusCode::OK, "application/octet-stream", bytes)),
@@ -86,17 +98,36 @@ impl Drop for StopOnDrop {
     }
 }
 
-/// A profile as bytes of `perftools.profiles.Profile`.
-fn encode(profile: &CpuProfile) -> Vec<u8> {
+/// What a value counts, and its unit.
+type Unit = (&'static str, &'static str);
+
+fn encode_cpu(profile: &CpuProfile) -> Vec<u8> {
+    let stacks = profile.stacks.iter().map(|(stack, count)| {
+        let count = i64::try_from(*count).unwrap_or(i64::MAX);
+        (stack.split(';').rev().collect(), [count, count.saturating_mul(profile.period_ns)])
+    });
+    let message = message([("samples", "count"), ("cpu", "nanoseconds")], ("cpu", "nanoseconds"), stacks);
+    Profile { period: profile.period_ns, duration_ns: profile.duration.as_nanos() as i64, ..message }.encode_to_vec()
+}
+
+fn encode_heap(profile: &[Allocations]) -> Vec<u8> {
+    let stacks = profile
+        .iter()
+        .map(|sample| (sample.functions.iter().map(String::as_str).collect(), [sample.objects, sample.bytes]));
+    let message = message([("inuse_objects", "count"), ("inuse_space", "bytes")], ("space", "bytes"), stacks);
+    Profile { period: i64::from(SAMPLE_BYTES), ..message }.encode_to_vec()
+}
+
+/// A `perftools.profiles.Profile` of stacks, each with its innermost function first and with two values.
+fn message<'a>(units: [Unit; 2], period: Unit, stacks: impl Iterator<Item = (Vec<&'a str>, [i64; 2])>) -> Profile {
     let mut texts = Texts::default();
     texts.number(""); // the first one is empty
-    let value = |texts: &mut Texts, kind, unit| ValueType { kind: texts.number(kind), unit: texts.number(unit) };
-    let sample_types = vec![value(&mut texts, "samples", "count"), value(&mut texts, "cpu", "nanoseconds")];
-    let period_type = Some(value(&mut texts, "cpu", "nanoseconds"));
+    let mut value = |(kind, unit)| ValueType { kind: texts.number(kind), unit: texts.number(unit) };
+    let (sample_types, period_type) = (units.map(&mut value).to_vec(), Some(value(period)));
     let mut functions: Vec<Function> = Vec::new();
     let mut ids: HashMap<&str, u64> = HashMap::new();
-    let mut samples = Vec::with_capacity(profile.stacks.len());
-    for (stack, count) in &profile.stacks {
+    let mut samples = Vec::new();
+    for (stack, values) in stacks {
         let mut location = |name| {
             *ids.entry(name).or_insert_with(|| {
                 let (id, name) = (functions.len() as u64 + 1, texts.number(name));
@@ -104,14 +135,11 @@ fn encode(profile: &CpuProfile) -> Vec<u8> {
                 id
             })
         };
-        let locations = stack.split(';').rev().map(&mut location).collect();
-        let count = i64::try_from(*count).unwrap_or(i64::MAX);
-        samples.push(Sample { locations, values: vec![count, count.saturating_mul(profile.period_ns)] });
+        samples.push(Sample { locations: stack.into_iter().map(&mut location).collect(), values: values.to_vec() });
     }
     let line = |function: &Function| Location { id: function.id, lines: vec![Line { function: function.id }] };
-    let (locations, duration_ns) = (functions.iter().map(line).collect(), profile.duration.as_nanos() as i64);
-    let (texts, period) = (texts.all, profile.period_ns);
-    Profile { sample_types, samples, locations, functions, texts, duration_ns, period_type, period }.encode_to_vec()
+    let locations = functions.iter().map(line).collect();
+    Profile { sample_types, samples, locations, functions, texts: texts.all, period_type, ..Profile::default() }
 }
 
 /// Texts by number, each once.
@@ -202,7 +230,7 @@ mod tests {
     fn stacks_become_samples_with_the_innermost_function_first() {
         let stacks = vec![(String::from("shard;turn;apply"), 3), (String::from("shard;turn"), 1)];
         let profile = CpuProfile { stacks, period_ns: 1_000_000, duration: Duration::from_secs(2) };
-        let read = Profile::decode(encode(&profile).as_slice()).expect("it is what it says");
+        let read = Profile::decode(encode_cpu(&profile).as_slice()).expect("it is what it says");
         let names = |sample: &Sample| -> Vec<&str> {
             let function = |id: &u64| {
                 let location = read.locations.iter().find(|location| location.id == *id).expect("a location");

@@ -1,0 +1,185 @@
+//! The allocator of the binary: mimalloc, and on request a sample of the memory that is in use.
+//!
+//! After [`start_sampling`] each thread notes the stack of one allocation in about [`SAMPLE_BYTES`] allocated bytes. The
+//! distances are exponentially distributed, as in tcmalloc and Go, so no pattern of allocations can hide from them.
+//!
+//! ```text
+//!   address ──hash──> a row of 8 places      FREE ──allocated──> WRITING ──> the address ──freed──> FREE
+//! ```
+//! Invariants: the allocator itself allocates nothing and has no lock (the unwinder of glibc before 2.35 has one);
+//! a sample is removed before its memory
+//! is freed, so two samples never have the same address; a sample whose row is full is dropped.
+//!
+//! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged.
+
+use std::alloc::{GlobalAlloc, Layout};
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+
+use mimalloc::MiMalloc;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+/// Mean number of allocated bytes between two samples.
+pub const SAMPLE_BYTES: u32 = 512 << 10;
+/// With 16 GiB in use the table is half full, and it drops one sample in a hundred.
+const ROW_BITS: u32 = 13;
+const ROW_PLACES: usize = 8;
+const PLACES: usize = ROW_PLACES << ROW_BITS;
+/// A sample has the innermost frames of its stack.
+const FRAMES_MAX: usize = 47;
+const FREE: usize = 0;
+const WRITING: usize = 1;
+
+/// An estimate of the memory that one stack has allocated and that is still in use.
+#[derive(Clone, Debug)]
+pub struct Allocations {
+    /// Names of functions, the innermost first.
+    pub functions: Vec<String>,
+    /// Number of allocations.
+    pub objects: i64,
+    /// Their size together.
+    pub bytes: i64,
+}
+
+struct Sample {
+    bytes: AtomicUsize,
+    /// Return addresses, the innermost first; zeros behind the last one.
+    frames: [AtomicUsize; FRAMES_MAX],
+}
+
+static IS_SAMPLING: AtomicBool = AtomicBool::new(false);
+static DRAWS: AtomicU64 = AtomicU64::new(0);
+// Both tables are zeros, which take no memory until they are written.
+static ADDRESSES: [AtomicUsize; PLACES] = [const { AtomicUsize::new(FREE) }; PLACES];
+static SAMPLES: [Sample; PLACES] =
+    [const { Sample { bytes: AtomicUsize::new(0), frames: [const { AtomicUsize::new(0) }; FRAMES_MAX] } }; PLACES];
+
+thread_local! {
+    /// Bytes that this thread allocates before its next sample.
+    static BYTES_LEFT: Cell<usize> = const { Cell::new(SAMPLE_BYTES as usize) };
+}
+
+/// The global allocator. Until [`start_sampling`] it adds a jump and a comparison to each call of mimalloc.
+#[derive(Clone, Copy, Debug)]
+pub struct Allocator;
+
+#[allow(unsafe_code)]
+// SAFETY: each method hands its arguments to the same method of mimalloc, and returns its result. Samples hold addresses
+// only as numbers.
+unsafe impl GlobalAlloc for Allocator {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        allocated(unsafe { MiMalloc.alloc(layout) }, layout.size())
+    }
+
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        allocated(unsafe { MiMalloc.alloc_zeroed(layout) }, layout.size())
+    }
+
+    unsafe fn realloc(&self, memory: *mut u8, layout: Layout, bytes: usize) -> *mut u8 {
+        freeing(memory);
+        allocated(unsafe { MiMalloc.realloc(memory, layout, bytes) }, bytes)
+    }
+
+    unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
+        freeing(memory);
+        unsafe { MiMalloc.dealloc(memory, layout) }
+    }
+}
+
+#[inline]
+fn allocated(memory: *mut u8, bytes: usize) -> *mut u8 {
+    if IS_SAMPLING.load(Relaxed) && !memory.is_null() {
+        match BYTES_LEFT.get().checked_sub(bytes) {
+            Some(left) => BYTES_LEFT.set(left),
+            None => add_sample(memory.addr(), bytes),
+        }
+    }
+    memory
+}
+
+#[inline]
+fn freeing(memory: *mut u8) {
+    if IS_SAMPLING.load(Relaxed) {
+        remove_sample(memory.addr());
+    }
+}
+
+/// The places that an address may have (Fibonacci hashing).
+fn row(address: usize) -> std::ops::Range<usize> {
+    let row = ((address as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - ROW_BITS)) as usize;
+    row * ROW_PLACES..(row + 1) * ROW_PLACES
+}
+
+#[cold]
+#[allow(unsafe_code)]
+fn add_sample(address: usize, bytes: usize) {
+    let uniform: f64 = SmallRng::seed_from_u64(DRAWS.fetch_add(1, Relaxed)).random();
+    BYTES_LEFT.set((-(1.0 - uniform).ln() * f64::from(SAMPLE_BYTES)) as usize);
+    let take = |place: &usize| ADDRESSES[*place].compare_exchange(FREE, WRITING, Acquire, Relaxed).is_ok();
+    let Some(place) = row(address).find(take) else { return };
+    let sample = &SAMPLES[place];
+    sample.bytes.store(bytes, Relaxed);
+    let mut frames = sample.frames.iter();
+    let note = |frame: &backtrace::Frame| frames.next().map(|next| next.store(frame.ip().addr(), Relaxed)).is_some();
+    // SAFETY: on Linux this is `_Unwind_Backtrace`, which threads may call at once. Only Windows needs the crate's lock.
+    unsafe { backtrace::trace_unsynchronized(note) };
+    frames.for_each(|unused| unused.store(0, Relaxed));
+    ADDRESSES[place].store(address, Release);
+}
+
+fn remove_sample(address: usize) {
+    if let Some(place) = ADDRESSES[row(address)].iter().find(|place| place.load(Relaxed) == address) {
+        place.store(FREE, Release);
+    }
+}
+
+/// Samples allocations from now on. Earlier allocations are in no profile.
+pub fn start_sampling() {
+    IS_SAMPLING.store(true, Relaxed);
+}
+
+/// Estimates the memory in use, by the stacks that allocated it. It reads the symbols of the binary, so it blocks.
+#[must_use]
+pub fn profile() -> Vec<Allocations> {
+    let mut totals: BTreeMap<Vec<usize>, (f64, f64)> = BTreeMap::new();
+    for (place, sample) in ADDRESSES.iter().zip(&SAMPLES) {
+        let address = place.load(Acquire);
+        if address <= WRITING {
+            continue;
+        }
+        let bytes = sample.bytes.load(Acquire) as f64;
+        let frames = sample.frames.iter().map(|frame| frame.load(Acquire)).take_while(|frame| *frame != 0).collect();
+        if place.load(Acquire) == address {
+            // A sample stands for the inverse of the chance that an allocation of its size has to be sampled.
+            let objects = -1.0 / (-bytes / f64::from(SAMPLE_BYTES)).exp_m1();
+            let total = totals.entry(frames).or_default();
+            *total = (total.0 + objects, total.1 + objects * bytes);
+        }
+    }
+    let samples = totals.into_iter().map(|(frames, (objects, bytes))| Allocations {
+        functions: functions(&frames),
+        objects: objects.round() as i64,
+        bytes: bytes.round() as i64,
+    });
+    let profile = samples.collect();
+    backtrace::clear_symbol_cache();
+    profile
+}
+
+/// The names of a stack, from the first function on that is not part of the allocator or of a standard collection.
+fn functions(frames: &[usize]) -> Vec<String> {
+    const PLUMBING: [&str; 6] = ["backtrace::", "ringraft_heap::", "__rust", "alloc::", "core::", "hashbrown::"];
+    let mut names = Vec::new();
+    for frame in frames {
+        backtrace::resolve(std::ptr::without_provenance_mut(*frame), |symbol| {
+            names.extend(symbol.name().map(|name| format!("{name:#}")));
+        });
+    }
+    let is_plumbing = |name: &String| {
+        name.contains(" as alloc::") || PLUMBING.iter().any(|start| name.trim_start_matches('<').starts_with(start))
+    };
+    names.into_iter().skip_while(is_plumbing).collect()
+}

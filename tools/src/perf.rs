@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
-use std::io::{BufRead, BufReader, ErrorKind, Read};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -119,7 +119,7 @@ pub fn record(
     }
     command.args(["-F", &FREQUENCY.to_string(), "-p", &pids.join(","), "-o"]).arg(data);
     // It records for as long as this process holds the other end of `cat`, so it never outlives it.
-    command.args(["--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+    command.args(["--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut perf = command.spawn().context("cannot run `perf`")?;
     let said = wait(&mut perf, duration, stop)?;
     if let Some(process) = processes.iter().find(|process| !is_running(process.pid)) {
@@ -139,7 +139,10 @@ fn is_running(pid: u32) -> bool {
 
 /// Ends the recording in time; what `perf` said.
 fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<String> {
-    let (handle, end) = (perf.stdin.take(), Instant::now() + duration);
+    let (mut handle, mut echo) = perf.stdin.take().zip(perf.stdout.take()).context("`perf` has no pipes")?;
+    // On a busy machine `perf` needs seconds to start. It records when `cat` answers; if it fails, its exit code says so.
+    let _ = handle.write_all(b"\n").and_then(|()| echo.read_exact(&mut [0]));
+    let end = Instant::now() + duration;
     let mut stopped = false;
     while !stopped && Instant::now() < end && perf.try_wait()?.is_none() {
         thread::sleep(LOOK);

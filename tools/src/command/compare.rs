@@ -39,7 +39,7 @@ pub(crate) struct Compare {
     /// The binary to judge
     #[arg(value_name = "NOW")]
     now: PathBuf,
-    /// Number of rounds; each runs both builds once. More rounds show smaller differences
+    /// Number of rounds, at least 5; each runs both builds once. More rounds show smaller differences
     #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u32).range(5..=1_000))]
     rounds: u32,
     /// Ignore differences of up to this many percent

@@ -108,6 +108,7 @@ fn the_way_of_the_document_ends_at_functions() {
         assert!(!text.contains("of the stacks are whole"), "{text}");
         let (code, text) = run(&now, load);
         assert!(code == Some(0) && text.contains("us per operation"), "{code:?}: {text}");
+        assert!(text.contains("the recording has only") && text.contains("the baseline has only"), "{text}");
         for file in ["on-cpu.svg", "off-cpu.svg", "difference.svg"] {
             let graph = fs::read_to_string(folder.path().join("profile-now").join(file)).expect(file);
             assert!(graph.contains("shard-0"), "{file}");

@@ -16,6 +16,9 @@ use super::{ON_CPU, REPORT, Report};
 /// Share of whole stacks from which on a flame graph shows who called what.
 const WHOLE_MIN_PERCENT: f64 = 50.0;
 
+/// With fewer samples, the time of a function with 5% of them is uncertain by more than a seventh.
+pub(super) const SAMPLES_MIN: u64 = 1_000;
+
 /// Processor time by stack.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Costs {
@@ -24,6 +27,7 @@ pub(super) struct Costs {
     load: Vec<String>,
     /// Share of the stacks that are whole.
     whole_percent: f64,
+    samples: u64,
     /// Nanoseconds, by stack without the number of its node.
     by_stack: BTreeMap<String, f64>,
 }
@@ -66,7 +70,7 @@ impl Costs {
             *by_stack.entry(anonymous(stack)).or_default() += *samples as f64 * sample_ns;
         }
         let (load, whole_percent) = (report.load_arguments.clone(), report.whole_stacks_percent);
-        Self { per, load, whole_percent, by_stack }
+        Self { per, load, whole_percent, samples: on_cpu.values().sum(), by_stack }
     }
 
     /// Those of a profile that was made before, to be compared with one that is `per`.
@@ -99,6 +103,12 @@ impl Costs {
         if self.load != before.load {
             let load = before.load.join(" ");
             doubts.push(format!("the baseline was made with other options (`-- {load}`); if its load differs, the costs cannot be compared"));
+        }
+        if before.samples < SAMPLES_MIN {
+            let samples = before.samples;
+            doubts.push(format!(
+                "the baseline has only {samples} samples, so differences may be chance: record it for longer"
+            ));
         }
         if !self.has_whole_stacks() || !before.has_whole_stacks() {
             doubts.push(String::from(
@@ -160,7 +170,7 @@ mod tests {
 
     fn costs(per: Per, stacks: &[(&str, f64)]) -> Costs {
         let by_stack = stacks.iter().map(|(stack, ns)| ((*stack).to_owned(), *ns)).collect();
-        Costs { per, load: vec![String::from("--closed")], whole_percent: 90.0, by_stack }
+        Costs { per, load: vec![String::from("--closed")], whole_percent: 90.0, samples: SAMPLES_MIN, by_stack }
     }
 
     #[test]

@@ -180,6 +180,12 @@ pub(super) fn run(arguments: &Profile) -> Result<Outcome> {
     eprintln!("reading the recording ...");
     let stacks = perf::read(&data, recording, &stop)?;
     ensure!(!stacks.on_cpu.is_empty(), "no process used the processor while it was recorded");
+    let samples: u64 = stacks.on_cpu.values().sum();
+    if samples < costs::SAMPLES_MIN {
+        eprintln!(
+            "ringraft: the recording has only {samples} samples, so its figures are rough: use a longer --duration"
+        );
+    }
     let report = report(&stacks, seen, &arguments.bench_arguments);
     let now = Costs::new(&report, &stacks.on_cpu);
     let comparison = before.as_ref().map(|before| now.compare(before, SHOWN));

@@ -190,7 +190,7 @@ settings! {
         grpc_address: Option<Address> = "", "host:port or empty", "RINGRAFT_GRPC_ADDRESS", own;
         /// Additional address that serves only the metrics.
         metrics_address: Option<Address> = "", "host:port or empty", "RINGRAFT_METRICS_ADDRESS", own;
-        /// Address that serves only CPU profiles, at /debug/pprof/profile. The node runs perf to record them. Let only
+        /// Address that serves only profiles: /debug/pprof/heap, and /debug/pprof/profile, which runs perf. Let only
         /// operators reach this address. Empty: none.
         pprof_address: Option<Address> = "", "host:port or empty", "RINGRAFT_PPROF_ADDRESS", own;
         /// What a follower does with an HTTP write. on: it passes the write on to the leader. off: it answers 307 and

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
+use ringraft_engine::host::restore;
 use ringraft_tools::admin::Watch;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
 use ringraft_tools::status::{self, GroupStatus};
@@ -99,7 +100,7 @@ pub(crate) struct Start {
     /// Number of nodes [default: 3, or as the cluster was created].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: Option<u64>,
-    /// Number of Raft groups [default: one per shard, or as the cluster was created].
+    /// Number of Raft groups [default: one per shard, or as in the backup, or as the cluster was created].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=16_384))]
     groups: Option<u32>,
     /// Shards of each node, one core each [default: 1, or as the cluster was created].
@@ -243,10 +244,12 @@ fn start(arguments: Start) -> Result<Outcome> {
         let nodes = arguments.nodes.unwrap_or(3);
         check_addresses(nodes, &arguments.node_arguments)?;
         let nodes = if arguments.restore.is_empty() { nodes } else { 1 }; // the others join
+        let shards = arguments.shards.unwrap_or(1);
+        let groups_before = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
         let shape = Shape {
             nodes,
-            groups: arguments.groups.unwrap_or(u32::from(arguments.shards.unwrap_or(1))),
-            shards: arguments.shards.unwrap_or(1),
+            groups: arguments.groups.unwrap_or(groups_before.unwrap_or(1).max(shards.into())),
+            shards,
             base_port: arguments.port,
             http: arguments.http_port.map_or(Http::Free, Http::From),
             hosts: Vec::new(),

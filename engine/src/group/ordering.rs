@@ -77,11 +77,7 @@ impl Group {
 
         // Apply and reply.
         self.count_commits(ready.commit_index, io);
-        match input {
-            Input::Records(records) => io.rounds.received(records.len()), // a turn applies, perhaps after their flush began
-            _ => self.apply_committed(io),
-        }
-        self.note_serving();
+        self.apply_after(input, io);
         for read in ready.reads.drain(..) {
             self.reads.confirm(read.context, read.index);
             self.answer_questions(read, io);
@@ -105,6 +101,15 @@ impl Group {
         if let Some(membership) = due {
             self.advance(Input::Membership(&membership), io); // asked for again with the next tick, not before
         }
+    }
+
+    /// Applies what is committed. After a leader's records a turn does that, perhaps only when their flush has begun.
+    fn apply_after<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
+        match input {
+            Input::Records(records) => io.rounds.received(records.len()),
+            _ => self.apply_committed(io),
+        }
+        self.note_serving();
     }
 
     fn send_messages<D: Disk>(&mut self, io: &mut Io<D>) {

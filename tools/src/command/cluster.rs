@@ -224,6 +224,12 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// A node that joins a restored cluster gets all of it.
 const JOIN_PATIENCE: Duration = Duration::from_secs(3_600);
 
+/// The number of groups of a new cluster.
+fn groups(arguments: &Start) -> u32 {
+    let restored = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
+    arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
+}
+
 fn start(arguments: Start) -> Result<Outcome> {
     let mut cluster = if arguments.dir.join("cluster.json").exists() {
         let mut cluster = open(&arguments.dir)?;
@@ -244,12 +250,10 @@ fn start(arguments: Start) -> Result<Outcome> {
         let nodes = arguments.nodes.unwrap_or(3);
         check_addresses(nodes, &arguments.node_arguments)?;
         let nodes = if arguments.restore.is_empty() { nodes } else { 1 }; // the others join
-        let shards = arguments.shards.unwrap_or(1);
-        let groups_before = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
         let shape = Shape {
             nodes,
-            groups: arguments.groups.unwrap_or(groups_before.unwrap_or(1).max(shards.into())),
-            shards,
+            groups: groups(&arguments),
+            shards: arguments.shards.unwrap_or(1),
             base_port: arguments.port,
             http: arguments.http_port.map_or(Http::Free, Http::From),
             hosts: Vec::new(),

@@ -216,7 +216,7 @@ fn node_flags_out_of_range_are_told_with_their_bounds() {
         ("--groups=0", "below 1 (groups)"),
         ("--groups=16385", "above 16384 (groups)"),
         ("--shards=0", "below 1 (shards)"),
-        ("--shards=2", "groups = 1 leaves some of the 2 shards without work"),
+        ("--shards=2 --groups=1", "groups = 1 leaves some of the 2 shards without work"),
         ("--segment-bytes=1KiB", "below 33554432 (bytes)"),
         ("--block-bytes=100", "below 512 (bytes)"),
         ("--block-bytes=5000", "power of two"),
@@ -227,7 +227,7 @@ fn node_flags_out_of_range_are_told_with_their_bounds() {
         ("--config=/nonexistent.toml", "cannot read the configuration file /nonexistent.toml"),
     ];
     for (flag, expected) in table {
-        let arguments = [&["node"][..], &required, &[flag]].concat();
+        let arguments = [&["node"][..], &required, &flag.split(' ').collect::<Vec<_>>()].concat();
         let (code, said) = ringraft_within(PATIENCE, &arguments);
         assert_eq!(code, Some(64), "{flag}: {said}");
         assert!(said.contains(expected), "{flag} said {said:?}, not {expected:?}");

@@ -73,7 +73,7 @@ fn a_group_with_few_writes_beside_a_stream_leaves_no_follower_behind() {
 
 #[test]
 fn a_follower_starts_a_large_flush_before_it_applies() {
-    for (bytes, is_put_off) in [(100, false), (9_000, true)] {
+    for (bytes, is_put_off) in [(100, false), (13_000, true)] {
         let (mut cluster, leader) = led_by_one();
         let (follower, group) = (leader % 3 + 1, group_of("a"));
         let place = follower as usize - 1;

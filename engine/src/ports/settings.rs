@@ -101,6 +101,6 @@ pub struct LargeRound {
 
 impl Default for LargeRound {
     fn default() -> Self {
-        Self { requests: 16, bytes: 8 << 10 }
+        Self { requests: 16, bytes: 12 << 10 }
     }
 }

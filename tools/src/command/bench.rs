@@ -101,12 +101,6 @@ impl Bench {
         })
     }
 
-    /// How the load is sent to these nodes: as whoever made their cluster, or as `--credentials` says.
-    fn connect_as_known(&self, endpoints: &[String]) {
-        let tls = credentials::tls_of(endpoints);
-        self.bench.tls.set(tls.mode(), tls.keys());
-    }
-
     /// Where the load is sent to.
     pub(super) fn endpoints(&self, file: &ClusterFile) -> Vec<String> {
         match self.bench.protocol {
@@ -147,7 +141,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<Outcome> {
     let (ended, trouble) = if arguments.bench.needs_cluster() {
         with_local_cluster(arguments, &stop)?
     } else {
-        in_cluster_of_others(&arguments.bench, &stop, || arguments.connect_as_known(&arguments.bench.endpoints))?
+        in_cluster_of_others(&arguments.bench, &stop)?
     };
     Ok(tell(&arguments.bench, &ended, trouble.as_ref()))
 }
@@ -168,8 +162,7 @@ fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> Outcome {
 
 /// A run in a cluster that is somebody's, which is left as it was; and what went wrong behind it. Keys that are deleted afterwards
 /// have numbers at random, so that they are hardly those of a user or of another run.
-fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool, connect: impl Fn()) -> Result<(Ended, Option<Error>)> {
-    connect();
+fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
     let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
     if is_ringraft {
@@ -177,7 +170,7 @@ fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool, connect: impl Fn()
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
     }
     let first_key = if is_cleaned { rand::random_range(0..=KEYS_MAX - bench.keys) } else { 0 };
-    let bench = &BenchArgs { first_key, ..bench.clone() };
+    let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
     let cluster = Cluster { endpoints: &bench.endpoints, ..Cluster::default() };
     let ended = ringraft_bench::run_until(bench, &cluster, (&AtomicBool::new(false), stop));
     let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + bench.keys) } else { Ok(()) };
@@ -210,7 +203,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
     let processes = servers(&mut local.cluster);
     let file = local.cluster.file();
     let endpoints = arguments.endpoints(file);
-    arguments.connect_as_known(&endpoints);
+    let bench = BenchArgs { tls: credentials::tls_of(&endpoints), ..arguments.bench.clone() };
     let flags = (&AtomicBool::new(false), stop);
     let addresses = file.addresses();
     let count_flushes = || flushes_by_node(&addresses);
@@ -223,7 +216,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
         count_flushes,
         ask_times: Some(&ask_times),
     };
-    let mut ended = ringraft_bench::run_until(&arguments.bench, &cluster, flags);
+    let mut ended = ringraft_bench::run_until(&bench, &cluster, flags);
     let nodes_ended = report_ended(&mut local.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {

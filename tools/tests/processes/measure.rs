@@ -44,6 +44,14 @@ fn the_steps_of_a_put_add_up_to_its_latency() {
 }
 
 #[test]
+fn a_secured_cluster_can_be_loaded() {
+    let _one = exclusive();
+    let run = ["bench", "--secure", "--nodes=1", "--rate=200", "--warmup=0s", "--duration=500ms"];
+    let output = Command::new(binary()).args(run).output().expect("it runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
 fn a_running_node_gives_profiles() {
     let mut cluster = TestCluster::prepare(&shape(1));
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));

@@ -229,7 +229,7 @@ fn under_load(
     let (processes, servers) = (nodes(&mut local.cluster)?, local_run::servers(&mut local.cluster));
     let endpoints = bench.endpoints(local.cluster.file());
     let cluster = Cluster { servers: &servers, endpoints: &endpoints, ..Cluster::default() };
-    let endless = BenchArgs { duration: LOAD_MAX, ..bench.bench };
+    let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
     let load = |flags: (&AtomicBool, &AtomicBool)| {
         let ended = ringraft_bench::run_until(&endless, &cluster, flags)?;
         Ok(serde_json::from_value::<reports::Report>(serde_json::to_value(&ended.report)?)?.system)

@@ -14,7 +14,7 @@ use ringraft_wal::{Disk, EntryBytes, record};
 use super::Group;
 use super::requests::{Waited, Waiters};
 use crate::metrics::record::Rejection;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Io, RETRY_AFTER_US, Replies};
 
@@ -49,7 +49,8 @@ impl Group {
                         now_us: io.now_us,
                     };
                     let read = (&self.core, record);
-                    let applied = apply_record(&mut self.machine, &mut self.waiters, &mut self.askers, read, replies);
+                    let applied =
+                        apply_record(&mut self.machine, &mut self.waiters, &mut self.requesters, read, replies);
                     if let Err(error) = applied {
                         return io.fail(Fatal::Unreadable { group: self.id.0, index, error });
                     }
@@ -94,7 +95,7 @@ impl Group {
                 now_us: io.now_us,
             };
             let read = (&self.core, bytes);
-            let applied = apply_record(&mut self.machine, &mut self.waiters, &mut self.askers, read, replies);
+            let applied = apply_record(&mut self.machine, &mut self.waiters, &mut self.requesters, read, replies);
             if let Err(error) = applied {
                 return io.fail(Fatal::Unreadable { group: self.id.0, index: next, error });
             }
@@ -114,8 +115,8 @@ impl Group {
     pub(super) fn serve_reads<D: Disk>(&mut self, io: &mut Io<D>) {
         self.serve_after_time(io);
         while let Some(round) = self.reads.take_served(self.machine.last_applied()) {
-            for (asker, request) in round.requests() {
-                self.answer_read(request, asker, io);
+            for (requester, request) in round.requests() {
+                self.answer_read(request, requester, io);
             }
             self.reads.recycle(round);
         }
@@ -123,83 +124,83 @@ impl Group {
 
     /// Answers one read from the state as it is. It waits when its connection has enough to send, or when the turn gave many
     /// bytes of answers; then the answer is from a later state, which is as good.
-    pub(crate) fn answer_read<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
-        if !io.clients.is_open(asker.connection) {
+    pub(crate) fn answer_read<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
+        if !io.clients.is_open(requester.connection) {
             return;
         }
-        if !self.put_off(request, asker, io) {
-            self.answer_read_now(request, asker, io);
+        if !self.put_off(request, requester, io) {
+            self.answer_read_now(request, requester, io);
         }
     }
 
     /// The same for a read that has waited for the time.
-    pub(super) fn answer_waited<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
-        if io.clients.is_open(asker.connection) && !self.put_off(request, asker, io) {
-            self.answer_as_it_is(request, asker, io);
+    pub(super) fn answer_waited<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
+        if io.clients.is_open(requester.connection) && !self.put_off(request, requester, io) {
+            self.answer_as_it_is(request, requester, io);
         }
     }
 
     /// Keeps a read until its connection takes more, or the next turn; whether it has to wait.
-    fn put_off<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) -> bool {
-        let has_enough = io.clients.has_enough(asker.connection) || io.clients.holds_earlier(asker.connection);
+    fn put_off<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) -> bool {
+        let has_enough = io.clients.has_enough(requester.connection) || io.clients.holds_earlier(requester.connection);
         let waits = has_enough || io.clients.ended_slice();
         if waits {
             io.counters.replies_put_off += u64::from(has_enough);
-            if !io.clients.hold((self.id, self.machine.last_applied()), asker, request) {
+            if !io.clients.hold((self.id, self.machine.last_applied()), requester, request) {
                 self.reject(Rejection::Overloaded, io);
-                io.reply(asker, self.position(), wire::OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US });
+                io.reply(requester, self.position(), wire::OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US });
             }
         }
         waits
     }
 
     /// The same for a read that has waited for room.
-    pub(crate) fn answer_read_now<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
-        if !self.await_time(request, asker, io) {
-            self.answer_as_it_is(request, asker, io);
+    pub(crate) fn answer_read_now<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
+        if !self.await_time(request, requester, io) {
+            self.answer_as_it_is(request, requester, io);
         }
     }
 
     /// The same without a look at the clock.
-    pub(super) fn answer_as_it_is<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
+    pub(super) fn answer_as_it_is<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
         let (position, term) = (self.position(), self.core.term());
-        let before = io.clients.unsent_bytes(asker.connection);
+        let before = io.clients.unsent_bytes(requester.connection);
         match wire::view_request(request) {
             // It may have waited for long, and what it tells is of now.
-            Ok(view) if let Err(denied) = io.clients.check(asker.connection, view.operations()) => {
+            Ok(view) if let Err(denied) = io.clients.check(requester.connection, view.operations()) => {
                 self.reject(Rejection::Denied, io);
-                io.refuse(asker, position, denied);
+                io.refuse(requester, position, denied);
             }
-            Ok(view) if self.machine.wants_order(view) => self.await_order(request, asker),
+            Ok(view) if self.machine.wants_order(view) => self.await_order(request, requester),
             Ok(request) => {
                 let clock_ms = self.clock_ms(io);
-                self.machine.read(request, clock_ms, |outcome| io.reply_applied(asker, (position, term), outcome));
+                self.machine.read(request, clock_ms, |outcome| io.reply_applied(requester, (position, term), outcome));
                 io.clients.note_work(self.machine.take_read_work());
             }
             Err(error) => {
                 self.reject(Rejection::Malformed, io);
-                io.reply(asker, position, wire::OutcomeRef::BadRequest { message: &error.to_string() });
+                io.reply(requester, position, wire::OutcomeRef::BadRequest { message: &error.to_string() });
             }
         }
-        io.clients.note_answer(asker.connection, before, io.now_us);
+        io.clients.note_answer(requester.connection, before, io.now_us);
     }
 
     /// Leadership is lost: nothing that waits here will be answered by this replica.
     pub(super) fn lose_leadership<D: Disk>(&mut self, io: &mut Io<D>) {
-        let mut askers = std::mem::take(&mut self.askers);
+        let mut requesters = std::mem::take(&mut self.requesters);
         if !is_active(Mutant::ReplyByIndexAlone) {
-            self.waiters.take_all(&mut askers);
+            self.waiters.take_all(&mut requesters);
         }
-        for asker in askers.drain(..) {
+        for requester in requesters.drain(..) {
             if is_active(Mutant::UnknownToldAsFailed) {
-                self.reply_not_leader(asker, io);
+                self.reply_not_leader(requester, io);
                 continue;
             }
             self.tally.unknown += 1;
             io.metrics.tally.unknown += 1;
-            io.reply(asker, self.position(), wire::OutcomeRef::OutcomeUnknown);
+            io.reply(requester, self.position(), wire::OutcomeRef::OutcomeUnknown);
         }
-        self.askers = askers;
+        self.requesters = requesters;
         let nodes: Vec<_> = self.followers.iter().map(|follower| follower.node).collect();
         nodes.into_iter().for_each(|node| self.drop_backlog(node));
         self.stop_sending(None, io);
@@ -211,9 +212,9 @@ impl Group {
     pub(super) fn refuse_proposals<D: Disk>(&mut self, io: &mut Io<D>) {
         self.time.refused();
         let count = self.proposals.len();
-        let askers: Vec<Asker> = self.proposals.drain(count).map(|proposal| proposal.asker).collect();
-        for asker in askers {
-            self.reply_not_leader(asker, io);
+        let requesters: Vec<Requester> = self.proposals.drain(count).map(|proposal| proposal.requester).collect();
+        for requester in requesters {
+            self.reply_not_leader(requester, io);
         }
     }
 
@@ -229,18 +230,18 @@ impl Group {
         self.refused_full |= !passes;
         self.time.refused();
         let count = self.proposals.len();
-        let askers: Vec<Asker> = self.proposals.drain(count).map(|proposal| proposal.asker).collect();
-        for asker in askers {
+        let requesters: Vec<Requester> = self.proposals.drain(count).map(|proposal| proposal.requester).collect();
+        for requester in requesters {
             self.reject(reason, io);
-            io.reply(asker, self.position(), outcome);
+            io.reply(requester, self.position(), outcome);
         }
     }
 
     pub(super) fn fail_reads<D: Disk>(&mut self, io: &mut Io<D>) {
         self.refuse_questions(io);
         while let Some(round) = self.reads.take_any() {
-            for (asker, _) in round.requests() {
-                self.reply_not_leader(asker, io);
+            for (requester, _) in round.requests() {
+                self.reply_not_leader(requester, io);
             }
             self.reads.recycle(round);
         }
@@ -251,29 +252,29 @@ impl Group {
 fn apply_record(
     machine: &mut crate::state_machine::StateMachine,
     waiters: &mut Waiters,
-    askers: &mut Vec<Asker>,
+    requesters: &mut Vec<Requester>,
     (core, bytes): (&RaftCore, &[u8]),
     mut replies: Replies<'_>,
 ) -> Result<(), String> {
     let header = record::header(bytes);
     let id = EntryId { term: header.term, index: header.index };
-    let waited = waiters.take(id, askers);
+    let waited = waiters.take(id, requesters);
     let ours = waited != Waited::ForAnother;
     let payload = record::requests(bytes);
     let mut position = 0_usize;
     machine
         .apply_entry(id.index, id.term, payload, |at, outcome| {
-            if ours && let Some(asker) = askers.get(position) {
+            if ours && let Some(requester) = requesters.get(position) {
                 // A repeated request is answered from where it stood first.
                 let term = if at.index == id.index { Some(id.term) } else { core.term_at(at.index) };
-                replies.applied(*asker, (at, term.unwrap_or(0)), outcome);
+                replies.applied(*requester, (at, term.unwrap_or(0)), outcome);
             }
             position += 1;
         })
         .map_err(|error| error.to_string())?;
     if !ours {
-        for asker in askers.drain(..) {
-            replies.lost(asker, id);
+        for requester in requesters.drain(..) {
+            replies.lost(requester, id);
         }
     }
     replies.entry_applied(if let Waited::ForThis(proposed) = waited { Some(proposed) } else { None });

@@ -49,7 +49,7 @@ use self::transfer::PendingTransfer;
 use self::watches::Watches;
 use crate::limits::Limits;
 use crate::metrics::record::{Rejection, Tally};
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Io;
@@ -121,7 +121,7 @@ pub(crate) struct Group {
     metas: Vec<EntryMeta>,
     changes: Vec<(Index, Membership)>,
     offsets: Vec<usize>,
-    askers: Vec<Asker>,
+    requesters: Vec<Requester>,
     /// Since its last whole tick nothing happened here, and nothing is under way that counts ticks besides the core.
     settled: bool,
 }
@@ -177,7 +177,7 @@ impl Group {
             metas: Vec::new(),
             changes: Vec::new(),
             offsets: Vec::new(),
-            askers: Vec::new(),
+            requesters: Vec::new(),
             settled: false,
         }
     }
@@ -462,8 +462,8 @@ impl Group {
     }
 
     /// Whether a write of this asker is neither applied nor given up.
-    pub(crate) fn holds_write_of(&self, asker: Asker) -> bool {
-        self.proposals.has(asker) || self.waiters.has(asker)
+    pub(crate) fn holds_write_of(&self, requester: Requester) -> bool {
+        self.proposals.has(requester) || self.waiters.has(requester)
     }
 
     pub(crate) fn has_proposals(&self) -> bool {
@@ -484,11 +484,11 @@ impl Group {
     }
 
     /// A linearizable read; it is answered when a majority confirmed this leader.
-    pub(crate) fn read<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
         match self.core.read_index() {
-            Ok(context) => self.reads.push(context, request, asker),
-            Err(ReadError::NotReady) => self.reply_not_ready(asker, io),
-            Err(_) => self.reply_not_leader(asker, io),
+            Ok(context) => self.reads.push(context, request, requester),
+            Err(ReadError::NotReady) => self.reply_not_ready(requester, io),
+            Err(_) => self.reply_not_leader(requester, io),
         }
     }
 
@@ -515,22 +515,22 @@ impl Group {
     }
 
     /// A linearizable read that a leader with a lease answers at once.
-    pub(crate) fn read_leased<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read_leased<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
         self.core.observe_time(io.now_us);
         let applied = self.machine.last_applied() >= self.core.commit_index();
         if applied && self.core.holds_lease() {
             io.counters.lease_reads += 1;
-            return self.answer_read(request, asker, io);
+            return self.answer_read(request, requester, io);
         }
-        self.read(request, asker, io);
+        self.read(request, requester, io);
     }
 
     /// A read of whatever this replica has applied.
-    pub(crate) fn read_stale<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read_stale<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
         if self.serving {
-            self.answer_read(request, asker, io);
+            self.answer_read(request, requester, io);
         } else {
-            self.reply_not_ready(asker, io);
+            self.reply_not_ready(requester, io);
         }
     }
 
@@ -573,17 +573,17 @@ impl Group {
         self.close_snapshots(io)
     }
 
-    fn reply_not_leader<D: Disk>(&mut self, asker: Asker, io: &mut Io<D>) {
+    fn reply_not_leader<D: Disk>(&mut self, requester: Requester, io: &mut Io<D>) {
         self.reject(Rejection::NotLeader, io);
         let leader = self.core.leader().map(|node| node.0);
         let outcome = wire::OutcomeRef::NotLeader { group: self.id.0, leader };
-        io.reply(asker, self.position(), outcome);
+        io.reply(requester, self.position(), outcome);
     }
 
-    fn reply_not_ready<D: Disk>(&mut self, asker: Asker, io: &mut Io<D>) {
+    fn reply_not_ready<D: Disk>(&mut self, requester: Requester, io: &mut Io<D>) {
         self.reject(Rejection::NotReady, io);
         let message = format!("group {} has not applied what was committed before its start; try again later", self.id);
-        io.reply(asker, self.position(), wire::OutcomeRef::Unavailable { message: &message });
+        io.reply(requester, self.position(), wire::OutcomeRef::Unavailable { message: &message });
     }
 
     /// The position of everything applied so far.

@@ -187,7 +187,7 @@ impl Group {
             let bytes = proposal.bytes();
             io.wal.put(&request_prefix(bytes.len(), proposal.is_new));
             io.wal.put(bytes);
-            self.waiters.push(proposal.asker, proposal.cost_bytes);
+            self.waiters.push(proposal.requester, proposal.cost_bytes);
         }
         self.flush_mark = io.wal.finish_entry(next.count as u16).sequence;
         io.metrics.timeline.joined(self.flush_mark);

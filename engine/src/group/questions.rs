@@ -25,7 +25,7 @@ use super::Group;
 use super::ordering::Input;
 use super::reads::Reads;
 use crate::metrics::record::Rejection;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 
 /// A question on its way to the leader.
@@ -98,25 +98,31 @@ impl Questions {
 
 impl Group {
     /// A linearizable read that this replica answers, whether it leads or not.
-    pub(crate) fn read_here<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read_here<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &mut Io<D>) {
         if self.is_leader() {
-            return self.read(request, asker, io);
+            return self.read(request, requester, io);
         }
         if self.leader().is_none() {
-            return self.reply_cannot_ask(asker, io);
+            return self.reply_cannot_ask(requester, io);
         }
         let context = self.questions.gathering();
-        self.questions.reads.push(context, request, asker);
+        self.questions.reads.push(context, request, requester);
     }
 
     /// A read of what was current at most `bound_ms` ago; asks when that is not known.
-    pub(crate) fn read_bounded<D: Disk>(&mut self, request: &[u8], bound_ms: u64, asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read_bounded<D: Disk>(
+        &mut self,
+        request: &[u8],
+        bound_ms: u64,
+        requester: Requester,
+        io: &mut Io<D>,
+    ) {
         let oldest_us = io.now_us.saturating_sub(bound_ms.saturating_mul(1_000));
         let current = self.current_us(io).is_some_and(|current_us| current_us >= oldest_us);
         if current && self.serving {
-            return self.answer_read(request, asker, io);
+            return self.answer_read(request, requester, io);
         }
-        self.read_here(request, asker, io);
+        self.read_here(request, requester, io);
     }
 
     /// Everything committed before this time is applied here. That a commit index has arrived does not prove this: a
@@ -243,9 +249,9 @@ impl Group {
         let early = is_active(Mutant::FollowerReadBeforeApply);
         let applied = if early { Index::MAX } else { self.machine.last_applied() };
         while let Some(round) = self.questions.reads.take_served(applied) {
-            for (asker, request) in round.requests() {
+            for (requester, request) in round.requests() {
                 io.counters.follower_reads += 1;
-                self.answer_read(request, asker, io);
+                self.answer_read(request, requester, io);
             }
             self.questions.reads.recycle(round);
         }
@@ -255,8 +261,8 @@ impl Group {
     pub(super) fn fail_questions<D: Disk>(&mut self, io: &mut Io<D>) {
         self.questions.asked = None;
         while let Some(round) = self.questions.reads.take_unconfirmed() {
-            for (asker, _) in round.requests() {
-                self.reply_cannot_ask(asker, io);
+            for (requester, _) in round.requests() {
+                self.reply_cannot_ask(requester, io);
             }
             self.questions.reads.recycle(round);
         }
@@ -265,22 +271,22 @@ impl Group {
     /// Nothing will be applied here, or not for a while.
     pub(super) fn fail_confirmed<D: Disk>(&mut self, io: &mut Io<D>) {
         while let Some(round) = self.questions.reads.take_served(Index::MAX) {
-            for (asker, _) in round.requests() {
+            for (requester, _) in round.requests() {
                 self.reject(Rejection::NotReady, io);
                 let message = format!("this replica of group {} is behind the leader; ask another node", self.id);
-                io.reply(asker, self.position(), OutcomeRef::Unavailable { message: &message });
+                io.reply(requester, self.position(), OutcomeRef::Unavailable { message: &message });
             }
             self.questions.reads.recycle(round);
         }
     }
 
-    fn reply_cannot_ask<D: Disk>(&mut self, asker: Asker, io: &mut Io<D>) {
+    fn reply_cannot_ask<D: Disk>(&mut self, requester: Requester, io: &mut Io<D>) {
         self.reject(Rejection::NotReady, io);
         let message = format!(
             "this replica of group {} cannot tell how current it is: it reaches no leader, or the leader changed; ask \
              again or ask another",
             self.id
         );
-        io.reply(asker, self.position(), OutcomeRef::Unavailable { message: &message });
+        io.reply(requester, self.position(), OutcomeRef::Unavailable { message: &message });
     }
 }

@@ -10,13 +10,13 @@ use ringraft_net::wire;
 use ringraft_wal::Disk;
 
 use super::Group;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 
 /// Requests that were allowed to read and wait for the order.
 #[derive(Debug, Default)]
 pub(crate) struct Ranges {
-    waiting: VecDeque<(Asker, Vec<u8>)>,
+    waiting: VecDeque<(Requester, Vec<u8>)>,
 }
 
 impl Ranges {
@@ -28,8 +28,8 @@ impl Ranges {
 
 impl Group {
     /// A range that the state cannot answer yet.
-    pub(super) fn await_order(&mut self, request: &[u8], asker: Asker) {
-        self.ranges.waiting.push_back((asker, request.to_vec()));
+    pub(super) fn await_order(&mut self, request: &[u8], requester: Requester) {
+        self.ranges.waiting.push_back((requester, request.to_vec()));
     }
 
     /// Goes on with the order, and answers all that wait when it is there.
@@ -41,16 +41,16 @@ impl Group {
             io.more_work = true;
             return;
         }
-        for (asker, request) in std::mem::take(&mut self.ranges.waiting) {
-            self.answer_read(&request, asker, io);
+        for (requester, request) in std::mem::take(&mut self.ranges.waiting) {
+            self.answer_read(&request, requester, io);
         }
     }
 
     /// The replica is given up.
     pub(super) fn close_ranges<D: Disk>(&mut self, io: &mut Io<D>) {
-        for (asker, _) in std::mem::take(&mut self.ranges.waiting) {
+        for (requester, _) in std::mem::take(&mut self.ranges.waiting) {
             let message = format!("this node is giving up its replica of group {}; ask another node", self.id);
-            io.reply(asker, self.position(), wire::OutcomeRef::Unavailable { message: &message });
+            io.reply(requester, self.position(), wire::OutcomeRef::Unavailable { message: &message });
         }
     }
 }

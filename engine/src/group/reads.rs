@@ -10,14 +10,14 @@ use std::collections::VecDeque;
 use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{Index, ReadContext};
 
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 
 /// One waiting read: where its request lies in the round's bytes, and who asked.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Read {
     start: u32,
     length: u32,
-    pub(crate) asker: Asker,
+    pub(crate) requester: Requester,
 }
 
 /// The reads of one context.
@@ -31,10 +31,10 @@ pub(crate) struct Round {
 
 impl Round {
     /// The reads with their request archives, in order of arrival.
-    pub(crate) fn requests(&self) -> impl Iterator<Item = (Asker, &[u8])> {
+    pub(crate) fn requests(&self) -> impl Iterator<Item = (Requester, &[u8])> {
         self.reads.iter().map(|read| {
             let start = read.start as usize;
-            (read.asker, &self.bytes[start..start + read.length as usize])
+            (read.requester, &self.bytes[start..start + read.length as usize])
         })
     }
 
@@ -55,7 +55,7 @@ pub(crate) struct Reads {
 
 impl Reads {
     /// Adds a read under the context the core gave for it.
-    pub(crate) fn push(&mut self, context: ReadContext, request: &[u8], asker: Asker) {
+    pub(crate) fn push(&mut self, context: ReadContext, request: &[u8], requester: Requester) {
         if self.rounds.back().is_none_or(|round| round.context != context) {
             let mut round = self.spare.pop().unwrap_or(Round { context, index: None, bytes: vec![], reads: vec![] });
             round.context = context;
@@ -64,7 +64,7 @@ impl Reads {
         if let Some(round) = self.rounds.back_mut() {
             let start = round.bytes.len() as u32;
             round.bytes.extend_from_slice(request);
-            round.reads.push(Read { start, length: request.len() as u32, asker });
+            round.reads.push(Read { start, length: request.len() as u32, requester });
             self.waiting += 1;
         }
     }
@@ -145,22 +145,22 @@ mod tests {
     use super::*;
     use crate::ports::clients::ConnectionId;
 
-    fn asker(correlation: u32) -> Asker {
-        Asker { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
+    fn requester(correlation: u32) -> Requester {
+        Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
     }
 
     #[test]
     fn a_round_needs_confirmation_and_the_applied_index() {
         let mut reads = Reads::default();
         let (first, second) = (ReadContext { term: 2, sequence: 1 }, ReadContext { term: 2, sequence: 2 });
-        reads.push(first, b"a", asker(1));
-        reads.push(first, b"bc", asker(2));
-        reads.push(second, b"d", asker(3));
+        reads.push(first, b"a", requester(1));
+        reads.push(first, b"bc", requester(2));
+        reads.push(second, b"d", requester(3));
         assert!(reads.take_served(100).is_none(), "not confirmed");
         reads.confirm(first, 10);
         assert!(reads.take_served(9).is_none(), "not applied");
         let round = reads.take_served(10).expect("served");
-        let got: Vec<_> = round.requests().map(|(asker, bytes)| (asker.correlation, bytes.to_vec())).collect();
+        let got: Vec<_> = round.requests().map(|(requester, bytes)| (requester.correlation, bytes.to_vec())).collect();
         assert_eq!(got, [(1, b"a".to_vec()), (2, b"bc".to_vec())]);
         assert!(reads.take_served(100).is_none(), "the second round is not confirmed by the first");
         assert_eq!(reads.len(), 1);

@@ -18,7 +18,7 @@ use ringraft_raft::EntryId;
 use ringraft_raft::mutants::{Mutant, is_active};
 
 use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES};
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Proposed;
 
 /// One admitted request: a range of a shared receive buffer and who asked.
@@ -27,7 +27,7 @@ pub(crate) struct Proposal {
     buffer: Rc<ReceiveBuffer>,
     start: u32,
     length: u32,
-    pub(crate) asker: Asker,
+    pub(crate) requester: Requester,
     /// When it came in.
     arrived_us: u64,
     /// The release before does not understand it.
@@ -38,18 +38,24 @@ pub(crate) struct Proposal {
 
 impl Proposal {
     /// A request lying at `start..start + length` of the filled part of `buffer`.
-    pub(crate) fn new(buffer: Rc<ReceiveBuffer>, start: usize, length: usize, asker: Asker, arrived_us: u64) -> Self {
+    pub(crate) fn new(
+        buffer: Rc<ReceiveBuffer>,
+        start: usize,
+        length: usize,
+        requester: Requester,
+        arrived_us: u64,
+    ) -> Self {
         debug_assert!(start + length <= buffer.filled().len());
-        Self { buffer, start: start as u32, length: length as u32, asker, arrived_us, is_new: false, cost_bytes: 0 }
+        Self { buffer, start: start as u32, length: length as u32, requester, arrived_us, is_new: false, cost_bytes: 0 }
     }
 
     /// A write of the cluster's own: one operation.
-    pub(crate) fn own(operation: OperationRef<'_>, asker: Asker, now_us: u64) -> Self {
+    pub(crate) fn own(operation: OperationRef<'_>, requester: Requester, now_us: u64) -> Self {
         let (consistency, operations) = (Consistency::Linearizable, &[operation]);
         let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
         RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut bytes);
         buffer.extend(&bytes);
-        Self::new(Rc::new(buffer), 0, bytes.len(), asker, now_us)
+        Self::new(Rc::new(buffer), 0, bytes.len(), requester, now_us)
     }
 
     /// The same of one that the release before does not understand.
@@ -123,8 +129,8 @@ impl Proposals {
     }
 
     /// Whether one of them is this asker's.
-    pub(crate) fn has(&self, asker: Asker) -> bool {
-        self.queue.iter().any(|proposal| proposal.asker == asker)
+    pub(crate) fn has(&self, requester: Requester) -> bool {
+        self.queue.iter().any(|proposal| proposal.requester == requester)
     }
 
     /// When the oldest one came in.
@@ -179,7 +185,7 @@ pub(crate) enum Waited {
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
     entries: VecDeque<EntryWaiters>,
-    requests: VecDeque<Asker>,
+    requests: VecDeque<Requester>,
     /// How many of them only tell the time: nobody waits for those.
     times: usize,
     /// What applying them costs beside their own bytes.
@@ -194,18 +200,18 @@ impl Waiters {
     }
 
     /// Adds the next request of the entry opened last.
-    pub(crate) fn push(&mut self, asker: Asker, cost_bytes: u32) {
+    pub(crate) fn push(&mut self, requester: Requester, cost_bytes: u32) {
         if let Some(last) = self.entries.back_mut() {
             last.count += 1;
             last.cost_bytes += u64::from(cost_bytes);
             self.cost_bytes += u64::from(cost_bytes);
-            self.times += usize::from(asker == Asker::TIME);
-            self.requests.push_back(asker);
+            self.times += usize::from(requester == Requester::TIME);
+            self.requests.push_back(requester);
         }
     }
 
     /// Takes the askers of the entry applied now, in order of position, into `out`.
-    pub(crate) fn take(&mut self, applied: EntryId, out: &mut Vec<Asker>) -> Waited {
+    pub(crate) fn take(&mut self, applied: EntryId, out: &mut Vec<Requester>) -> Waited {
         out.clear();
         let Some(first) = self.entries.front() else { return Waited::Nobody };
         if first.id.index != applied.index {
@@ -216,7 +222,7 @@ impl Waiters {
         self.entries.pop_front();
         out.extend(self.requests.drain(..count as usize));
         // The time stands first in its entry.
-        self.times -= usize::from(out.first() == Some(&Asker::TIME));
+        self.times -= usize::from(out.first() == Some(&Requester::TIME));
         if id == applied || is_active(Mutant::ReplyByIndexAlone) {
             Waited::ForThis(proposed)
         } else {
@@ -225,7 +231,7 @@ impl Waiters {
     }
 
     /// Takes every asker: leadership is lost and nobody here learns the outcome.
-    pub(crate) fn take_all(&mut self, out: &mut Vec<Asker>) {
+    pub(crate) fn take_all(&mut self, out: &mut Vec<Requester>) {
         out.clear();
         self.entries.clear();
         (self.times, self.cost_bytes) = (0, 0);
@@ -243,8 +249,8 @@ impl Waiters {
     }
 
     /// Whether one of them is this asker's.
-    pub(crate) fn has(&self, asker: Asker) -> bool {
-        self.requests.contains(&asker)
+    pub(crate) fn has(&self, requester: Requester) -> bool {
+        self.requests.contains(&requester)
     }
 
     /// Index of the oldest entry somebody waits for.
@@ -260,10 +266,10 @@ mod tests {
     use crate::ports::clients::ConnectionId;
 
     fn proposal(length: usize) -> Proposal {
-        let asker = Asker { connection: ConnectionId { slot: 0, generation: 0 }, correlation: 0 };
+        let requester = Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation: 0 };
         let mut buffer = ReceiveBuffer::new();
         buffer.extend(&vec![7; length]);
-        Proposal::new(Rc::new(buffer), 0, length, asker, length as u64)
+        Proposal::new(Rc::new(buffer), 0, length, requester, length as u64)
     }
 
     #[test]
@@ -282,26 +288,26 @@ mod tests {
         assert!(!proposals.is_empty());
     }
 
-    fn asker(correlation: u32) -> Asker {
-        Asker { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
+    fn requester(correlation: u32) -> Requester {
+        Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
     }
 
     #[test]
-    fn askers_leave_with_their_entry_in_order() {
+    fn requesters_leave_with_their_entry_in_order() {
         let mut waiters = Waiters::default();
         let mut out = Vec::new();
         let [first, second] = [70, 80].map(|at_us| Proposed { at_us, number: at_us / 10 });
         waiters.open(EntryId { term: 1, index: 5 }, first);
-        waiters.push(asker(1), 5);
-        waiters.push(asker(2), 5);
+        waiters.push(requester(1), 5);
+        waiters.push(requester(2), 5);
         waiters.open(EntryId { term: 1, index: 6 }, second);
-        waiters.push(asker(3), 5);
+        waiters.push(requester(3), 5);
         assert_eq!(waiters.take(EntryId { term: 1, index: 4 }, &mut out), Waited::Nobody);
         assert!(out.is_empty(), "nobody waits for index 4");
         assert_eq!(waiters.take(EntryId { term: 1, index: 5 }, &mut out), Waited::ForThis(first));
-        assert_eq!(out.iter().map(|asker| asker.correlation).collect::<Vec<_>>(), [1, 2]);
+        assert_eq!(out.iter().map(|requester| requester.correlation).collect::<Vec<_>>(), [1, 2]);
         assert_eq!(waiters.first_index(), Some(6));
-        assert!(waiters.has(asker(3)) && !waiters.has(asker(2)));
+        assert!(waiters.has(requester(3)) && !waiters.has(requester(2)));
         let replaced = EntryId { term: 2, index: 6 };
         assert_eq!(waiters.take(replaced, &mut out), Waited::ForAnother, "another term took the index");
         assert_eq!(out[0].correlation, 3);

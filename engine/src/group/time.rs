@@ -18,7 +18,7 @@ use ringraft_wal::Disk;
 use super::Group;
 use super::requests::Proposal;
 use crate::metrics::record::Rejection;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 use crate::state_machine::Trial;
 
@@ -38,7 +38,7 @@ struct Waiting {
     /// It is about many keys: those that are due must be gone, not only absent, for it passes by all of them.
     is_of_many: bool,
     ticks_left: u32,
-    asker: Asker,
+    requester: Requester,
     request: Vec<u8>,
 }
 
@@ -144,7 +144,7 @@ impl Group {
         }
         (self.time.is_wanted, self.time.is_queued) = (false, true);
         let clock = OperationRef::Clock { unix_ms: self.clock_ms(io) };
-        self.proposals.push_first(Proposal::own(clock, Asker::TIME, io.now_us));
+        self.proposals.push_first(Proposal::own(clock, Requester::TIME, io.now_us));
     }
 
     /// Whether a tick has something to do here: a leader looks for keys that are due.
@@ -162,7 +162,7 @@ impl Group {
     }
 
     /// Keeps a read that would show a due key, unless it asks for whatever there is; whether it did.
-    pub(super) fn await_time<D: Disk>(&mut self, request: &[u8], asker: Asker, io: &Io<D>) -> bool {
+    pub(super) fn await_time<D: Disk>(&mut self, request: &[u8], requester: Requester, io: &Io<D>) -> bool {
         if self.machine.next_due_ms().is_none() || is_active(Mutant::DueKeyShown) {
             return false;
         }
@@ -173,7 +173,7 @@ impl Group {
         let Some(view) = wire::view_request(request).ok().filter(shows_due) else { return false };
         let is_of_many = view.operations().next().is_some_and(|operation| operation.key().is_none());
         let (ticks_left, request) = (self.core.config().election_ticks_max, request.to_vec());
-        self.time.waiting.push_back(Waiting { until_ms, is_of_many, ticks_left, asker, request });
+        self.time.waiting.push_back(Waiting { until_ms, is_of_many, ticks_left, requester, request });
         true
     }
 
@@ -192,9 +192,9 @@ impl Group {
             if !can_go(&read) && (self.is_leader() || read.is_of_many) {
                 self.reject(Rejection::NotReady, io);
                 let message = "keys have expired, and are not removed yet; ask again";
-                io.reply(read.asker, self.position(), wire::OutcomeRef::Unavailable { message });
+                io.reply(read.requester, self.position(), wire::OutcomeRef::Unavailable { message });
             } else {
-                self.answer_waited(&read.request, read.asker, io);
+                self.answer_waited(&read.request, read.requester, io);
             }
         }
         if self.time.told == self.machine.last_applied() && self.is_leader() {
@@ -207,7 +207,7 @@ impl Group {
     pub(super) fn close_time<D: Disk>(&mut self, io: &mut Io<D>) {
         for read in std::mem::take(&mut self.time.waiting) {
             let message = format!("this node is giving up its replica of group {}; ask another node", self.id);
-            io.reply(read.asker, self.position(), wire::OutcomeRef::Unavailable { message: &message });
+            io.reply(read.requester, self.position(), wire::OutcomeRef::Unavailable { message: &message });
         }
     }
 }

@@ -17,7 +17,7 @@ use ringraft_wal::Disk;
 
 use super::Group;
 use super::ordering::Input;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 
 /// Election timeouts between two attempts of a full leader to find one with room.
@@ -26,7 +26,7 @@ const FULL_PAUSE_ELECTIONS: u32 = 5;
 /// An operator who waits for another leader.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PendingTransfer {
-    asker: Asker,
+    requester: Requester,
     to: NodeId,
     ticks_left: u32,
 }
@@ -79,9 +79,9 @@ impl Group {
     }
 
     /// An operator wants `to` to lead; 0: whoever holds most of the log.
-    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, asker: Asker, io: &mut Io<D>) {
-        if let Err(reply) = self.begin_transfer(to, asker, io) {
-            io.reply_admin(asker, &reply);
+    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) {
+        if let Err(reply) = self.begin_transfer(to, requester, io) {
+            io.reply_admin(requester, &reply);
         }
     }
 
@@ -97,7 +97,7 @@ impl Group {
         }
     }
 
-    fn begin_transfer<D: Disk>(&mut self, to: u64, asker: Asker, io: &mut Io<D>) -> Result<(), AdminReply> {
+    fn begin_transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) -> Result<(), AdminReply> {
         let (group, me) = (self.id.0, self.core.config().id);
         if !self.is_leader() {
             return Err(AdminReply::NotLeader { group, leader: self.core.leader().map(|node| node.0) });
@@ -133,7 +133,7 @@ impl Group {
             }
         }
         let ticks_left = 2 * self.core.config().election_ticks_max;
-        self.pending_transfer = Some(PendingTransfer { asker, to: target, ticks_left });
+        self.pending_transfer = Some(PendingTransfer { requester, to: target, ticks_left });
         self.advance(Input::Nothing, io);
         Ok(())
     }
@@ -162,13 +162,13 @@ impl Group {
             _ => return,
         };
         self.pending_transfer = None;
-        io.reply_admin(pending.asker, &reply);
+        io.reply_admin(pending.requester, &reply);
     }
 
     /// The replica is given up: the operator hears at once that nothing comes of it.
     pub(super) fn abandon_transfer<D: Disk>(&mut self, io: &mut Io<D>) {
         if let Some(pending) = self.pending_transfer.take() {
-            io.reply_admin(pending.asker, &AdminReply::NotLeader { group: self.id.0, leader: None });
+            io.reply_admin(pending.requester, &AdminReply::NotLeader { group: self.id.0, leader: None });
         }
     }
 

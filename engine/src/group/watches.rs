@@ -20,7 +20,7 @@ use ringraft_raft::Index;
 use ringraft_wal::Disk;
 
 use super::Group;
-use crate::ports::clients::{Asker, Clients};
+use crate::ports::clients::{Clients, Requester};
 use crate::ports::io::Io;
 use crate::state_machine::{Cursor, PortionBounds, Recent};
 
@@ -45,7 +45,7 @@ enum Place {
 
 #[derive(Debug)]
 struct Watcher {
-    asker: Asker,
+    requester: Requester,
     prefix: Box<[u8]>,
     place: Place,
     /// Bytes of others' changes since it was told something.
@@ -107,10 +107,10 @@ impl Watcher {
         *spent += VISIT_BYTES;
         let mut left = share.min(VISIT_BYTES_MAX);
         loop {
-            match clients.takes_more(self.asker.connection, WATCH_QUEUE_BYTES) {
+            match clients.takes_more(self.requester.connection, WATCH_QUEUE_BYTES) {
                 None => return Told::Closed,
                 Some(false) => return Told::Behind,
-                Some(true) if clients.has_to_wait(self.asker.connection, now_us) => return Told::Behind,
+                Some(true) if clients.has_to_wait(self.requester.connection, now_us) => return Told::Behind,
                 Some(true) => {}
             }
             let cursor = match self.place {
@@ -140,27 +140,34 @@ impl Watcher {
             *spent += read.passed_bytes;
             if !items.is_empty() || self.is_new || self.passed_bytes > recent.news_bytes() {
                 self.send(group, read.next.unwrap_or(last_applied + 1), &items, clients);
-                clients.note_bytes(self.asker.connection, items.len(), now_us);
+                clients.note_bytes(self.requester.connection, items.len(), now_us);
             }
         }
     }
 
     fn send(&mut self, group: u32, next: Index, items: &[u8], clients: &mut Clients) {
-        let out = clients.outgoing(self.asker.connection);
-        WatchEventRef::Changes { group, next, items }.append_frame(out, self.asker.correlation);
+        let out = clients.outgoing(self.requester.connection);
+        WatchEventRef::Changes { group, next, items }.append_frame(out, self.requester.correlation);
         (self.passed_bytes, self.is_new) = (0, false);
     }
 
     fn end(&self, group: u32, end: WatchEnd, index: Index, message: &str, clients: &mut Clients) {
-        clients.end_watch(self.asker.connection);
-        end_watch(self.asker, group, end, index, message, clients);
+        clients.end_watch(self.requester.connection);
+        end_watch(self.requester, group, end, index, message, clients);
     }
 }
 
 /// Says that a watch is over.
-pub(crate) fn end_watch(asker: Asker, group: u32, end: WatchEnd, index: Index, message: &str, clients: &mut Clients) {
-    let out = clients.outgoing(asker.connection);
-    WatchEventRef::Ended { group, end, index, message }.append_frame(out, asker.correlation);
+pub(crate) fn end_watch(
+    requester: Requester,
+    group: u32,
+    end: WatchEnd,
+    index: Index,
+    message: &str,
+    clients: &mut Clients,
+) {
+    let out = clients.outgoing(requester.connection);
+    WatchEventRef::Ended { group, end, index, message }.append_frame(out, requester.correlation);
 }
 
 impl Group {
@@ -171,18 +178,18 @@ impl Group {
     }
 
     /// Whether a connection watches here under this correlation.
-    pub(crate) fn watches(&self, asker: Asker) -> bool {
-        self.watches.watchers.iter().any(|watcher| watcher.asker == asker)
+    pub(crate) fn watches(&self, requester: Requester) -> bool {
+        self.watches.watchers.iter().any(|watcher| watcher.requester == requester)
     }
 
     /// A client wants to hear the changes of this group.
-    pub(crate) fn watch<D: Disk>(&mut self, request: WatchRequest, asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn watch<D: Disk>(&mut self, request: WatchRequest, requester: Requester, io: &mut Io<D>) {
         let group = self.id.0;
         let clients = &mut io.clients;
-        self.watches.watchers.retain(|watcher| clients.takes_more(watcher.asker.connection, 1).is_some());
+        self.watches.watchers.retain(|watcher| clients.takes_more(watcher.requester.connection, 1).is_some());
         let Some(recent) = self.machine.recent().filter(|_| self.serving && self.core.hears_leader()) else {
             let message = "this replica cannot tell how current it is; ask another node, or try again";
-            return end_watch(asker, group, WatchEnd::Unavailable, 0, message, clients);
+            return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
         };
         let next = self.machine.last_applied() + 1;
         let from = if request.from == 0 { next } else { request.from };
@@ -190,23 +197,30 @@ impl Group {
         let Some(place) = place else {
             let first = recent.first_index();
             let message = format!("changes before index {first} of group {group} are no longer kept");
-            return end_watch(asker, group, WatchEnd::Compacted, first, &message, clients);
+            return end_watch(requester, group, WatchEnd::Compacted, first, &message, clients);
         };
-        if !clients.begin_watch(asker.connection) {
+        if !clients.begin_watch(requester.connection) {
             let message = "this shard has reached watches_max, or its user a quarter of that";
-            return end_watch(asker, group, WatchEnd::Overloaded, 0, message, clients);
+            return end_watch(requester, group, WatchEnd::Overloaded, 0, message, clients);
         }
         let prefix = request.prefix.into_boxed_slice();
-        self.watches.watchers.push(Watcher { asker, prefix, place, passed_bytes: 0, is_new: true, is_behind: false });
+        self.watches.watchers.push(Watcher {
+            requester,
+            prefix,
+            place,
+            passed_bytes: 0,
+            is_new: true,
+            is_behind: false,
+        });
         self.watches.unfinished = true;
     }
 
     /// A client does not want to hear more.
-    pub(crate) fn unwatch<D: Disk>(&mut self, asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn unwatch<D: Disk>(&mut self, requester: Requester, io: &mut Io<D>) {
         self.watches.watchers.retain(|watcher| {
-            let stays = watcher.asker != asker;
+            let stays = watcher.requester != requester;
             if !stays {
-                io.clients.end_watch(asker.connection);
+                io.clients.end_watch(requester.connection);
             }
             stays
         });
@@ -271,14 +285,14 @@ impl Group {
     /// Whether somebody watches here who may not any more.
     pub(crate) fn has_denied_watch(&self, clients: &Clients) -> bool {
         let is_denied =
-            |watcher: &Watcher| clients.caller(watcher.asker.connection).check_watch(&watcher.prefix).is_err();
+            |watcher: &Watcher| clients.caller(watcher.requester.connection).check_watch(&watcher.prefix).is_err();
         self.watches.watchers.iter().any(is_denied)
     }
 
     /// Ends the watches of those who may not hear these changes any more.
     pub(crate) fn end_denied_watches<D: Disk>(&mut self, io: &mut Io<D>) {
         self.watches.watchers.retain(|watcher| {
-            let denied = io.clients.caller(watcher.asker.connection).check_watch(&watcher.prefix).err();
+            let denied = io.clients.caller(watcher.requester.connection).check_watch(&watcher.prefix).err();
             if let Some(denied) = &denied {
                 watcher.end(self.id.0, WatchEnd::BadRequest, 0, &denied.to_string(), &mut io.clients);
             }

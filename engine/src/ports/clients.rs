@@ -54,14 +54,14 @@ pub struct ConnectionId {
 
 /// Who asked: a connection and the number it gave its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Asker {
+pub struct Requester {
     /// Where the reply goes.
     pub connection: ConnectionId,
     /// Repeated in the reply's frame header.
     pub correlation: u32,
 }
 
-impl Asker {
+impl Requester {
     /// Whoever needs no answer: replies to it vanish, as to a connection that is closed.
     pub(crate) const NOBODY: Self = Self { connection: ConnectionId { slot: u32::MAX, generation: 0 }, correlation: 0 };
 
@@ -79,7 +79,7 @@ impl Asker {
 #[derive(Debug)]
 pub(crate) struct Held {
     pub(crate) group: GroupId,
-    pub(crate) asker: Asker,
+    pub(crate) requester: Requester,
     pub(crate) request: Vec<u8>,
     /// What the replica had applied when it might have answered. One that was begun anew may have less.
     pub(crate) applied: u64,
@@ -326,17 +326,17 @@ impl Clients {
     }
 
     /// Keeps a read until the next turn, or until its connection takes more if it has enough; `false`: too many wait already.
-    pub(crate) fn hold(&mut self, (group, applied): (GroupId, u64), asker: Asker, request: &[u8]) -> bool {
+    pub(crate) fn hold(&mut self, (group, applied): (GroupId, u64), requester: Requester, request: &[u8]) -> bool {
         let bytes_max = self.outgoing_bytes_max;
-        let Some(client) = self.find(asker.connection) else { return true };
+        let Some(client) = self.find(requester.connection) else { return true };
         let bytes = client.held_bytes + request.len() + HELD_BYTES;
         if bytes > bytes_max {
             return false;
         }
         client.held_bytes = bytes;
-        client.held.push_back(Held { group, asker, request: request.to_vec(), applied });
-        if !self.has_enough(asker.connection) {
-            self.relieve(asker.connection);
+        client.held.push_back(Held { group, requester, request: request.to_vec(), applied });
+        if !self.has_enough(requester.connection) {
+            self.relieve(requester.connection);
         }
         true
     }
@@ -384,27 +384,27 @@ impl Clients {
 
     /// Answers a request in the protocol of its connection.
     #[inline]
-    pub(crate) fn answer(&mut self, asker: Asker, reply: ReplyRef<'_>) {
-        if !self.answer_redis(asker, &reply.outcome) {
-            reply.append_frame(self.outgoing(asker.connection), asker.correlation);
+    pub(crate) fn answer(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+        if !self.answer_redis(requester, &reply.outcome) {
+            reply.append_frame(self.outgoing(requester.connection), requester.correlation);
         }
     }
 
     /// Answers a write, which cannot wait for room as a read can. A long answer beyond the bound is not told: the client
     /// hears that it does not know, and asks for it again under its session.
     #[inline]
-    pub(crate) fn answer_write(&mut self, asker: Asker, reply: ReplyRef<'_>) -> bool {
-        if self.answer_redis(asker, &reply.outcome) {
+    pub(crate) fn answer_write(&mut self, requester: Requester, reply: ReplyRef<'_>) -> bool {
+        if self.answer_redis(requester, &reply.outcome) {
             return true;
         }
         let bytes_max = self.outgoing_bytes_max;
-        let out = self.outgoing(asker.connection);
+        let out = self.outgoing(requester.connection);
         let start = out.len();
-        reply.append_frame(out, asker.correlation);
+        reply.append_frame(out, requester.correlation);
         let is_told = start < bytes_max || out.len() - start <= SHORT_BYTES;
         if !is_told {
             out.truncate(start);
-            ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply }.append_frame(out, asker.correlation);
+            ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply }.append_frame(out, requester.correlation);
         }
         is_told
     }

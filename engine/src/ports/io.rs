@@ -7,7 +7,7 @@ use ringraft_net::wire;
 use ringraft_raft::{EntryId, GroupId, Term};
 use ringraft_wal::{Disk, Wal};
 
-use super::clients::{Asker, Clients};
+use super::clients::{Clients, Requester};
 use super::fatal::Fatal;
 use super::losses::Losses;
 use super::peers::Peers;
@@ -86,39 +86,39 @@ impl<D: Disk> Io<D> {
     }
 
     /// Answers a request that is not done.
-    pub(crate) fn refuse(&mut self, asker: Asker, position: wire::Position, outcome: wire::Outcome) {
+    pub(crate) fn refuse(&mut self, requester: Requester, position: wire::Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
-        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(asker, reply));
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(requester, reply));
     }
 
     /// The same with the next tick, for whoever has to wait anyway.
-    pub(crate) fn refuse_late(&mut self, asker: Asker, position: wire::Position, outcome: wire::Outcome) {
+    pub(crate) fn refuse_late(&mut self, requester: Requester, position: wire::Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
-        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer_late(asker, reply));
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer_late(requester, reply));
     }
 
     /// Answers a request with an outcome that needs no state.
-    pub(crate) fn reply(&mut self, asker: Asker, position: wire::Position, outcome: wire::OutcomeRef<'_>) {
+    pub(crate) fn reply(&mut self, requester: Requester, position: wire::Position, outcome: wire::OutcomeRef<'_>) {
         self.counters.replies += 1;
-        self.clients.answer(asker, wire::ReplyRef { position, outcome, term: 0 });
+        self.clients.answer(requester, wire::ReplyRef { position, outcome, term: 0 });
     }
 
     /// Answers an operator.
-    pub(crate) fn reply_admin(&mut self, asker: Asker, reply: &wire::AdminReply) {
+    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &wire::AdminReply) {
         self.counters.replies += 1;
-        reply.append_frame(self.clients.outgoing(asker.connection), asker.correlation);
+        reply.append_frame(self.clients.outgoing(requester.connection), requester.correlation);
     }
 
     /// Answers a read; the place is the position and the term.
     pub(crate) fn reply_applied(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         (position, term): (wire::Position, Term),
         outcome: Applied<'_>,
     ) {
         self.counters.replies += 1;
         self.counters.reads += 1;
-        self.clients.answer(asker, wire::ReplyRef { position, outcome, term });
+        self.clients.answer(requester, wire::ReplyRef { position, outcome, term });
     }
 }
 
@@ -136,9 +136,14 @@ pub(crate) struct Replies<'a> {
 
 impl Replies<'_> {
     /// Answers a write that was applied; the place is the position and the term of the entry there.
-    pub(crate) fn applied(&mut self, asker: Asker, (position, term): (wire::Position, Term), outcome: Applied<'_>) {
+    pub(crate) fn applied(
+        &mut self,
+        requester: Requester,
+        (position, term): (wire::Position, Term),
+        outcome: Applied<'_>,
+    ) {
         self.counters.replies += 1;
-        let is_told = self.clients.answer_write(asker, wire::ReplyRef { position, outcome, term });
+        let is_told = self.clients.answer_write(requester, wire::ReplyRef { position, outcome, term });
         self.counters.replies_put_off += u64::from(!is_told);
     }
 
@@ -155,12 +160,12 @@ impl Replies<'_> {
     }
 
     /// Answers a request whose entry was replaced by another leader's: it certainly did not happen.
-    pub(crate) fn lost(&mut self, asker: Asker, replaced_by: EntryId) {
+    pub(crate) fn lost(&mut self, requester: Requester, replaced_by: EntryId) {
         self.counters.replies += 1;
         self.tally.reject(Rejection::Replaced);
         self.metrics.tally.reject(Rejection::Replaced);
         let position = wire::Position { group: self.group.0, index: replaced_by.index, position: u32::MAX };
         let outcome = wire::OutcomeRef::NotLeader { group: self.group.0, leader: None };
-        self.clients.answer(asker, wire::ReplyRef { position, outcome, term: 0 });
+        self.clients.answer(requester, wire::ReplyRef { position, outcome, term: 0 });
     }
 }

@@ -26,7 +26,7 @@ use crate::group::Group;
 use crate::group::requests::Proposal;
 use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
-use crate::ports::clients::{Asker, ConnectionId, Held, Path};
+use crate::ports::clients::{ConnectionId, Held, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::state_machine::RESERVED;
 
@@ -40,21 +40,21 @@ impl<D: Disk> Shard<D> {
         parsed: &Frame<'_>,
         path: Path,
     ) {
-        let asker = Asker { connection, correlation: parsed.correlation };
-        if let Err(Refused { reason, outcome }) = self.admit(asker, buffer, parsed, path) {
+        let requester = Requester { connection, correlation: parsed.correlation };
+        if let Err(Refused { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
             let position = Position { group: 0, index: 0, position: u32::MAX };
             self.note_rejected(parsed, reason);
             if let Some(Rejection::Limited) = reason {
-                self.io.refuse_late(asker, position, outcome);
+                self.io.refuse_late(requester, position, outcome);
             } else {
-                self.io.refuse(asker, position, outcome);
+                self.io.refuse(requester, position, outcome);
             }
         }
     }
 
     fn admit(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         buffer: &Rc<ReceiveBuffer>,
         parsed: &Frame<'_>,
         path: Path,
@@ -64,7 +64,7 @@ impl<D: Disk> Shard<D> {
         if request.operations().any(|operation| is_reserved(&operation)) {
             return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
         }
-        self.allow(asker, request, parsed.total_bytes)?; // before anything is told of groups
+        self.allow(requester, request, parsed.total_bytes)?; // before anything is told of groups
         if self.access().is_enforced() && can_be_guessed(request.client.to_native()) {
             return Err(Outcome::SessionExpired.into()); // it was opened before users had rights
         }
@@ -99,21 +99,21 @@ impl<D: Disk> Shard<D> {
                 let io = &mut self.io;
                 io.rounds.read(io.now_us);
                 match (consistency, request.max_staleness_ms()) {
-                    (Consistency::Linearizable, _) => replica.read(parsed.head, asker, io),
-                    (Consistency::Lease, _) => replica.read_leased(parsed.head, asker, io),
-                    (Consistency::Follower, _) => replica.read_here(parsed.head, asker, io),
-                    (Consistency::Stale, None) => replica.read_stale(parsed.head, asker, io),
-                    (Consistency::Stale, Some(bound_ms)) => replica.read_bounded(parsed.head, bound_ms, asker, io),
+                    (Consistency::Linearizable, _) => replica.read(parsed.head, requester, io),
+                    (Consistency::Lease, _) => replica.read_leased(parsed.head, requester, io),
+                    (Consistency::Follower, _) => replica.read_here(parsed.head, requester, io),
+                    (Consistency::Stale, None) => replica.read_stale(parsed.head, requester, io),
+                    (Consistency::Stale, Some(bound_ms)) => replica.read_bounded(parsed.head, bound_ms, requester, io),
                 }
             }
             RequestClass::OpenSession => {
                 let random = self.settings.security.random;
-                replica.request(open_session(group, random.map_or(0, |random| random()), asker, &self.io));
+                replica.request(open_session(group, random.map_or(0, |random| random()), requester, &self.io));
             }
             RequestClass::Write => {
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
                 let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
-                let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), asker, arrived_us);
+                let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
                 let proposal = if is_new { proposal.in_new_form() } else { proposal };
                 if is_command { replica.request_command(proposal) } else { replica.request(proposal) }
             }
@@ -149,8 +149,8 @@ impl<D: Disk> Shard<D> {
     /// Whether the user of a connection may do this, and now. Nothing checks it again later: the log holds only what
     /// was allowed.
     #[inline]
-    fn allow(&mut self, asker: Asker, request: &ArchivedRequest, bytes: usize) -> Result<(), Refused> {
-        let (connection, now_us) = (asker.connection, self.io.now_us);
+    fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), Refused> {
+        let (connection, now_us) = (requester.connection, self.io.now_us);
         let denied = self.io.clients.check(connection, request.operations());
         if let Err(outcome) = denied {
             if let Outcome::BadRequest { message } = &outcome {
@@ -167,15 +167,15 @@ impl<D: Disk> Shard<D> {
 
     /// Answers reads that waited until their connections took more.
     pub(super) fn answer_held(&mut self) {
-        while let Some(Held { group, asker, request, applied }) = self.io.clients.next_held() {
+        while let Some(Held { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
                 Some(replica) if replica.last_applied() >= applied => {
-                    replica.answer_read_now(&request, asker, &mut self.io);
+                    replica.answer_read_now(&request, requester, &mut self.io);
                 }
                 _ => {
                     let message = format!("this node no longer has a replica of group {group}; ask another node");
                     let position = Position { group: group.0, index: 0, position: u32::MAX };
-                    self.io.reply(asker, position, OutcomeRef::Unavailable { message: &message });
+                    self.io.reply(requester, position, OutcomeRef::Unavailable { message: &message });
                 }
             }
         }
@@ -193,56 +193,56 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Takes what an operator asks for.
-    pub(super) fn administrate(&mut self, asker: Asker, request: AdminRequest) {
-        if let Err(denied) = self.check_admin(asker, &request) {
+    pub(super) fn administrate(&mut self, requester: Requester, request: AdminRequest) {
+        if let Err(denied) = self.check_admin(requester, &request) {
             let (why, now_us) = (denied.to_string(), self.io.now_us);
             match change(&request) {
                 Some(action) => {
-                    self.io.clients.note_denied_as(asker.connection, ("change", &action), &why, now_us);
+                    self.io.clients.note_denied_as(requester.connection, ("change", &action), &why, now_us);
                 }
-                None => self.io.clients.note_denied(asker.connection, "see the state of the cluster", &why, now_us),
+                None => self.io.clients.note_denied(requester.connection, "see the state of the cluster", &why, now_us),
             }
             let reply = AdminReply::Refused { code: AdminRefusal::NotAllowed, message: denied.to_string() };
-            return self.io.reply_admin(asker, &reply);
+            return self.io.reply_admin(requester, &reply);
         }
         if !matches!(request, AdminRequest::SetAccess { .. }) {
-            self.io.clients.note_operator(asker.connection, &request); // the leader tells what becomes of the users
+            self.io.clients.note_operator(requester.connection, &request); // the leader tells what becomes of the users
         }
         match request {
-            AdminRequest::Access => self.administrate_access(None, asker),
-            AdminRequest::SetAccess { text } => self.administrate_access(Some(text), asker),
+            AdminRequest::Access => self.administrate_access(None, requester),
+            AdminRequest::SetAccess { text } => self.administrate_access(Some(text), requester),
             AdminRequest::Transfer { group, to } => {
                 let is_known = to == 0 || self.settings.topology.node(NodeId(to)).is_some();
-                self.ask_replica(group, is_known.then_some(to).ok_or(to), asker, |replica, io| {
-                    replica.transfer(to, asker, io);
+                self.ask_replica(group, is_known.then_some(to).ok_or(to), requester, |replica, io| {
+                    replica.transfer(to, requester, io);
                 });
             }
             AdminRequest::Snapshot { group } => {
-                self.ask_replica(group, Ok(0), asker, |replica, io| replica.take_for(None, asker, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| replica.take_for(None, requester, io));
             }
             AdminRequest::ReadSnapshot { group, index: 0, offset } => {
-                self.ask_replica(group, Ok(0), asker, |replica, io| replica.take_for(Some(offset), asker, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| replica.take_for(Some(offset), requester, io));
             }
             AdminRequest::ReadSnapshot { group, index, offset } => {
-                self.ask_replica(group, Ok(0), asker, |replica, io| replica.read_for(index, offset, asker, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| replica.read_for(index, offset, requester, io));
             }
             AdminRequest::Topology => {
                 let reply = self.topology_reply();
-                self.io.reply_admin(asker, &reply);
+                self.io.reply_admin(requester, &reply);
             }
-            AdminRequest::Reload => self.ask_reload(asker),
+            AdminRequest::Reload => self.ask_reload(requester),
             AdminRequest::Times => {
                 let reply =
                     AdminReply::Times { node: self.settings.node.0, entries: self.io.metrics.timeline.entries() };
-                self.io.reply_admin(asker, &reply);
+                self.io.reply_admin(requester, &reply);
             }
             AdminRequest::AddNode { node, addresses, instance } => {
-                self.change_nodes(Change::Add { node: NodeId(node), addresses, instance }, asker);
+                self.change_nodes(Change::Add { node: NodeId(node), addresses, instance }, requester);
             }
-            AdminRequest::RemoveNode { node } => self.change_nodes(Change::Remove { node: NodeId(node) }, asker),
+            AdminRequest::RemoveNode { node } => self.change_nodes(Change::Remove { node: NodeId(node) }, requester),
             AdminRequest::ReplaceNode { old, node, addresses, instance } => {
                 let (old, node) = (NodeId(old), NodeId(node));
-                self.change_nodes(Change::Replace { old, node, addresses, instance }, asker);
+                self.change_nodes(Change::Replace { old, node, addresses, instance }, requester);
             }
         }
     }
@@ -252,7 +252,7 @@ impl<D: Disk> Shard<D> {
         &mut self,
         group: u32,
         node: Result<u64, u64>,
-        asker: Asker,
+        requester: Requester,
         ask: impl FnOnce(&mut Group, &mut Io<D>),
     ) {
         let refused = |code, message| Err(AdminReply::Refused { code, message });
@@ -270,8 +270,8 @@ impl<D: Disk> Shard<D> {
         let leader = lives_here.is_ok().then(|| self.leader_hint(GroupId(group))).flatten();
         match (lives_here, self.groups.get_mut(GroupId(group))) {
             (Ok(()), Some(replica)) => ask(replica, &mut self.io),
-            (Ok(()), None) => self.io.reply_admin(asker, &AdminReply::NotLeader { group, leader }),
-            (Err(reply), _) => self.io.reply_admin(asker, &reply),
+            (Ok(()), None) => self.io.reply_admin(requester, &AdminReply::NotLeader { group, leader }),
+            (Err(reply), _) => self.io.reply_admin(requester, &reply),
         }
     }
 
@@ -284,11 +284,11 @@ impl<D: Disk> Shard<D> {
 }
 
 /// What a client that opens a session gets written to the log: nothing in it is his but the group.
-fn open_session<D: Disk>(group: GroupId, salt: u64, asker: Asker, io: &Io<D>) -> Proposal {
+fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
     let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
     append_open_session(group.0, salt, &mut bytes);
     buffer.extend(&bytes);
-    Proposal::new(Rc::new(buffer), 0, bytes.len(), asker, io.rounds.unread_since_us(io.now_us))
+    Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, io.rounds.unread_since_us(io.now_us))
 }
 
 /// A stopping node takes no requests: they go to the next leader as soon as it is known.

@@ -15,7 +15,7 @@ use ringraft_wal::Disk;
 
 use super::Shard;
 use super::board::{NodeBoard, Reloaded};
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
 
 /// A shard's part in a reading of the configuration.
@@ -23,20 +23,20 @@ use crate::ports::settings::LiveSettings;
 pub(super) struct Reloads {
     taken: Option<Arc<LiveSettings>>,
     /// Who asked, and the number of the question once the board has it.
-    askers: Vec<(Asker, Option<u64>)>,
+    requesters: Vec<(Requester, Option<u64>)>,
 }
 
 /// Operators that may wait in one shard.
-const ASKERS_MAX: usize = 64;
+const REQUESTERS_MAX: usize = 64;
 
 impl<D: Disk> Shard<D> {
     /// An operator wants the configuration read again.
-    pub(super) fn ask_reload(&mut self, asker: Asker) {
-        if self.reloads.askers.len() < ASKERS_MAX {
-            return self.reloads.askers.push((asker, None));
+    pub(super) fn ask_reload(&mut self, requester: Requester) {
+        if self.reloads.requesters.len() < REQUESTERS_MAX {
+            return self.reloads.requesters.push((requester, None));
         }
         let message = String::from("too many requests of this kind are waiting; try again later");
-        self.io.reply_admin(asker, &AdminReply::Refused { code: AdminRefusal::Pending, message });
+        self.io.reply_admin(requester, &AdminReply::Refused { code: AdminRefusal::Pending, message });
     }
 
     /// Takes new settings and answers operators, after a tick.
@@ -48,11 +48,11 @@ impl<D: Disk> Shard<D> {
             self.take_live(&live);
             self.reloads.taken = Some(live);
         }
-        for (asker, asked) in std::mem::take(&mut self.reloads.askers) {
+        for (requester, asked) in std::mem::take(&mut self.reloads.requesters) {
             let asked = asked.unwrap_or_else(|| board.ask_for_reload());
             match board.reload_outcome(asked) {
-                Some(outcome) => self.io.reply_admin(asker, &reply(&outcome)),
-                None => self.reloads.askers.push((asker, Some(asked))),
+                Some(outcome) => self.io.reply_admin(requester, &reply(&outcome)),
+                None => self.reloads.requesters.push((requester, Some(asked))),
             }
         }
     }

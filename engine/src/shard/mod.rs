@@ -48,7 +48,7 @@ use self::status::error_json;
 use crate::group::Group;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::Recorder;
-use crate::ports::clients::{Asker, Clients, ConnectionId, Path};
+use crate::ports::clients::{Clients, ConnectionId, Path, Requester};
 use crate::ports::convert::{self, Append};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Budget, Io, Now};
@@ -296,16 +296,16 @@ impl<D: Disk> Shard<D> {
             }
             FrameKind::Admin => {
                 let request = wire::view_admin_request(parsed.head).map_err(|error| error.to_string())?;
-                self.administrate(Asker { connection, correlation: parsed.correlation }, request);
+                self.administrate(Requester { connection, correlation: parsed.correlation }, request);
                 Ok(())
             }
             FrameKind::Watch => {
                 let request = wire::view_watch_request(parsed.head).map_err(|error| error.to_string())?;
-                self.watch(Asker { connection, correlation: parsed.correlation }, request);
+                self.watch(Requester { connection, correlation: parsed.correlation }, request);
                 Ok(())
             }
             FrameKind::Unwatch => {
-                self.unwatch(Asker { connection, correlation: parsed.correlation });
+                self.unwatch(Requester { connection, correlation: parsed.correlation });
                 Ok(())
             }
             FrameKind::Goodbye => Err(String::from("the client said goodbye")),

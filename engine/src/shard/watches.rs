@@ -10,18 +10,18 @@ use ringraft_wal::Disk;
 use super::Shard;
 use super::admission::RESERVED_MESSAGE;
 use crate::group::watches::end_watch;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::state_machine::RESERVED;
 
 impl<D: Disk> Shard<D> {
     /// Takes a client's wish to hear the changes of a group.
-    pub(super) fn watch(&mut self, asker: Asker, request: WatchRequest) {
+    pub(super) fn watch(&mut self, requester: Requester, request: WatchRequest) {
         let group = GroupId(request.group);
-        let may_watch = self.io.clients.caller(asker.connection).check_watch(&request.prefix);
+        let may_watch = self.io.clients.caller(requester.connection).check_watch(&request.prefix);
         if let Err(denied) = &may_watch {
-            self.io.clients.note_denied(asker.connection, "watch", &denied.to_string(), self.io.now_us);
+            self.io.clients.note_denied(requester.connection, "watch", &denied.to_string(), self.io.now_us);
         }
-        let mut end = |end, message: &str| end_watch(asker, group.0, end, 0, message, &mut self.io.clients);
+        let mut end = |end, message: &str| end_watch(requester, group.0, end, 0, message, &mut self.io.clients);
         if group.0 >= self.settings.groups {
             let message = format!("there is no group {group}; groups are 0 to {}", self.settings.groups - 1);
             return end(WatchEnd::BadRequest, &message);
@@ -37,16 +37,16 @@ impl<D: Disk> Shard<D> {
             return end(WatchEnd::Unavailable, "this node is stopping; ask another node");
         }
         match self.groups.get_mut(group) {
-            Some(replica) => replica.watch(request, asker, &mut self.io),
+            Some(replica) => replica.watch(request, requester, &mut self.io),
             None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
         }
     }
 
     /// Ends a watch, if there is one.
-    pub(super) fn unwatch(&mut self, asker: Asker) {
-        let group = self.groups.iter().find(|group| group.watches(asker)).map(|group| group.id());
+    pub(super) fn unwatch(&mut self, requester: Requester) {
+        let group = self.groups.iter().find(|group| group.watches(requester)).map(|group| group.id());
         if let Some(replica) = group.and_then(|group| self.groups.get_mut(group)) {
-            replica.unwatch(asker, &mut self.io);
+            replica.unwatch(requester, &mut self.io);
         }
     }
 }

@@ -26,7 +26,7 @@ use self::plan::{Step, Target, next_step};
 use super::Group;
 use super::ordering::Input;
 use super::requests::Proposal;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Io, Proposed};
 use crate::state_machine::TOPOLOGY_KEY;
@@ -157,10 +157,10 @@ impl Group {
     /// Writes into the log that this leader acts on a newer topology: the leaders after it do not fall back behind that. Group 0
     /// holds the topology itself.
     fn act_on<D: Disk>(&mut self, epoch: u64, io: &Io<D>) {
-        if self.has_taken_over() && self.id != CONTROL_GROUP && !self.holds_write_of(Asker::EPOCH) {
+        if self.has_taken_over() && self.id != CONTROL_GROUP && !self.holds_write_of(Requester::EPOCH) {
             let (key, expected, value) = (TOPOLOGY_KEY, self.value(TOPOLOGY_KEY), Topology::mention(epoch));
             let write = OperationRef::CompareAndSet { key, expected, value: &value };
-            let proposal = Proposal::own(write, Asker::EPOCH, io.now_us);
+            let proposal = Proposal::own(write, Requester::EPOCH, io.now_us);
             self.request(proposal);
         }
     }

@@ -163,7 +163,7 @@ impl Group {
         self.snapshots.pause_ticks = self.snapshots.pause_ticks.saturating_sub(1);
         self.give_up_streams(io);
         self.install_received(io);
-        self.tick_askers(io);
+        self.tick_requesters(io);
         self.tick_readers(io);
         self.remove_old_snapshots(io);
         self.compact_kept(io);
@@ -245,7 +245,7 @@ impl Group {
     /// The replica is given up: nothing of its snapshots goes on. Returns the indexes of the finished ones.
     pub(super) fn close_snapshots<D: Disk>(&mut self, io: &mut Io<D>) -> Vec<u64> {
         self.stop_sending(None, io);
-        self.close_askers(io);
+        self.close_requesters(io);
         self.close_readers(io);
         self.give_up_taking(io);
         self.drop_received(io);

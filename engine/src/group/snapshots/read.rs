@@ -8,7 +8,7 @@ use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_wal::{Disk, Done, SnapshotDone, SnapshotName, Ticket};
 
 use super::super::Group;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::ports::io::Io;
 
 /// Operators that may read snapshots of one group at once.
@@ -23,7 +23,7 @@ const PIECE_BYTES: u64 = 256 << 10;
 /// Somebody who reads a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Reader {
-    asker: Asker,
+    requester: Requester,
     index: u64,
     file_bytes: u64,
     offset: u64,
@@ -52,9 +52,9 @@ impl Reader {
 
 impl Group {
     /// Reads a piece of a snapshot to an operator.
-    pub(crate) fn read_for<D: Disk>(&mut self, index: u64, offset: u64, asker: Asker, io: &mut Io<D>) {
+    pub(crate) fn read_for<D: Disk>(&mut self, index: u64, offset: u64, requester: Requester, io: &mut Io<D>) {
         let group = self.id.0;
-        let is_his = |reader: &Reader| reader.asker.connection == asker.connection;
+        let is_his = |reader: &Reader| reader.requester.connection == requester.connection;
         let known = self.snapshots.readers.iter().position(|reader| is_his(reader) && !reader.waits());
         let known = known.map(|place| self.snapshots.readers.swap_remove(place)).filter(|known| known.index == index);
         let marked = io.wal.snapshot_marks(group).iter().find(|mark| mark.index == index).map(|mark| mark.file_bytes);
@@ -76,13 +76,13 @@ impl Group {
             }
             Some(file_bytes) => {
                 let ticks_left = self.snapshots.settings.patience_ticks.saturating_mul(PATIENCE_TIMES);
-                let reader = Reader { asker, index, file_bytes, offset, stage: Stage::Asked, ticks_left };
+                let reader = Reader { requester, index, file_bytes, offset, stage: Stage::Asked, ticks_left };
                 self.snapshots.readers.push(reader);
                 None
             }
         };
         match refusal {
-            Some((code, message)) => io.reply_admin(asker, &AdminReply::Refused { code, message }),
+            Some((code, message)) => io.reply_admin(requester, &AdminReply::Refused { code, message }),
             None => self.continue_reading(io),
         }
     }
@@ -109,11 +109,11 @@ impl Group {
         let group = self.id.0;
         let reads = |reader: &Reader| reader.stage == Stage::Reading(done.ticket);
         let Some(place) = self.snapshots.readers.iter().position(reads) else { return };
-        let Reader { asker, index, offset, file_bytes, .. } = self.snapshots.readers[place];
+        let Reader { requester, index, offset, file_bytes, .. } = self.snapshots.readers[place];
         if let Ok(Done::Read(buffer)) = &done.result {
             let bytes = buffer.as_ref().to_vec();
             let is_last = offset + bytes.len() as u64 >= file_bytes;
-            io.reply_admin(asker, &AdminReply::SnapshotPiece { file_bytes, bytes });
+            io.reply_admin(requester, &AdminReply::SnapshotPiece { file_bytes, bytes });
             let reader = &mut self.snapshots.readers[place];
             reader.stage = Stage::Answered;
             if is_last {
@@ -121,7 +121,7 @@ impl Group {
             }
         } else {
             let message = format!("this node cannot read snapshot {index} of group {group}; see its log");
-            io.reply_admin(asker, &AdminReply::Refused { code: AdminRefusal::Failed, message });
+            io.reply_admin(requester, &AdminReply::Refused { code: AdminRefusal::Failed, message });
             self.snapshots.readers.swap_remove(place);
         }
     }
@@ -130,7 +130,7 @@ impl Group {
     pub(super) fn tick_readers<D: Disk>(&mut self, io: &Io<D>) {
         self.snapshots.readers.retain_mut(|reader| {
             reader.ticks_left = reader.ticks_left.saturating_sub(1);
-            reader.waits() || reader.ticks_left > 0 && io.clients.is_open(reader.asker.connection)
+            reader.waits() || reader.ticks_left > 0 && io.clients.is_open(reader.requester.connection)
         });
     }
 
@@ -138,7 +138,7 @@ impl Group {
     pub(super) fn close_readers<D: Disk>(&mut self, io: &mut Io<D>) {
         for reader in std::mem::take(&mut self.snapshots.readers).into_iter().filter(Reader::waits) {
             let message = format!("the replica of group {} was given up", self.id);
-            io.reply_admin(reader.asker, &AdminReply::Refused { code: AdminRefusal::Failed, message });
+            io.reply_admin(reader.requester, &AdminReply::Refused { code: AdminRefusal::Failed, message });
         }
     }
 }

@@ -23,7 +23,7 @@ use self::gathered::Gathered;
 pub(crate) use self::gathered::{Cursor, Then, Whole};
 pub(crate) use self::kept::Transaction;
 pub(crate) use self::running::Running;
-use super::{Asker, Client, Clients, ConnectionId};
+use super::{Client, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
 const PLACES_MAX: usize = 4_096;
@@ -323,22 +323,22 @@ impl Clients {
 
     /// Answers a request if its client speaks the Redis protocol; whether it does.
     #[inline]
-    pub(super) fn answer_redis(&mut self, asker: Asker, outcome: &OutcomeRef<'_>) -> bool {
-        self.speaks_redis(asker.connection)
-            && self.with_redis(asker.connection, |redis, out| redis.answer(asker.correlation, outcome, out))
+    pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
+        self.speaks_redis(requester.connection)
+            && self.with_redis(requester.connection, |redis, out| redis.answer(requester.correlation, outcome, out))
     }
 
     /// Answers a request with the next tick.
-    pub(crate) fn answer_late(&mut self, asker: Asker, reply: ReplyRef<'_>) {
-        if !self.speaks_redis(asker.connection) {
-            reply.append_frame(self.late(asker.connection), asker.correlation);
+    pub(crate) fn answer_late(&mut self, requester: Requester, reply: ReplyRef<'_>) {
+        if !self.speaks_redis(requester.connection) {
+            reply.append_frame(self.late(requester.connection), requester.correlation);
             return;
         }
         let mut bytes = Vec::new();
-        let Some(redis) = self.redis(asker.connection) else { return };
-        redis.answer(asker.correlation, &reply.outcome, &mut bytes);
+        let Some(redis) = self.redis(requester.connection) else { return };
+        redis.answer(requester.correlation, &reply.outcome, &mut bytes);
         if !bytes.is_empty() {
-            self.late(asker.connection).extend_from_slice(&bytes);
+            self.late(requester.connection).extend_from_slice(&bytes);
         }
     }
 
@@ -379,10 +379,13 @@ mod tests {
         let redis = clients.redis(id).expect("it does");
         let numbers: Vec<_> = (0..3).filter_map(|group| begin(redis, group, Class::Write)).collect();
         clients.reply_redis(id, b"+PONG\r\n".to_vec());
-        let asker = |place: usize| Asker { connection: id, correlation: numbers[place] };
-        assert!(clients.answer_redis(asker(1), &OutcomeRef::OutcomeUnknown) && clients.answer_redis(asker(2), &DONE));
+        let requester = |place: usize| Requester { connection: id, correlation: numbers[place] };
+        assert!(
+            clients.answer_redis(requester(1), &OutcomeRef::OutcomeUnknown)
+                && clients.answer_redis(requester(2), &DONE)
+        );
         assert!(clients.outgoing(id).is_empty(), "the first one is not answered");
-        assert!(clients.answer_redis(asker(0), &DONE) && clients.answer_redis(asker(0), &DONE), "once only");
+        assert!(clients.answer_redis(requester(0), &DONE) && clients.answer_redis(requester(0), &DONE), "once only");
         let sent = String::from_utf8(std::mem::take(clients.outgoing(id))).unwrap();
         let first_words: Vec<_> = sent.lines().map(|line| line.split(' ').next().unwrap()).collect();
         assert_eq!(first_words, ["+OK", "-TIMEOUT", "+OK", "+PONG"]);

@@ -25,11 +25,11 @@ fn long_answers_are_spread_over_turns() {
     answer(&mut clients, greedy, SLICE_BYTES);
     assert!(clients.ended_slice() && clients.has_enough(greedy) && !clients.is_full(greedy));
     for connection in [greedy, other] {
-        assert!(clients.hold((GroupId(0), 1), Asker { connection, correlation: 7 }, b"read"));
+        assert!(clients.hold((GroupId(0), 1), Requester { connection, correlation: 7 }, b"read"));
     }
     assert!(clients.next_held().is_none() && clients.has_relieved(), "not in this turn, but soon");
     clients.begin_slice();
-    let held: Vec<_> = std::iter::from_fn(|| clients.next_held()).map(|held| held.asker.connection).collect();
+    let held: Vec<_> = std::iter::from_fn(|| clients.next_held()).map(|held| held.requester.connection).collect();
     assert_eq!(held, [other]);
     assert!(!clients.has_relieved(), "the other has enough to send");
     assert!(clients.take_outgoing(greedy, &mut Vec::new()) && clients.next_held().is_some());
@@ -41,17 +41,18 @@ fn connections_take_turns_at_long_answers() {
     let many: Vec<_> = (0..3).map(|_| clients.open().expect("room")).collect();
     answer(&mut clients, many[0], SLICE_BYTES);
     for correlation in 0..2 {
-        many.iter().for_each(|id| _ = clients.hold((GroupId(0), 1), Asker { connection: *id, correlation }, b"read"));
+        many.iter()
+            .for_each(|id| _ = clients.hold((GroupId(0), 1), Requester { connection: *id, correlation }, b"read"));
     }
     assert!(clients.take_outgoing(many[0], &mut Vec::new()));
     let mut answered = Vec::new();
     for _ in 0..3 {
         clients.begin_slice();
         let held = clients.next_held().expect("there is more");
-        answered.push(held.asker.connection);
-        answer(&mut clients, held.asker.connection, SLICE_BYTES);
+        answered.push(held.requester.connection);
+        answer(&mut clients, held.requester.connection, SLICE_BYTES);
         assert!(clients.next_held().is_none(), "that was a whole turn's");
-        assert!(clients.take_outgoing(held.asker.connection, &mut Vec::new()));
+        assert!(clients.take_outgoing(held.requester.connection, &mut Vec::new()));
     }
     answered.sort_unstable_by_key(|id| id.slot);
     assert_eq!(answered, many, "nobody waits while another one gets two");
@@ -127,16 +128,18 @@ fn a_connection_that_does_not_read_is_closed() {
 fn reads_wait_for_room_within_a_bound_and_end_with_their_connection() {
     let mut clients = Clients::new(4, 200, 1);
     let (id, other) = (clients.open().expect("room"), clients.open().expect("room"));
-    let asker = |connection, correlation| Asker { connection, correlation };
+    let requester = |connection, correlation| Requester { connection, correlation };
     clients.outgoing(id).extend_from_slice(&[0; 200]);
     assert!(clients.is_full(id) && !clients.is_full(other));
-    assert!(clients.hold((GroupId(1), 0), asker(id, 1), b"a") && clients.hold((GroupId(2), 0), asker(id, 2), b"b"));
-    assert!(!clients.hold((GroupId(1), 0), asker(id, 3), &[0; 20]), "as many bytes wait as may");
+    assert!(
+        clients.hold((GroupId(1), 0), requester(id, 1), b"a") && clients.hold((GroupId(2), 0), requester(id, 2), b"b")
+    );
+    assert!(!clients.hold((GroupId(1), 0), requester(id, 3), &[0; 20]), "as many bytes wait as may");
     assert!(clients.next_held().is_none() && !clients.has_relieved(), "nothing was taken yet");
     let mut bytes = Vec::new();
     assert!(clients.take_outgoing(id, &mut bytes) && clients.has_relieved());
     let held = clients.next_held().expect("there is room");
-    assert_eq!((held.group, held.asker.correlation, held.request), (GroupId(1), 1, b"a".to_vec()));
+    assert_eq!((held.group, held.requester.correlation, held.request), (GroupId(1), 1, b"a".to_vec()));
     clients.outgoing(id).extend_from_slice(&[0; 200]);
     assert!(clients.next_held().is_none(), "it is full again");
     clients.close(id);
@@ -153,7 +156,7 @@ fn a_long_answer_to_a_write_beyond_the_bound_is_asked_for_again() {
         let value = vec![7; bytes];
         let current = [ringraft_net::wire::OperationResultRef::Compared { swapped: false, current: Some(&value) }];
         let reply = ReplyRef { position, outcome: OutcomeRef::Done(&current), term: 4 };
-        clients.answer_write(Asker { connection, correlation: 1 }, reply)
+        clients.answer_write(Requester { connection, correlation: 1 }, reply)
     };
     assert_eq!([2_000, 2_000, 2_000, 100].map(&mut told), [true, true, false, true]);
     assert!(clients.outgoing(connection).len() < 5_000);

@@ -23,7 +23,7 @@ use ringraft_wal::Disk;
 use super::super::Shard;
 use super::super::board::NodeBoard;
 use crate::group::Group;
-use crate::ports::clients::{Asker, ConnectionId};
+use crate::ports::clients::{ConnectionId, Requester};
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
 
@@ -57,7 +57,7 @@ pub(super) struct Users {
 /// An operator waits for another document.
 #[derive(Debug)]
 struct PendingChange {
-    asker: Asker,
+    requester: Requester,
     before: Option<Vec<u8>>,
     text: Vec<u8>,
     ticks_left: u32,
@@ -124,7 +124,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Whether a client may ask for this.
-    pub(in crate::shard) fn check_admin(&self, asker: Asker, request: &AdminRequest) -> Result<(), Denied> {
+    pub(in crate::shard) fn check_admin(&self, requester: Requester, request: &AdminRequest) -> Result<(), Denied> {
         let right = match request {
             AdminRequest::Topology | AdminRequest::Times => ClusterRight::Status,
             AdminRequest::Transfer { .. } | AdminRequest::Snapshot { .. } | AdminRequest::Reload => {
@@ -136,11 +136,11 @@ impl<D: Disk> Shard<D> {
             AdminRequest::Access | AdminRequest::SetAccess { .. } => ClusterRight::Access,
             AdminRequest::ReadSnapshot { .. } => ClusterRight::Backup,
         };
-        self.io.clients.caller(asker.connection).check_cluster(right)
+        self.io.clients.caller(requester.connection).check_cluster(right)
     }
 
     /// An operator wants to see the users, or has others in their place.
-    pub(in crate::shard) fn administrate_access(&mut self, next: Option<String>, asker: Asker) {
+    pub(in crate::shard) fn administrate_access(&mut self, next: Option<String>, requester: Requester) {
         let group = CONTROL_GROUP.0;
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over) && !self.stopping;
         let reply = if self.settings.shard != 0 {
@@ -148,14 +148,14 @@ impl<D: Disk> Shard<D> {
         } else if !leads || self.control.users.read_at.is_none() {
             AdminReply::NotLeader { group, leader: self.leader_hint(CONTROL_GROUP) }
         } else if let Some(text) = next {
-            match self.begin_change(text, asker) {
+            match self.begin_change(text, requester) {
                 Ok(()) => return,
                 Err((code, message)) => AdminReply::Refused { code, message },
             }
         } else {
             self.access_reply()
         };
-        self.io.reply_admin(asker, &reply);
+        self.io.reply_admin(requester, &reply);
     }
 
     fn access_reply(&self) -> AdminReply {
@@ -163,15 +163,17 @@ impl<D: Disk> Shard<D> {
         AdminReply::Access { text: stored.map_or_else(|| Document::default().encode(), String::from) }
     }
 
-    fn begin_change(&mut self, text: String, asker: Asker) -> Result<(), (AdminRefusal, String)> {
+    fn begin_change(&mut self, text: String, requester: Requester) -> Result<(), (AdminRefusal, String)> {
         let not_allowed = |message: String| (AdminRefusal::NotAllowed, message);
         let control = self.groups.get(CONTROL_GROUP);
-        if self.control.users.change.is_some() || control.is_some_and(|replica| replica.holds_write_of(Asker::USERS)) {
+        if self.control.users.change.is_some()
+            || control.is_some_and(|replica| replica.holds_write_of(Requester::USERS))
+        {
             let message = "another change of the users is in progress; try again later";
             return Err((AdminRefusal::Pending, String::from(message)));
         }
         if self.control.users.stored.as_deref() == Some(text.as_bytes()) {
-            self.io.reply_admin(asker, &AdminReply::Access { text }); // it was asked for before
+            self.io.reply_admin(requester, &AdminReply::Access { text }); // it was asked for before
             return Ok(());
         }
         let next = Document::decode(text.as_bytes()).map_err(|error| not_allowed(error.to_string()))?;
@@ -185,22 +187,22 @@ impl<D: Disk> Shard<D> {
             let message = "without certificates nobody can tell who a user is: set tls = require on every node first";
             return Err(not_allowed(String::from(message)));
         }
-        self.check_author(&text, asker).map_err(not_allowed)?;
+        self.check_author(&text, requester).map_err(not_allowed)?;
         if text.len() > self.settings.limits.value_bytes_max as usize {
             let message = "the users and roles would be longer than value_bytes_max: remove some first";
             return Err(not_allowed(String::from(message)));
         }
-        self.io.clients.note_done(asker.connection, changes(&known, &next));
-        self.write_control_key(Asker::USERS, ACCESS_KEY, before.as_deref(), text.as_bytes());
+        self.io.clients.note_done(requester.connection, changes(&known, &next));
+        self.write_control_key(Requester::USERS, ACCESS_KEY, before.as_deref(), text.as_bytes());
         let ticks_left = CHANGE_REPORTS * self.settings.report_ticks.max(1);
-        self.control.users.change = Some(PendingChange { asker, before, text: text.into_bytes(), ticks_left });
+        self.control.users.change = Some(PendingChange { requester, before, text: text.into_bytes(), ticks_left });
         Ok(())
     }
 
     /// Nobody locks himself out.
-    fn check_author(&self, text: &str, asker: Asker) -> Result<(), String> {
+    fn check_author(&self, text: &str, requester: Requester) -> Result<(), String> {
         let next = Access::read(text.as_bytes(), self.settings.security.cluster);
-        let caller = next.caller(self.io.clients.names(asker.connection));
+        let caller = next.caller(self.io.clients.names(requester.connection));
         if caller.is_ok_and(|caller| caller.check_cluster(ClusterRight::Access).is_ok()) {
             return Ok(());
         }
@@ -214,7 +216,7 @@ impl<D: Disk> Shard<D> {
     pub(super) fn settle_access(&mut self) {
         let Some(change) = &mut self.control.users.change else { return };
         change.ticks_left = change.ticks_left.saturating_sub(1);
-        let (stored, asker) = (&self.control.users.stored, change.asker);
+        let (stored, requester) = (&self.control.users.stored, change.requester);
         let refused = |code, message: &str| AdminReply::Refused { code, message: String::from(message) };
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(Group::is_leader) && !self.stopping;
         let reply = if stored.as_ref() == Some(&change.text) {
@@ -228,6 +230,6 @@ impl<D: Disk> Shard<D> {
             return;
         };
         self.control.users.change = None;
-        self.io.reply_admin(asker, &reply);
+        self.io.reply_admin(requester, &reply);
     }
 }

@@ -20,7 +20,7 @@ use super::super::Shard;
 use super::super::board::{LedGroup, NodeBoard};
 use crate::group::Group;
 use crate::group::requests::Proposal;
-use crate::ports::clients::Asker;
+use crate::ports::clients::Requester;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan};
 
@@ -57,7 +57,7 @@ impl Change {
 
 #[derive(Debug)]
 struct PendingChange {
-    asker: Asker,
+    requester: Requester,
     change: Change,
     /// From when on this leader is to know that it leads.
     since: Option<ReadContext>,
@@ -83,7 +83,7 @@ struct Write {
 
 impl<D: Disk> Shard<D> {
     /// An operator wants the nodes changed.
-    pub(in crate::shard) fn change_nodes(&mut self, change: Change, asker: Asker) {
+    pub(in crate::shard) fn change_nodes(&mut self, change: Change, requester: Requester) {
         let group = CONTROL_GROUP.0;
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader()) && !self.stopping;
         let reply = if self.settings.shard != 0 {
@@ -98,14 +98,14 @@ impl<D: Disk> Shard<D> {
         } else {
             let ticks_left = CHANGE_REPORTS * self.settings.report_ticks.max(1);
             return self.control.lead.changes.push_back(PendingChange {
-                asker,
+                requester,
                 change,
                 since: None,
                 ticks_left,
                 is_written: false,
             });
         };
-        self.io.reply_admin(asker, &reply);
+        self.io.reply_admin(requester, &reply);
     }
 
     /// Why a member is not taken over with another data directory than it was met with.
@@ -161,7 +161,7 @@ impl<D: Disk> Shard<D> {
         if write.ticks_left == 0 {
             write.ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
             let control = self.groups.get(CONTROL_GROUP);
-            if control.is_some_and(|replica| replica.holds_write_of(Asker::NOBODY)) {
+            if control.is_some_and(|replica| replica.holds_write_of(Requester::NOBODY)) {
                 return;
             }
             self.control.lead.write = None;
@@ -199,7 +199,7 @@ impl<D: Disk> Shard<D> {
                     continue;
                 }
             };
-            self.io.reply_admin(pending.asker, &reply);
+            self.io.reply_admin(pending.requester, &reply);
         }
     }
 
@@ -218,7 +218,7 @@ impl<D: Disk> Shard<D> {
             } else {
                 AdminReply::NotLeader { group: CONTROL_GROUP.0, leader }
             };
-            self.io.reply_admin(pending.asker, &reply);
+            self.io.reply_admin(pending.requester, &reply);
         }
     }
 
@@ -248,16 +248,16 @@ impl<D: Disk> Shard<D> {
             return; // a change is refused before; a plan adds no more than a few digits
         }
         let before = self.control.stored.clone();
-        self.write_control_key(Asker::NOBODY, TOPOLOGY_KEY, before.as_deref(), &value);
+        self.write_control_key(Requester::NOBODY, TOPOLOGY_KEY, before.as_deref(), &value);
         let ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
         self.control.lead.write = Some(Write { before, ticks_left });
     }
 
     /// Proposes the value of a key of the cluster's own, in the place of the one that it has. Nobody waits for the answer.
-    pub(super) fn write_control_key(&mut self, asker: Asker, key: &[u8], before: Option<&[u8]>, value: &[u8]) {
+    pub(super) fn write_control_key(&mut self, requester: Requester, key: &[u8], before: Option<&[u8]>, value: &[u8]) {
         let operation = OperationRef::CompareAndSet { key, expected: before, value };
         if let Some(replica) = self.groups.get_mut(CONTROL_GROUP) {
-            replica.request(Proposal::own(operation, asker, self.io.now_us));
+            replica.request(Proposal::own(operation, requester, self.io.now_us));
         }
     }
 }

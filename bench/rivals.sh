@@ -24,13 +24,13 @@ valkey_port=${VALKEY_PORT:-26380}
 valkey_server=${VALKEY_SERVER:-valkey-server}
 patience=${PATIENCE:-10}
 
-# What is in DIR/pids: process id, when it began, port. Id and beginning together name one process: the id alone may have
-# been given to another since.
+# Each line of DIR/pids holds process id, start time and port. Id and start time together identify a process: the id alone
+# may have been reused.
 record() {
     echo "$1 $(began "$1") $2" >>"$dir/pids"
 }
 
-# When a process began, in ticks since the machine did; nothing: there is none.
+# Prints the start time of a process in ticks since boot, or nothing if there is no such process.
 began() {
     sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20
 }
@@ -115,7 +115,7 @@ is_there() {
     command -v "$1" >/dev/null || { echo "rivals.sh: $1 is not installed" >&2; return 1; }
 }
 
-# end PID BEGAN: ends a process and waits until it is gone; false: it is not.
+# end PID BEGAN: ends a process and waits until it is gone; fails if the process survives.
 end() {
     for signal in TERM KILL; do
         tries=0
@@ -151,7 +151,7 @@ stop)
     dir=$(CDPATH='' cd -- "$2" && pwd -P)
     survivors=""
     while read -r pid start port; do
-        # Without its beginning nobody knows whether it is ours.
+        # Without the start time we cannot tell whether the process is ours.
         if [ -z "$start" ]; then
             [ ! -e "/proc/$pid" ] || survivors="$survivors $pid"
         elif ! end "$pid" "$start"; then

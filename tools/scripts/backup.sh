@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Writes a backup into a folder, then removes the oldest ones.
 #   tools/scripts/backup.sh FOLDER [KEEP]
-# KEEP: how many stay, 14 unless it is given. RINGRAFT_ENDPOINTS names the cluster, RINGRAFT_CREDENTIALS the file of a user with
+# KEEP: the number of backups to keep (default 14). RINGRAFT_ENDPOINTS names the cluster, RINGRAFT_CREDENTIALS the file of a user with
 # the right `--cluster backup`. RINGRAFT is the program, if it is not in PATH.
 set -euo pipefail
 folder=$1
 keep=${2:-14}
 [[ $keep =~ ^[1-9][0-9]*$ ]] || { echo "backup.sh: KEEP must be 1 or more, not $keep" >&2; exit 2; }
 
-# Only one at a time: what another run has begun would be removed below.
+# Only one run at a time: the cleanup below would remove another run's unfinished backup.
 exec 9>"$folder/.lock"
 flock --nonblock 9 || { echo "backup.sh: another backup is being written to $folder" >&2; exit 1; }
 rm -f -- "$folder"/ringraft-*.backup.part

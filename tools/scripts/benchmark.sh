@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# So many writes, then so many reads, one after another by one client, each on a cluster of its own.
+# Runs WRITES writes, then READS reads, sequentially from one client. Each phase gets its own cluster.
 #   tools/scripts/benchmark.sh WRITES READS [--out FILE] [ARGUMENTS of `ringraft bench`]
-# Standard output: one JSON object {generated_utc, write, read}, reports as of `ringraft bench --json`.
-# A report for people goes to FILE, by default benchmarks/latest.md.
+# Standard output: one JSON object {generated_utc, write, read}, with reports in the format of `ringraft bench --json`.
+# A human-readable report goes to FILE, by default benchmarks/latest.md.
 # Environment: CLIENTS (default 1), RINGRAFT (the binary; default: the release build of this tree).
 set -euo pipefail
 # shellcheck source=tools/scripts/common.sh

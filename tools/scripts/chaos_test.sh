@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three nodes; 100 keys written; the leader killed; an election; the keys read; more written; the old leader started
-# again; it catches up. Clients work meanwhile, and their history is checked.
+# Starts three nodes, writes 100 keys, kills the leader, waits for an election, reads the keys and writes more. Then it
+# restarts the old leader, which catches up. Clients run throughout, and their history is checked.
 #   tools/scripts/chaos_test.sh [ARGUMENTS of `ringraft chaos`]
 # Environment: RINGRAFT (the binary; default: the release build of this tree).
 set -euo pipefail

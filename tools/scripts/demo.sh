@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A clean cluster of three nodes: who leads, put, get, delete, get, status, and a clean stop.
+# Starts a fresh cluster of three nodes, shows the leader, runs put, get, delete, get and status, and stops cleanly.
 #   tools/scripts/demo.sh
 # Environment: RINGRAFT (the binary; default: the release build of this tree).
 set -euo pipefail

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Holds the HTTP routes of a live three-node cluster against their description (engine/gateway/openapi.json), with
+# Checks the HTTP routes of a live three-node cluster against their description (engine/gateway/openapi.json), with
 # schemathesis from PyPI: valid and invalid requests made from the description, for at most SECONDS.
 #   tools/scripts/http_conformance.sh BINARY [SECONDS]
 set -euo pipefail
@@ -26,9 +26,9 @@ fi
 leader=$("$binary" cluster leader --dir "$folder/cluster" --json |
     python3 -c 'import json, sys; print(json.load(sys.stdin)[0]["http"])')
 
-# Left out: what changes the cluster's nodes and leaders, and the watch, which does not end. Not checked: methods beside the description, since /kv/put and its
-# like are keys too; whether a server error is one, since 503 and 504 are described answers: a status that is not described
-# fails all the same, and 500 is described nowhere.
+# Excluded: routes that change the cluster's nodes or leaders, and the watch, which never ends. Undescribed methods are not
+# checked, because paths like /kv/put are keys too. The check for server errors is off, because 503 and 504 are described
+# replies. An undescribed status still fails, and 500 is described nowhere.
 cd "$folder"
 timeout --kill-after 5 $((seconds + 60)) "$st" run "http://$leader/openapi.json" \
     --checks status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance,negative_data_rejection,missing_required_header \

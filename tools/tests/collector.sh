@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Traces at a collector of another project, a process of its own: bash tools/tests/collector.sh [BINARY]
+# Sends traces to a third-party collector in a separate process: bash tools/tests/collector.sh [BINARY]
 # Makes a Python environment in the build folder for the collector (rotel), starts a cluster that sends to it, and stops
-# both again, also when it fails.
+# both at the end, even on failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -41,7 +41,7 @@ trace=0af7651916cd43dd8448eb211c80319c
 curl --silent --show-error --fail --location --max-time 20 --request PUT --data '{"value":"never-in-a-span"}' \
     --header "traceparent: 00-$trace-b7ad6b7169203331-01" "http://$address/kv/never-in-a-span" >/dev/null
 
-# Batches leave once a second.
+# Batches are exported once a second.
 wanted=("$trace" b7ad6b7169203331 '/kv/{*key}' seen-from-outside raft.transition)
 for _ in $(seq 1 60); do
     missing=

@@ -1,4 +1,4 @@
-"""A client of the gRPC services in another language: puts, gets, watches and asks what an operator asks.
+"""A client of the gRPC services in another language: puts, gets, watches and makes admin calls.
 
 Usage: grpc_client.py [--certificate FILES | --token FILE] ADDRESS...   (where the nodes serve gRPC; the modules generated from
 engine/gateway/proto must be importable). With FILES.pem and FILES.key it is a user who may read and write the keys that
@@ -23,7 +23,7 @@ def trailers(error):
 
 
 def check_keys(channels):
-    """What one node wrote all nodes read."""
+    """A write through one node is readable through all nodes."""
     first = kv_pb2_grpc.KVServiceStub(channels[0])
     written = first.Put(kv_pb2.PutRequest(key=b"python", value=b"\x00grpc\xff"), timeout=PATIENCE_S)
     assert written.position.index > 0 and written.position.term > 0, written
@@ -49,7 +49,7 @@ def check_batches(channel):
 
 
 def check_watch(writer, watcher):
-    """Every change is told once, in order, also those before the watch began."""
+    """Every change is delivered once, in order, including those from before the watch began."""
     stub = kv_pb2_grpc.KVServiceStub(writer)
     stub.Put(kv_pb2.PutRequest(key=b"{w}1", value=b"before"), timeout=PATIENCE_S)
     call = kv_pb2_grpc.KVServiceStub(watcher).Watch(kv_pb2.WatchRequest(prefix=b"{w}", from_index=1), timeout=PATIENCE_S)
@@ -114,7 +114,7 @@ def refused(call, request):
 
 
 def credentials_of(kind, path):
-    """Those of a certificate with its key, or of a token."""
+    """Credentials from a certificate with its key, or from a token."""
     read = lambda path: pathlib.Path(path).read_bytes()
     authority = read(pathlib.Path(path).with_name("authority.pem"))
     if kind == "--certificate":
@@ -124,7 +124,7 @@ def credentials_of(kind, path):
 
 
 def check_rights(credentials, addresses):
-    """A user does what his roles allow at every node, and nothing else."""
+    """On every node a user can do what their roles allow, and nothing else."""
     for address in addresses:
         channel = grpc.secure_channel(address, credentials)
         keys, admin = kv_pb2_grpc.KVServiceStub(channel), admin_pb2_grpc.AdminServiceStub(channel)

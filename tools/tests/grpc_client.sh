@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# gRPC by a client in another language, generated from the .proto files: bash tools/tests/grpc_client.sh [BINARY]
-# Makes a Python environment in the build folder, starts a cluster beside it, and stops it again, also when it fails.
+# Tests gRPC with a client in another language, generated from the .proto files: bash tools/tests/grpc_client.sh [BINARY]
+# Makes a Python environment in the build folder, starts a cluster beside it, and stops it at the end, even on failure.
 set -euo pipefail
 name=grpc-client
 # shellcheck source=tools/tests/with_python.sh
@@ -24,7 +24,7 @@ export PYTHONPATH=$environment/generated
 "$environment/bin/python" tools/tests/grpc_client.py "${addresses[@]}"
 stop
 
-# The same as a user of few rights, with a certificate and with a token.
+# Repeat as a user with limited rights, once with a certificate and once with a token.
 start --secure
 "$binary" tls user --dir "$cluster/tls" shop >/dev/null
 "$binary" access user admin --role admin --dir "$cluster" >/dev/null

@@ -3,7 +3,7 @@
 
     tools/tests/life.py BINARY [BEFORE]
 
-BINARY is a build of `ringraft`. If BEFORE is given, the release before, the cluster begins with it and is upgraded to BINARY.
+BINARY is a build of `ringraft`. If BEFORE (the previous release) is given, the cluster starts with it and is upgraded to BINARY.
 Each machine is a network, mount and process namespace with its own address, its own /etc, /usr and /var, and its own disk.
 Clients write all the time. No operation may fail as long as a majority of the nodes works. Needs root.
 """
@@ -23,7 +23,7 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 RUNBOOK = CHECKOUT / "tools/RUNBOOK.md"
 SERVICE, UPGRADE = "Run a node as a service", "Stop, restart, upgrade"
 BACKUP, MAJORITY = "Back up and restore", "A majority is lost for good"
-# For one command, on the slowest machine.
+# Timeout for one command, long enough for the slowest machine.
 PATIENCE_S = 300
 BATCH = 20
 
@@ -52,7 +52,7 @@ echo ready
 sleep infinity & wait
 """
 
-# What a machine has instead of systemd: it runs the unit's command as the unit's user, and waits until the node says that it is ready.
+# A stand-in for systemd: it runs the unit's command as the unit's user, and waits until the node reports that it is ready.
 SYSTEMCTL = """\
 #!/usr/bin/env python3
 import os, re, shlex, signal, socket, subprocess, sys, time
@@ -144,7 +144,7 @@ class Machine:
         self.write("/usr/local/bin/systemctl", SYSTEMCTL, mode=0o755)
 
     def use(self, binary):
-        """The checkout that the commands find has this binary."""
+        """Provides this binary in the checkout that the commands use."""
         (self.work / "target/release").mkdir(parents=True, exist_ok=True)
         for link, target in (("target/release/ringraft", binary), ("tools", CHECKOUT / "tools")):
             (self.work / link).unlink(missing_ok=True)
@@ -183,7 +183,7 @@ class Machine:
         """Connects the machine to the others; their bridge is in the namespace of `network`."""
         link = f"to{self.pid}"
         outside = ["nsenter", "--target", network.pid, "--net", "ip", "link"]
-        # The others remember the hardware address of a machine, also when a new one is in its place.
+        # The other machines cache the hardware address, so a replacement machine must have the same one.
         hardware = f"02:00:00:00:00:{int(self.name.split('-')[-1]):02x}"
         peer = ["peer", "name", "eth0", "address", hardware, "netns", self.pid]
         subprocess.run([*outside, "add", link, "type", "veth", *peer], check=True)
@@ -200,7 +200,7 @@ class Machine:
             self.run(f"ip route replace {network} dev {link}", say=False)
 
     def lose(self):
-        """The machine is gone, with its disk."""
+        """Destroys the machine and its disk."""
         self.holder.kill()
         self.holder.wait()
         while Path(f"/proc/{self.pid}").exists():
@@ -214,7 +214,7 @@ class Machine:
 
 
 class Clients:
-    """A writer that knows what was acknowledged, and a load beside it. Both go on until they are stopped."""
+    """A writer that records acknowledged writes, and a background load. Both run until they are stopped."""
 
     def __init__(self, machine, endpoints):
         self.machine, self.endpoints = machine, endpoints
@@ -286,7 +286,7 @@ class Life:
         return self.machines[number]
 
     def install(self, machine, configuration=None):
-        """What the service's section has for a machine without the package, and what the operator writes to node.toml."""
+        """Runs the service section's commands for a machine without the package, and writes node.toml."""
         for section, command in documented_commands():
             if section == SERVICE and command.startswith(("useradd", "install", "systemctl daemon-reload")):
                 machine.run(command)
@@ -369,7 +369,7 @@ def move(life):
 
 
 def recover(life, survivors, lost):
-    """The data of the survivors becomes a backup each; returns the machine that holds them all."""
+    """Makes a backup from each survivor's data; returns the machine that holds them all."""
     def copy(names, source, target):
         for name in names if source is not target else ():
             shutil.copy2(source.disk / name, target.disk / name)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Debian package, installed into a folder that is a small system of its own: tools/tests/package.sh [PACKAGE]
+# Tests the Debian package by installing it into a minimal root file system: tools/tests/package.sh [PACKAGE]
 # Without PACKAGE, tools/scripts/package.sh builds it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -28,7 +28,7 @@ make_system() { # make_system FOLDER
     echo 'root:x:0:' >"$1/etc/group"
 }
 
-# Programs of this machine with their libraries; of what is there already, the libraries.
+# Copies programs of this machine with their libraries. If a program is already there, copies only its libraries.
 copy_programs() { # copy_programs PROGRAM...
     local program library
     for program in "$@"; do
@@ -84,7 +84,7 @@ version=$(dpkg-query --root="$root" -Wf '${Version}' ringraft)
 says=$(chroot "$root" ringraft config check /etc/ringraft/node.toml)
 [[ $says == 'valid; '*' id, cluster_id, peers' ]] || fail "the example configuration: $says"
 
-# A release with another example, over what the operator has changed.
+# Upgrade to a release with a different example configuration, after the operator has edited the file.
 mkdir "$work/next"
 dpkg-deb --raw-extract "$package" "$work/next"
 sed -i 's/^Version: .*/Version: 999/' "$work/next/DEBIAN/control"

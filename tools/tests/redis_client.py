@@ -1,4 +1,4 @@
-"""Redis clients of another house on a local cluster: `redis_client.py BINARY FOLDER [--secure]`.
+"""Third-party Redis clients against a local cluster: `redis_client.py BINARY FOLDER [--secure]`.
 
 It reads the addresses from FOLDER/cluster.json. Without --secure it also kills the leaders, one after the other, while
 clients write, and starts them again with BINARY. Exit code 0: every answer was right, and every acknowledged write is there.
@@ -34,7 +34,7 @@ def connect(folder, **options):
 
 
 def check_commands(client):
-    """What each command answers."""
+    """Checks the reply to each command."""
     expected = [
         (("SET", "{t}a", "1"), True),
         (("GET", "{t}a"), b"1"),
@@ -82,7 +82,7 @@ def check_scans(client):
 
 
 def check_transactions(client):
-    """Whoever watched a key that changed begins again."""
+    """A transaction must retry if a watched key has changed."""
     client.set("{t}stock", 10)
 
     def buy(pipeline):
@@ -100,7 +100,7 @@ def check_transactions(client):
 
 
 def check_pipelines(client):
-    """Whatever is sent at once is answered in order, and reads see the writes before them."""
+    """Pipelined commands are answered in order, and reads see the writes before them."""
     for _ in range(20):
         pipeline, expected, state = client.pipeline(), [], {}
         for _ in range(200):
@@ -116,7 +116,7 @@ def check_pipelines(client):
 
 
 class Counter(threading.Thread):
-    """Counts, and sends nothing twice by itself: what was not answered may have been counted or not."""
+    """Increments without automatic retries: an unanswered increment may or may not have taken effect."""
 
     def __init__(self, folder):
         super().__init__()
@@ -148,7 +148,7 @@ class Counter(threading.Thread):
 
 
 class Writer(threading.Thread):
-    """Sets one key after the other, and knows which it may count on."""
+    """Sets one key after the other, and records which were acknowledged."""
 
     def __init__(self, folder, name):
         super().__init__()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The Redis protocol by redis-py, a client that knows nothing of this project: bash tools/tests/redis_client.sh [BINARY]
-# Makes a Python environment in the build folder, starts a cluster beside it, and stops it again, also when it fails.
+# Tests the Redis protocol with redis-py, a third-party client: bash tools/tests/redis_client.sh [BINARY]
+# Makes a Python environment in the build folder, starts a cluster beside it, and stops it at the end, even on failure.
 set -euo pipefail
 name=redis-client
 # shellcheck source=tools/tests/with_python.sh

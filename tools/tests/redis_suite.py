@@ -1,7 +1,7 @@
 """redis-py's own tests against a local cluster: `redis_suite.py PACKAGE FOLDER`.
 
-PACKAGE is its source package, FOLDER that of a cluster with one group. What does not pass must stand in redis_suite.txt.
-A test that ends otherwise runs once more, alone: some depend on timing. Exit code 0: all ended as expected.
+PACKAGE is its source package, FOLDER that of a cluster with one group. Failing tests must be listed in redis_suite.txt.
+A test with an unexpected result runs once more, alone: some depend on timing. Exit code 0: all ended as expected.
 """
 
 import json
@@ -14,7 +14,7 @@ FILES = ["test_cluster.py", "test_cluster_transaction.py", "test_encoding.py", "
 
 
 def run(package, cluster, tests):
-    """Runs tests; answers why each of those that did not pass failed, by name."""
+    """Runs tests; returns the reason for each failure, by test name."""
     nodes = json.loads((cluster / "cluster.json").read_text())["nodes"]
     url = f"redis://127.0.0.1:{nodes[0]['addresses'][0].rsplit(':', 1)[1]}"
     report = cluster / "tests.xml"

@@ -35,7 +35,7 @@ roll() { # roll ID BINARY
 endpoints=$(python3 -c 'import json, sys
 print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["nodes"]))' "$cluster/cluster.json")
 
-# Clients of both releases, beside all steps.
+# Clients of both releases run during all steps.
 loads=()
 for binary in "$before" "$after"; do
     "$binary" bench --endpoints "$endpoints" --rate 300 --duration 30s --json >"$folder/load-${#loads[@]}.json" &
@@ -54,7 +54,7 @@ done
 
 [ "$("$after" get kept --dir "$cluster")" = 'from the release before' ] || { echo 'a value is lost' >&2; exit 1; }
 for id in 1 2 3; do
-    # Itself, and both others since their first links by the new version: they all speak it now.
+    # Each node records its own instance, and those of both peers once they have connected with the new version.
     [ "$(grep -c '^    "' "$cluster/node-$id/data/instances.json")" -eq 3 ] ||
         { echo "node $id has not been introduced to both others" >&2; exit 1; }
 done

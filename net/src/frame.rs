@@ -20,7 +20,7 @@
 //! It does not look into heads or tails, and copies nothing.
 
 use crate::limits::Limits;
-use ringraft_raft::mutants::{Mutant, is_active};
+use crate::rules;
 
 /// First two bytes of every frame.
 pub const MAGIC: u16 = 0x5252;
@@ -211,7 +211,7 @@ pub fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Option<Frame<'a>>, 
     }
     let (head, body) = body.split_at(header.head_length);
     let computed = crc32c::crc32c(head);
-    if computed != header.head_checksum && !is_active(Mutant::DamagedFrameTaken) {
+    if rules::is_damaged(header.head_checksum, computed) {
         return Err(FrameError::HeadChecksum { stored: header.head_checksum, computed });
     }
     let tail = &body[..header.tail_length];
@@ -267,7 +267,7 @@ impl Header {
         }
         let stored = read_u32(bytes, HEADER_CHECKSUM_OFFSET);
         let computed = crc32c::crc32c(&bytes[..HEADER_CHECKSUM_OFFSET]);
-        if stored != computed && !is_active(Mutant::DamagedFrameTaken) {
+        if rules::is_damaged(stored, computed) {
             return Err(FrameError::HeaderChecksum { stored, computed });
         }
         let kind = FrameKind::from_number(bytes[3]).ok_or(FrameError::Kind { found: bytes[3] })?;

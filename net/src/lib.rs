@@ -24,6 +24,8 @@ pub mod handshake;
 pub mod limits;
 pub mod link;
 pub mod redis;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 pub mod slots;
 pub mod socket;
 pub mod tls;

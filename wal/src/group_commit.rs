@@ -6,12 +6,11 @@
 //! the disk ends in; the first error poisons.
 //! It retries nothing but making segments, which the host's tick asks for.
 
-use ringraft_raft::mutants::{Mutant, is_active};
-
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
 use crate::open_batch::{Durable, Held};
 use crate::reader::ReadDone;
+use crate::rules;
 use crate::snapshots::files::SnapshotDone;
 use crate::wal::Wal;
 
@@ -128,9 +127,8 @@ impl<D: Disk> Wal<D> {
         let in_flight =
             self.batches.iter_mut().rev().filter(|batch| batch.ticket == Some(ticket)).find(|batch| !batch.done);
         let Some(batch) = in_flight else { return self.check_poison().map(|()| None) };
-        match result {
-            Ok(_) => batch.done = true,
-            Err(_) if is_active(Mutant::FlushErrorIgnored) => batch.done = true,
+        match rules::flush_result(result) {
+            Ok(()) => batch.done = true,
             Err(error) => self.poison(error),
         }
         self.check_poison()?;
@@ -148,9 +146,7 @@ impl<D: Disk> Wal<D> {
         let first = front.closed.place.sequence;
         while self.durable_sequence < self.submitted_sequence {
             let place = (self.durable_sequence + 1 - first) as usize;
-            let any_later = || self.batches.range(place..).any(|batch| batch.done);
-            let done = self.batches[place].done || (is_active(Mutant::DurableOutOfOrder) && any_later());
-            if !done {
+            if !rules::oldest_is_durable(self.batches.range(place..).map(|batch| batch.done)) {
                 break;
             }
             let batch = &mut self.batches[place];

@@ -46,6 +46,8 @@ mod reader;
 mod reclaim;
 pub mod record;
 pub mod recovery;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 mod segments;
 pub mod snapshots;
 mod wal;

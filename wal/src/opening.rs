@@ -7,28 +7,14 @@
 //!
 //! The production disk and the simulated one both take these steps, in this order.
 
-use ringraft_raft::mutants::{Mutant, is_active};
+mod step;
 
-use crate::disk::FileNumber;
-
-/// One thing to do before the first segment is read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// Wait until no write of an earlier process is on its way to this file: get its lock.
-    Lock(FileNumber),
-    /// Flush what stands in this file.
-    Flush(FileNumber),
-    /// Flush the folder: names, sizes and `wal.meta` as they were found.
-    FlushFolder,
-}
+pub use self::step::Step;
+use crate::rules;
 
 /// The steps for a log of `file_count` segment files.
 pub fn steps(file_count: u32) -> impl Iterator<Item = Step> {
-    let files = || (0..file_count).map(FileNumber);
-    let locks = files().map(Step::Lock).filter(|_| !is_active(Mutant::LateWritesIgnored));
-    let flushes =
-        files().map(Step::Flush).chain([Step::FlushFolder]).filter(|_| !is_active(Mutant::ReadTakenForFlushed));
-    locks.chain(flushes)
+    rules::locks_before_reading(file_count).chain(rules::flushes_before_reading(file_count))
 }
 
 /// What the opening of a folder has just done. A watchdog takes each for a sign of life.
@@ -51,6 +37,7 @@ pub type Told<'a> = &'a dyn Fn(Progress<'_>);
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::FileNumber;
 
     #[test]
     fn every_file_is_locked_before_any_is_flushed() {

@@ -3,7 +3,8 @@
 //! Only in a build with the feature `mutants`.
 //! Invariant: one mutant is active at a time, for all threads; the code without any must survive the very same seeds.
 
-use ringraft_raft::mutants::{self, Mutant};
+pub use ringraft_mutants::Mutant;
+use ringraft_mutants::activate;
 
 use crate::checkers::Violation;
 use crate::run_seed;
@@ -31,7 +32,7 @@ pub struct Score {
 /// Searches for one mutant from every start.
 #[must_use]
 pub fn score(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
-    mutants::activate(Some(mutant));
+    activate(Some(mutant));
     let mut needed = Vec::new();
     let mut caught_by = Vec::new();
     let mut seeds = 0;
@@ -46,7 +47,7 @@ pub fn score(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
             None => needed.push(u64::MAX),
         }
     }
-    mutants::activate(None);
+    activate(None);
     needed.sort_unstable();
     let seeds_median = Some(needed[STARTS.len() / 2]).filter(|median| *median != u64::MAX);
     Score { mutant: mutant.name(), origin: mutant.origin(), caught_by, seeds_median, seeds }
@@ -55,7 +56,7 @@ pub fn score(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
 /// Runs the code without mutants over the seeds of the searches; what it finds, which should be nothing.
 #[must_use]
 pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
-    mutants::activate(None);
+    activate(None);
     STARTS.into_iter().flat_map(|first| search(first, seeds_max, jobs).violations).collect()
 }
 

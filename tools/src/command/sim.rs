@@ -248,8 +248,7 @@ mod mutants {
 mod mutants {
     use anyhow::Result;
     use comfy_table::{Table, presets};
-    use ringraft_raft::mutants::Mutant;
-    use ringraft_sim::mutation::{score, unmutated};
+    use ringraft_sim::mutation::{Mutant, score, unmutated};
     use serde_json::json;
 
     use super::{Outcome, Sim, Usage, jobs};

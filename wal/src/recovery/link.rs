@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_raft::mutants::{Mutant, is_active};
-
 use super::recovered::{Cursor, Recovered, RecoveredSegment};
-use super::scan::{Claim, ScannedRecord, SegmentScan, StopReason};
+use super::scan::{Claim, SegmentScan, StopReason};
+use super::scanned_record::ScannedRecord;
 use super::{Damage, LostRange, Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
+use crate::rules;
 
 /// So far apart are the segments of a log at most: a [`Location`](crate::locations::Location) tells those that are less than
 /// 2^31 apart, and the log goes on.
@@ -51,7 +51,7 @@ pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32)
     let live_first = parts.last().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
     let claims = claims_beyond(scans, &parts, live_first);
     let durable = claims.iter().map(|(_, claim)| claim.durable_max).max().unwrap_or(0);
-    if durable > end && !is_active(Mutant::CorruptionTakenForTorn) {
+    if rules::is_corruption(end, durable) {
         return Err(damage(config, scans, &parts, first_break.as_ref(), &claims, durable));
     }
     if let Some(scan) = parts.first().map(|part| &scans[part.place])
@@ -251,9 +251,7 @@ fn assemble(
         let scan = &scans[part.place];
         recovered.segments.push(RecoveredSegment { id: scan.segment_id.unwrap_or(0), file: scan.file });
         recovered.notes.extend(scan.notes.iter().cloned());
-        for record in scan.records_up_to(part.last_sequence) {
-            recovered.apply(record)?;
-        }
+        rules::replay(scan.records_up_to(part.last_sequence), |record| recovered.apply(record))?;
     }
     let in_log = |file: FileNumber| parts.iter().any(|part| scans[part.place].file == file);
     let mut free: Vec<&SegmentScan> = scans.iter().filter(|scan| !in_log(scan.file)).collect();

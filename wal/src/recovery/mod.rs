@@ -9,6 +9,7 @@
 mod link;
 mod recovered;
 pub(crate) mod scan;
+pub(crate) mod scanned_record;
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -5,9 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use ringraft_raft::mutants::{Mutant, is_active};
-
-use super::scan::ScannedRecord;
+use super::scanned_record::ScannedRecord;
 use super::{Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
@@ -152,7 +150,6 @@ impl Recovered {
     /// Takes in one record of the log, in order.
     pub(crate) fn apply(&mut self, record: &ScannedRecord) -> Result<(), RecoveryError> {
         match record {
-            ScannedRecord::HardState { .. } if is_active(Mutant::HardStateDropped) => {}
             ScannedRecord::HardState { group, state } => {
                 self.groups.entry(*group).or_default().hard_state = Some(*state);
             }

@@ -6,43 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_raft::mutants::{Mutant, is_active};
-
+use super::scanned_record::ScannedRecord;
 use super::{Note, RecoveryError};
 use crate::batch::{self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::locations::Location;
-use crate::record::{
-    self, Beginning, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, Kind, RecordView, SnapshotMark,
-};
-
-/// One record of a batch, as far as the index needs it.
-#[derive(Clone, Debug)]
-pub(crate) enum ScannedRecord {
-    /// `membership`: the payload of an entry that brings a configuration.
-    Entry {
-        group: u32,
-        term: u64,
-        index: u64,
-        location: Location,
-        membership: Option<Box<[u8]>>,
-    },
-    HardState {
-        group: u32,
-        state: HardState,
-    },
-    SnapshotMark {
-        group: u32,
-        mark: SnapshotMark,
-        carried: bool,
-    },
-    Beginning {
-        group: u32,
-        beginning: Beginning,
-        carried: bool,
-    },
-}
+use crate::record::{self, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, Kind, RecordView};
+use crate::rules;
 
 /// One intact batch.
 #[derive(Clone, Copy, Debug)]
@@ -292,12 +263,11 @@ impl Scanner<'_> {
     }
 
     fn next_batch(&self, header: BatchHeader, scan: &mut SegmentScan) -> Result<BatchHeader, StopReason> {
-        let stale_too = is_active(Mutant::StaleBatchAccepted);
-        if let Some(last) = scan.batches.last().map(|batch| batch.header).filter(|_| !stale_too) {
-            if header.segment_id != last.segment_id {
+        if let Some(last) = scan.batches.last().map(|batch| batch.header) {
+            if !rules::is_in_same_segment(&header, &last) {
                 return Err(StopReason::OtherSegment { segment_id: header.segment_id });
             }
-            if header.sequence != last.sequence + 1 || header.previous_crc != last.header_crc {
+            if !rules::continues_chain(&header, &last) {
                 return Err(StopReason::Chain { sequence: header.sequence });
             }
         }

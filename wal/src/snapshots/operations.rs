@@ -5,12 +5,11 @@
 
 use std::rc::Rc;
 
-use ringraft_raft::mutants::{Mutant, is_active};
-
 use super::files::Kind;
 use super::{PIECE_BYTES_MAX, SnapshotName};
 use crate::disk::{Disk, DiskOperation, Ticket};
 use crate::error::SnapshotError;
+use crate::rules;
 use crate::wal::Wal;
 
 impl<D: Disk> Wal<D> {
@@ -95,10 +94,8 @@ impl<D: Disk> Wal<D> {
     /// Whether a mark names it, or may name it again if the newest one is lost in a crash.
     fn needs_snapshot(&self, snapshot: SnapshotName) -> bool {
         let Some(known) = self.groups.get(&snapshot.group) else { return false };
-        if is_active(Mutant::OlderSnapshotRemovedEarly) {
-            return known.marks.last().is_some_and(|mark| mark.index == snapshot.index);
-        }
-        known.mark_sequence > self.durable_sequence || known.marks.iter().any(|mark| mark.index == snapshot.index)
+        let marks_are_durable = known.mark_sequence <= self.durable_sequence;
+        rules::snapshot_is_needed(snapshot.index, &known.marks, marks_are_durable)
     }
 
     /// The file a mark names has the size that stands in the mark: it is not written again.

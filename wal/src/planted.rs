@@ -1,0 +1,57 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_mutants::{Mutant, is_active};
+
+use crate::batch::BatchHeader;
+use crate::disk::{DiskError, Done};
+use crate::opening::Step;
+use crate::record::SnapshotMark;
+use crate::recovery::scanned_record::ScannedRecord;
+
+pub(crate) fn flush_result<B>(write: Result<Done<B>, DiskError>) -> Result<(), DiskError> {
+    if is_active(Mutant::FlushErrorIgnored) { Ok(()) } else { sound::flush_result(write) }
+}
+
+pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {
+    if is_active(Mutant::DurableOutOfOrder) { flushed.any(|done| done) } else { sound::oldest_is_durable(flushed) }
+}
+
+pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+    sound::locks_before_reading(file_count).filter(|_| !is_active(Mutant::LateWritesIgnored))
+}
+
+pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+    sound::flushes_before_reading(file_count).filter(|_| !is_active(Mutant::ReadTakenForFlushed))
+}
+
+pub(crate) fn is_in_same_segment(batch: &BatchHeader, previous: &BatchHeader) -> bool {
+    is_active(Mutant::StaleBatchAccepted) || sound::is_in_same_segment(batch, previous)
+}
+
+pub(crate) fn continues_chain(batch: &BatchHeader, previous: &BatchHeader) -> bool {
+    is_active(Mutant::StaleBatchAccepted) || sound::continues_chain(batch, previous)
+}
+
+pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) -> bool {
+    !is_active(Mutant::CorruptionTakenForTorn) && sound::is_corruption(last_intact_sequence, durable_sequence)
+}
+
+pub(crate) fn replay<E>(
+    records: &[ScannedRecord],
+    apply: impl FnMut(&ScannedRecord) -> Result<(), E>,
+) -> Result<(), E> {
+    if is_active(Mutant::HardStateDropped) {
+        return records.iter().filter(|record| !matches!(record, ScannedRecord::HardState { .. })).try_for_each(apply);
+    }
+    sound::replay(records, apply)
+}
+
+pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_durable: bool) -> bool {
+    if is_active(Mutant::OlderSnapshotRemovedEarly) {
+        return marks.last().is_some_and(|mark| mark.index == index);
+    }
+    sound::snapshot_is_needed(index, marks, marks_are_durable)
+}

@@ -1,0 +1,67 @@
+//! The safety rules of the log, one function each. `planted.rs` breaks them for the simulator.
+
+use crate::batch::BatchHeader;
+use crate::disk::{DiskError, Done, FileNumber};
+use crate::opening::Step;
+use crate::record::SnapshotMark;
+use crate::recovery::scanned_record::ScannedRecord;
+
+/// A batch is flushed only if its write succeeded. No error is passed over or retried: after a failed flush nobody knows
+/// what the file holds (Rebello 2020).
+#[inline]
+pub(crate) fn flush_result<B>(write: Result<Done<B>, DiskError>) -> Result<(), DiskError> {
+    write.map(drop)
+}
+
+/// Batches become durable in sequence order, each by its own flush. `flushed` tells for the pending batches, oldest first,
+/// whether their flush has finished.
+#[inline]
+pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {
+    flushed.next() == Some(true)
+}
+
+/// Every segment file is locked before it is read: a write of a killed process may still be in flight (tigerbeetle #2578).
+#[inline]
+pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+    (0..file_count).map(FileNumber).map(Step::Lock)
+}
+
+/// Every segment file and the folder are flushed before they are read, because recovery treats what it reads as durable.
+#[inline]
+pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+    (0..file_count).map(FileNumber).map(Step::Flush).chain([Step::FlushFolder])
+}
+
+/// All batches of a segment carry its id. A batch with another id is left over from an earlier use of the file.
+#[inline]
+pub(crate) fn is_in_same_segment(batch: &BatchHeader, previous: &BatchHeader) -> bool {
+    batch.segment_id == previous.segment_id
+}
+
+/// A batch continues the log only if it has the next sequence and names the checksum of the header before it.
+#[inline]
+pub(crate) fn continues_chain(batch: &BatchHeader, previous: &BatchHeader) -> bool {
+    batch.sequence == previous.sequence + 1 && batch.previous_crc == previous.header_crc
+}
+
+/// A log that ends before a batch that some header calls durable is corrupt, not torn (Alagappan 2018).
+#[inline]
+pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) -> bool {
+    durable_sequence > last_intact_sequence
+}
+
+/// Recovery replays every record in log order. Terms and votes are persistent state just as entries are (Raft figure 2).
+#[inline]
+pub(crate) fn replay<E>(
+    records: &[ScannedRecord],
+    apply: impl FnMut(&ScannedRecord) -> Result<(), E>,
+) -> Result<(), E> {
+    records.iter().try_for_each(apply)
+}
+
+/// A snapshot file stays while a mark names it. Until the newest mark is durable all files stay: a crash could bring back
+/// an older mark.
+#[inline]
+pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_durable: bool) -> bool {
+    !marks_are_durable || marks.iter().any(|mark| mark.index == index)
+}

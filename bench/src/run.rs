@@ -12,7 +12,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringraft_net::client::listed;
+use ringraft_client::listed;
 use thiserror::Error;
 
 use crate::arguments::{ArgumentsError, BenchArgs, Protocol, TargetName};

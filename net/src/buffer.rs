@@ -73,6 +73,7 @@ impl ReceiveBuffer {
     }
 
     /// Appends bytes that were read elsewhere.
+    #[inline]
     pub fn extend(&mut self, bytes: &[u8]) {
         self.spare(bytes.len())[..bytes.len()].copy_from_slice(bytes);
         self.fill(bytes.len());
@@ -144,6 +145,7 @@ impl SendBuffer {
 
     /// How many bytes were sent since the beginning.
     #[must_use]
+    #[inline]
     pub fn sent_total(&self) -> u64 {
         self.sent_total
     }

@@ -364,6 +364,7 @@ impl Drop for FrameWriter<'_> {
 ///
 /// # Panics
 /// When `frame` is shorter than a header.
+#[inline]
 pub fn set_correlation(frame: &mut [u8], correlation: u32) {
     frame[12..16].copy_from_slice(&correlation.to_le_bytes());
     let checksum = crc32c::crc32c(&frame[..HEADER_CHECKSUM_OFFSET]);
@@ -371,6 +372,7 @@ pub fn set_correlation(frame: &mut [u8], correlation: u32) {
 }
 
 /// Gives a frame without a tail the head checksum that goes with its changed head. [`set_correlation`] must follow.
+#[inline]
 pub(crate) fn set_head_checksum(frame: &mut [u8]) {
     let checksum = crc32c::crc32c(&frame[HEADER_BYTES..]);
     frame[HEAD_CHECKSUM_OFFSET..HEADER_CHECKSUM_OFFSET].copy_from_slice(&checksum.to_le_bytes());

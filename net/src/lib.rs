@@ -1,4 +1,4 @@
-//! ringraft-net: frames, archives, handshake, peer links and the client.
+//! ringraft-net: frames, messages, the handshake and links between nodes.
 //!
 //! Data path 1/9, 2/9 (the slot function), 6b/9 and 9/9.
 //!
@@ -7,20 +7,21 @@
 //! frame ── bytes <-> frames                       wire ──── frames <-> messages, read in place
 //! handshake ── who talks to whom                  link ──── outgoing queue and backoff of a peer
 //! buffer ─── bytes of a connection                socket, glommio ── options, connections
-//! redis ──── the commands and replies of Redis clients
-//! client ── core without I/O, tokio adapter
+//! redis ──── Redis commands and replies           keys ──── bounds of key ranges
 //! ```
 //!
-//! Invariants: everything that decides (`frame`, `wire`, `handshake`, `link`, `client::core`) has no I/O, clock or ambient
-//! randomness; bytes from a socket are never trusted before they are checked and bounded.
+//! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
+//! are checked against their bounds before they are used.
 //!
-//! It knows neither the log nor the consensus core.
+//! This crate knows neither the log nor the Raft core. The client is the crate `ringraft-client`.
+//! Only the feature `glommio` needs io_uring, and only the engine turns it on.
 
 pub mod buffer;
-pub mod client;
 pub mod frame;
+#[cfg(feature = "glommio")]
 pub mod glommio;
 pub mod handshake;
+pub mod keys;
 pub mod limits;
 pub mod link;
 pub mod redis;

@@ -175,12 +175,12 @@ impl Backoff {
 }
 
 /// `min_us` doubled `attempts` times, at most `max_us`.
-pub(crate) fn ceiling_us(min_us: u64, max_us: u64, attempts: u32) -> u64 {
+pub fn ceiling_us(min_us: u64, max_us: u64, attempts: u32) -> u64 {
     min_us.saturating_mul(1 << attempts.min(32)).min(max_us)
 }
 
 /// A random part of the upper half of `ceiling_us`, at least 1.
-pub(crate) fn jittered_us(ceiling_us: u64, random: &mut SmallRng) -> u64 {
+pub fn jittered_us(ceiling_us: u64, random: &mut SmallRng) -> u64 {
     (ceiling_us - ceiling_us / 2 + random.random_range(0..=ceiling_us / 2)).max(1)
 }
 

@@ -24,6 +24,7 @@ const CRC16: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 /// The part of a key that decides its slot: what stands between the first `{` and the next `}` when that is not empty,
 /// else the whole key.
 #[must_use]
+#[inline]
 pub fn hash_tag(key: &[u8]) -> &[u8] {
     let Some(open) = key.iter().position(|&byte| byte == b'{') else { return key };
     let after_open = &key[open + 1..];
@@ -35,12 +36,14 @@ pub fn hash_tag(key: &[u8]) -> &[u8] {
 
 /// The slot of a key, `0..SLOTS`.
 #[must_use]
+#[inline]
 pub fn slot(key: &[u8]) -> u16 {
     CRC16.checksum(hash_tag(key)) % SLOTS
 }
 
 /// The group that owns a slot when the cluster has `groups` groups (`1..=SLOTS`).
 #[must_use]
+#[inline]
 pub fn group_of_slot(slot: u16, groups: u32) -> u32 {
     // Programmer errors: both come from validated configuration, never from the wire.
     assert!(slot < SLOTS, "slot {slot} out of range");
@@ -58,12 +61,14 @@ pub fn slots_of_group(group: u32, groups: u32) -> (u16, u16) {
 
 /// The group that owns a key.
 #[must_use]
+#[inline]
 pub fn group_of_key(key: &[u8], groups: u32) -> u32 {
     group_of_slot(slot(key), groups)
 }
 
 /// The shard that hosts a group's replica, on every node alike.
 #[must_use]
+#[inline]
 pub fn shard_of_group(group: u32, shards: u16) -> u16 {
     assert!(shards >= 1, "a node has at least one shard");
     // The remainder is smaller than a u16, so nothing is cut off.

@@ -58,7 +58,7 @@ impl Default for Options {
     }
 }
 
-/// A stream whose options can be set: std's, tokio's, glommio's, or any descriptor by its [`BorrowedFd`].
+/// A stream whose options can be set. For other streams, such as tokio's, pass their [`BorrowedFd`].
 pub trait Socket {
     /// Its descriptor.
     fn descriptor(&self) -> BorrowedFd<'_>;

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
-use ringraft_net::client::tokio::Client;
-use ringraft_net::client::{Options, addresses};
+use ringraft_client::tokio::Client;
+use ringraft_client::{Options, addresses};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, Topology, items};
 use ringraft_tools::admin;
 use ringraft_tools::credentials;

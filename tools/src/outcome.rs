@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use ringraft_net::client::ClientError;
+use ringraft_client::ClientError;
 use ringraft_tools::admin::MayBeMade;
 
 /// The exit code of a command that ran.

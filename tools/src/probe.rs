@@ -1,7 +1,7 @@
 //! One blocking connection to one shard, without retries, routing or sessions: it says what the shard said.
 //!
 //! Invariant: every wait has a deadline.
-//! What it does not do: follow a leader. `ringraft_net::client` does.
+//! What it does not do: follow a leader. `ringraft_client` does.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};

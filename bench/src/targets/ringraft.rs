@@ -11,7 +11,7 @@
 
 use std::time::{Duration, Instant};
 
-use ringraft_net::client::{Action, ClientError, ConnectionId, Core, Options, Results, Submission};
+use ringraft_client::{Action, ClientError, ConnectionId, Core, Options, Results, Submission};
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef};
 

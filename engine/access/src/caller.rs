@@ -6,7 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use ringraft_net::client::{key_behind, prefix_end};
+use ringraft_net::keys::{key_behind, prefix_end};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::OperationRef;
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use ringraft_net::client::ClientError;
+use ringraft_client::ClientError;
 use ringraft_net::wire::AdminRefusal;
 
 /// What went wrong, for programs.

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::Router;
-use ringraft_net::client::Options;
-use ringraft_net::client::tokio::Client;
+use ringraft_client::Options;
+use ringraft_client::tokio::Client;
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;

@@ -1,6 +1,6 @@
 //! The gateway: HTTP/JSON and gRPC beside the shards of a node, on one thread of its own.
 //!
-//! It is an ordinary client of the cluster, through `ringraft_net::client`.
+//! It is an ordinary client of the cluster, through `ringraft_client`.
 //!
 //! ```text
 //!   http client ──┐                                            ┌─▶ shard of the leader

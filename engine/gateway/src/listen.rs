@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::os::fd::AsFd;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -242,7 +243,7 @@ enum Begun {
 async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<Begun, AnyError> {
     // A client that takes no more bytes is given up by the kernel too, whatever they belong to.
     let options = Options { keepalive: None, user_timeout: Some(settings.write_timeout), ..Options::default() };
-    socket::configure(&stream, &options)?;
+    socket::configure(&stream.as_fd(), &options)?;
     let mut first = [0];
     let is_off = tls.mode() == Mode::Off;
     if !is_off && stream.peek(&mut first).await? == 0 {

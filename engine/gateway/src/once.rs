@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use aws_lc_rs::digest;
-use ringraft_net::client::tokio::Answer;
+use ringraft_client::tokio::Answer;
 use ringraft_net::redis::Value;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, items};
 

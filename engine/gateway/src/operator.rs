@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_net::client::tokio::{Client, Stream};
+use ringraft_client::tokio::{Client, Stream};
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{ANY_CLUSTER, ANY_NODE, ANY_SHARD, Dialer};
 use ringraft_net::limits::Limits;

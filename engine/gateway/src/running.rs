@@ -12,8 +12,8 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use axum::Router;
-use ringraft_net::client::tokio::Client;
-use ringraft_net::client::{Options, OptionsError};
+use ringraft_client::tokio::Client;
+use ringraft_client::{Options, OptionsError};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::runtime::Builder;
 use tokio::sync::watch;
@@ -151,7 +151,7 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
     Client::start(Options {
         endpoints: settings.endpoints.clone(),
         cluster: settings.cluster,
-        in_flight_max: settings.requests_max.clamp(1_024, ringraft_net::client::IN_FLIGHT_MAX),
+        in_flight_max: settings.requests_max.clamp(1_024, ringraft_client::IN_FLIGHT_MAX),
         request_timeout: settings.request_timeout,
         disk_full_patience: DISK_FULL_PATIENCE,
         near: Some(settings.node),

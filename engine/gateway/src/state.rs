@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use ringraft_access::{AuditEvent, Caller, ClusterRight, Denied, Refusal, Refusals, Usages, change, identity};
-use ringraft_net::client::tokio::{Answer, Client, ClusterInfo};
-use ringraft_net::client::watch::WatchFrom;
-use ringraft_net::client::watch::tokio::Watch;
-use ringraft_net::client::{ClientError, RangePage, RangeQuery};
+use ringraft_client::tokio::{Answer, Client, ClusterInfo};
+use ringraft_client::watch::WatchFrom;
+use ringraft_client::watch::tokio::Watch;
+use ringraft_client::{ClientError, RangePage, RangeQuery};
 use ringraft_net::slots;
 use ringraft_net::tls::{Proven, TokenError, name_of_token, token_of_name};
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationRef, OperationResult, RequestRef};

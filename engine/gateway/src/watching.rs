@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_net::client::watch::tokio::Watch;
-use ringraft_net::client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::watch::tokio::Watch;
+use ringraft_client::watch::{WatchFrom, WatchMessage};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::interval;
 use tokio_stream::wrappers::ReceiverStream;

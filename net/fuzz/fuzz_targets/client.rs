@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use libfuzzer_sys::arbitrary::{Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
-use ringraft_net::client::{Action, ConnectionId, Core, Options, Submission};
+use ringraft_client::{Action, ConnectionId, Core, Options, Submission};
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::wire::{NodeInfo, OperationRef, OperationResult, Outcome, Position, Reply, Topology, Welcome};
 

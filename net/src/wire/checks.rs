@@ -158,7 +158,7 @@ fn validate_commands(request: &ArchivedRequest) -> Result<(), RequestError> {
 
 /// Holds operations to the limits; the class of all together. An open-session among them makes it that class.
 #[inline]
-pub(crate) fn validate_operations<'a>(
+pub fn validate_operations<'a>(
     operations: impl IntoIterator<Item = OperationRef<'a>>,
     limits: &Limits,
 ) -> Result<RequestClass, RequestError> {

@@ -43,8 +43,9 @@ mod watch;
 
 pub use admin::{AdminRefusal, AdminReply, AdminRequest, EntryTimes, view_admin_reply, view_admin_request};
 pub use archive::WireError;
-pub(crate) use checks::validate_operations;
-pub use checks::{RequestClass, RequestError, group_of_operations, group_of_request, validate_request};
+pub use checks::{
+    RequestClass, RequestError, group_of_operations, group_of_request, validate_operations, validate_request,
+};
 pub use heartbeat::{
     ArchivedHeartbeatAnswers, ArchivedHeartbeats, HEARTBEAT_ANSWER_BYTES, HEARTBEAT_BYTES, HEARTBEATS_MAX, Heartbeat,
     HeartbeatAnswer, HeartbeatAnswers, HeartbeatAnswersRef, Heartbeats, HeartbeatsRef, view_heartbeat_answers,
@@ -62,10 +63,9 @@ pub use reply::{
 pub use report::{
     REPORT_GROUPS_MAX, Report, ReportedGroup, TRANSFER_WISH_BYTES, TransferWish, view_report, view_transfer_wish,
 };
-pub(crate) use request::set_session;
 pub use request::{
     ArchivedConsistency, ArchivedOperation, ArchivedRequest, Consistency, Operation, OperationRef, Request, RequestRef,
-    UnknownConsistency, view_request,
+    UnknownConsistency, set_session, view_request,
 };
 pub use session::{
     CLIENT_PROTOCOL_VERSION, Hello, Introduction, NodeInfo, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode,

@@ -185,6 +185,7 @@ impl<'a> OperationRef<'a> {
 
     /// The group it names, unless its key tells.
     #[must_use]
+    #[inline]
     pub fn group(&self) -> Option<u32> {
         match *self {
             Self::OpenSession { group } | Self::Range { group, .. } => Some(group),
@@ -195,6 +196,7 @@ impl<'a> OperationRef<'a> {
 
     /// Bytes of keys and values: what the archive grows with.
     #[must_use]
+    #[inline]
     pub fn payload_bytes(&self) -> usize {
         match *self {
             Self::Put { key, value } => key.len() + value.len(),
@@ -478,7 +480,8 @@ impl ArchivedRequest {
 ///
 /// # Panics
 /// When `frame` is not a request frame.
-pub(crate) fn set_session(frame: &mut [u8], client: u64, sequence: u64, acknowledged: u64) {
+#[inline]
+pub fn set_session(frame: &mut [u8], client: u64, sequence: u64, acknowledged: u64) {
     let root = frame.len() - size_of::<ArchivedRequest>();
     assert!(root >= frame::HEADER_BYTES, "a request frame ends with its root");
     let mut set = |offset: usize, number: u64| {

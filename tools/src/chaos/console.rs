@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use ringraft_net::client::Options;
-use ringraft_net::client::tokio::Client;
+use ringraft_client::Options;
+use ringraft_client::tokio::Client;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use ringraft_net::client::addresses;
+use ringraft_client::addresses;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use serde_json::json;
 

@@ -17,11 +17,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Args;
+use ringraft_client::addresses;
 use ringraft_engine::config::{SETTINGS, ValidNodeConfig, complete_file};
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::Identity;
 use ringraft_engine::topology::{NodeRecord, Topology};
-use ringraft_net::client::addresses;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, View, Watch};

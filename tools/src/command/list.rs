@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_net::client::{KeyValue, RangeQuery, key_behind, prefix_end};
+use ringraft_client::{KeyValue, RangeQuery, key_behind, prefix_end};
 use ringraft_net::wire::Consistency;
 use serde_json::{Value, json};
 

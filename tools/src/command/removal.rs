@@ -3,8 +3,8 @@
 //! Invariant: keys that come while it runs may stay; bounded requests are on their way at once.
 
 use anyhow::{Context, Result};
-use ringraft_net::client::RangeQuery;
-use ringraft_net::client::tokio::Client;
+use ringraft_client::RangeQuery;
+use ringraft_client::tokio::Client;
 use tokio::task::JoinSet;
 
 /// Deletes on their way at once.

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_net::client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::watch::{WatchFrom, WatchMessage};
 use serde_json::{Value, json};
 
 use super::bytes::put_bytes;
@@ -94,7 +94,7 @@ fn object(message: &WatchMessage) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_net::client::watch::Change;
+    use ringraft_client::watch::Change;
 
     use super::*;
 

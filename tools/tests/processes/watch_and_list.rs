@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use ringraft_net::client::tokio::Client;
-use ringraft_net::client::watch::{WatchFrom, WatchMessage};
-use ringraft_net::client::{Options, RangeQuery};
+use ringraft_client::tokio::Client;
+use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::{Options, RangeQuery};
 use ringraft_tools::local_cluster::Shape;
 use serde_json::Value;
 use tokio::runtime::Builder;

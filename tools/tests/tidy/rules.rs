@@ -40,26 +40,34 @@ impl SourceFile {
 }
 
 /// Which crate stands on which: package, its folder, what it may depend on, what its tests and benches may besides.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 11] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 12] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-raft", "engine/raft/", &[], &[]),
     ("ringraft-wal", "wal/", &["raft"], &[]),
     ("ringraft-net", "net/", &["raft"], &[]),
+    ("ringraft-client", "net/client/", &["net"], &[]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
     ("ringraft-scripts", "engine/scripts/", &["net"], &[]),
-    ("ringraft-sim", "engine/sim/", &["access", "engine", "net", "raft", "wal"], &[]),
-    ("ringraft-gateway", "engine/gateway/", &["access", "heap", "net"], &[]),
+    ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "net", "raft", "wal"], &[]),
+    ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "net", "raft", "scripts", "wal"], &["sim"]),
-    ("ringraft-bench", "bench/", &["net"], &["engine", "raft", "wal"]),
-    ("ringraft-tools", "tools/", &["access", "bench", "engine", "gateway", "heap", "net", "raft", "sim", "wal"], &[]),
+    ("ringraft-bench", "bench/", &["client", "net"], &["engine", "raft", "wal"]),
+    (
+        "ringraft-tools",
+        "tools/",
+        &["access", "bench", "client", "engine", "gateway", "heap", "net", "raft", "sim", "wal"],
+        &[],
+    ),
 ];
 
-const PARTS: [&str; 11] =
-    ["heap", "raft", "wal", "net", "access", "scripts", "engine", "sim", "gateway", "bench", "tools"];
+const PARTS: [&str; 12] =
+    ["heap", "raft", "wal", "net", "client", "access", "scripts", "engine", "sim", "gateway", "bench", "tools"];
 
 fn crate_of(
     path: &str,
 ) -> Option<&'static (&'static str, &'static str, &'static [&'static str], &'static [&'static str])> {
+    // These fuzz targets test the client as well as the wire.
+    let path = if path.starts_with("net/fuzz/") { "net/client/" } else { path };
     let longest =
         CRATES.iter().filter(|(_, folder, ..)| path.starts_with(folder)).max_by_key(|(_, folder, ..)| folder.len());
     longest.filter(|_| !path.starts_with("bench/rivals/"))
@@ -155,7 +163,8 @@ pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
 
 /// tokio is named only in adapters, in their tests and in the binaries' crates.
 pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
-    let folders = ["engine/gateway/", "bench/", "tools/", "net/tests/", "net/src/client/tokio/"];
+    let folders =
+        ["engine/gateway/", "bench/", "tools/", "net/client/examples/", "net/client/tests/", "net/client/src/tokio/"];
     crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&folders))
 }
 
@@ -209,6 +218,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/topology/",
         "wal/src/",
         "net/src/",
+        "net/client/src/",
     ];
     let is_doer = |file: &SourceFile| {
         ["glommio.rs", "tokio.rs", "tls.rs"].iter().any(|name| file.is_named(name))
@@ -388,7 +398,7 @@ mod tests {
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/glommio/zeros.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "net/src/glommio.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(tokio_only_in_adapters, "engine/src/host/mod.rs", "tokio::spawn(x)"), 1);
-        assert_eq!(broken_by(tokio_only_in_adapters, "net/src/client/tokio.rs", "tokio::spawn(x)"), 0);
+        assert_eq!(broken_by(tokio_only_in_adapters, "net/client/src/tokio.rs", "tokio::spawn(x)"), 0);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/client.rs", "#[derive(rkyv::Archive)]"), 1);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/wire/mod.rs", "use rkyv::Archive;"), 0);
     }

@@ -118,7 +118,7 @@ fn internal(message: &str) -> Status {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_net::client::ClientError;
+    use ringraft_client::ClientError;
 
     use super::*;
     use crate::fake::{Fake, run, until};

@@ -3,7 +3,7 @@
 //! Invariant: a page ends at its bounds and says where the next one begins.
 
 use prost::{Message, length_delimiter_len};
-use ringraft_net::client::{KeyValue, RangeQuery, prefix_end};
+use ringraft_client::{KeyValue, RangeQuery, prefix_end};
 use ringraft_net::limits::KEY_BYTES_MAX;
 use tokio::time::timeout;
 use tonic::Status;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::pin::Pin;
 
-use ringraft_net::client::watch::{Change, WatchFrom, WatchMessage};
+use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use tokio_stream::Stream;
 use tonic::Status;
 

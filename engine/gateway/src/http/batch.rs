@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::http::{Request, Response, StatusCode};
-use ringraft_net::client::tokio::Answer as Answered;
+use ringraft_client::tokio::Answer as Answered;
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde::Deserialize;

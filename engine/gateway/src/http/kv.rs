@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use axum::body::Body;
 use axum::http::header::{HeaderName, LOCATION, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
-use ringraft_net::client::key_behind;
+use ringraft_client::key_behind;
 use ringraft_net::slots;
 use ringraft_net::wire::items;
 use ringraft_net::wire::{Operation, OperationResult};

@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::{Response, Uri};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ringraft_net::client::{KeyValue, RangeQuery};
+use ringraft_client::{KeyValue, RangeQuery};
 use serde_json::{Map, Value, json};
 
 use super::answer::{Answer, either, insert_bytes, json_ok};

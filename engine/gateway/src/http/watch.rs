@@ -15,7 +15,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Uri};
-use ringraft_net::client::watch::{Change, WatchFrom, WatchMessage};
+use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use serde_json::{Map, Value};
 use tokio_stream::StreamExt;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ringraft_net::client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
+use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
 use ringraft_net::wire::{Consistency, Operation, OperationRef};
 
 use super::World;

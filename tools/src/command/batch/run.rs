@@ -9,8 +9,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow};
 use indicatif::{ProgressBar, ProgressStyle};
-use ringraft_net::client::ClientError;
-use ringraft_net::client::tokio::Client;
+use ringraft_client::ClientError;
+use ringraft_client::tokio::Client;
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use ringraft_tools::output;
 use serde_json::{Value, json};

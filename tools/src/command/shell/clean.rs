@@ -4,8 +4,8 @@
 //! it runs may stay.
 
 use anyhow::{Result, bail};
+use ringraft_client::RangeQuery;
 use ringraft_engine::state_machine::RESERVED;
-use ringraft_net::client::RangeQuery;
 use serde_json::json;
 
 use super::super::removal::remove;

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use ringraft_net::client::ClientError;
-use ringraft_net::client::tokio::Client;
+use ringraft_client::ClientError;
+use ringraft_client::tokio::Client;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, Watch};
 use ringraft_tools::{output, status};

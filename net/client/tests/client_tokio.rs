@@ -4,8 +4,8 @@
 
 mod served;
 
-use ringraft_net::client::tokio::{Client, ConnectError};
-use ringraft_net::client::{ClientError, Options, RangeQuery};
+use ringraft_client::tokio::{Client, ConnectError};
+use ringraft_client::{ClientError, Options, RangeQuery};
 use ringraft_net::redis::Value;
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use served::{fake::Verdict, run, serve, serve_slowly};

@@ -12,9 +12,10 @@
 //!
 //! It sends nothing: `tokio` does.
 
-use crate::limits::RANGE_KEYS_MAX;
-use crate::wire::Operation;
-use crate::wire::items::{self, ItemRef, ItemsError};
+use ringraft_net::keys::{key_behind, prefix_end};
+use ringraft_net::limits::RANGE_KEYS_MAX;
+use ringraft_net::wire::Operation;
+use ringraft_net::wire::items::{self, ItemRef, ItemsError};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
@@ -55,25 +56,6 @@ impl RangeQuery {
     pub fn after(self, cursor: Vec<u8>) -> Self {
         Self { start: cursor, ..self }
     }
-}
-
-/// The first key behind all that begin with `prefix`; empty: there is none.
-#[must_use]
-pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.pop() {
-        if last < u8::MAX {
-            end.push(last + 1);
-            return end;
-        }
-    }
-    end
-}
-
-/// The first key behind `key`.
-#[must_use]
-pub fn key_behind(key: &[u8]) -> Vec<u8> {
-    [key, &[0]].concat()
 }
 
 /// A key and what it has.
@@ -221,8 +203,8 @@ impl Merge {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::slots;
     use proptest::prelude::*;
+    use ringraft_net::slots;
     use std::collections::BTreeMap;
 
     type Model = BTreeMap<Vec<u8>, Vec<u8>>;

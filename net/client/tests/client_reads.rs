@@ -6,7 +6,7 @@
 
 mod world;
 
-use ringraft_net::client::{Options, Submission};
+use ringraft_client::{Options, Submission};
 use ringraft_net::wire::{Consistency, OperationRef, Outcome};
 use std::collections::BTreeSet;
 use world::fake::Verdict;

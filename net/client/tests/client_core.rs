@@ -6,7 +6,7 @@
 
 mod world;
 
-use ringraft_net::client::{ClientError, Options, Submission};
+use ringraft_client::{ClientError, Options, Submission};
 use ringraft_net::wire::{OperationRef, OperationResult, Outcome, RefusalCode};
 use std::collections::BTreeSet;
 use std::time::Duration;

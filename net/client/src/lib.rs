@@ -43,9 +43,10 @@ mod welcome;
 pub use self::address::{Address, addresses, listed};
 pub use self::completion::{Completion, Results};
 pub use self::core::{Action, ConnectionId, Core, CoreStatistics, Submission};
-pub use self::pages::{KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangePage, RangeQuery, key_behind, prefix_end};
+pub use self::pages::{KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangePage, RangeQuery};
+pub use ringraft_net::keys::{key_behind, prefix_end};
 
-use crate::{
+use ringraft_net::{
     handshake::HandshakeError,
     limits::Limits,
     tls::Tls,
@@ -183,7 +184,7 @@ pub enum ClientError {
         outcome_unknown: bool,
     },
     /// Not applied: the leader has no room for it on its disk.
-    #[error("not applied: {}", crate::wire::DISK_FULL)]
+    #[error("not applied: {}", ringraft_net::wire::DISK_FULL)]
     DiskFull,
     /// Not sent: this client has too much in flight.
     #[error("too much in flight in this client ({what})")]

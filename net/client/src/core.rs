@@ -21,12 +21,12 @@ use super::{
     routing::Routing,
     slab::{Kind, List, Place, Slab},
 };
-use crate::{
+use rand::{SeedableRng, rngs::SmallRng};
+use ringraft_net::{
     buffer::SendBuffer,
     slots,
     wire::{self, Consistency, OperationRef, RequestClass, RequestRef},
 };
-use rand::{SeedableRng, rngs::SmallRng};
 use std::{collections::VecDeque, time::Duration};
 
 /// Names a connection between the core and its driver.

@@ -23,15 +23,15 @@ use super::{
     Action, Address, ClientError, ConnectionId, Core, CoreStatistics, Options, OptionsError, Results, Submission,
     address::unresolved,
 };
-use crate::{
-    tls::Tls,
-    wire::{Consistency, Operation, OperationResult, Position},
-};
 use ::tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{ToSocketAddrs, lookup_host},
     sync::{mpsc, oneshot},
     time::{Instant, Sleep, sleep_until, timeout},
+};
+use ringraft_net::{
+    tls::Tls,
+    wire::{Consistency, Operation, OperationResult, Position},
 };
 use std::{
     collections::BTreeMap,

@@ -16,18 +16,18 @@
 //! What is told and what is not, `Progress` decides.
 
 use super::{Progress, WatchFrom, WatchMessage};
-use crate::buffer::ReceiveBuffer;
-use crate::client::tokio::{Client, ClusterInfo, Stream};
-use crate::client::{Address, ClientError};
-use crate::frame::{self, FrameKind};
-use crate::handshake::Dialer;
-use crate::limits::{KEY_BYTES_MAX, Limits};
-use crate::link::ceiling_us;
-use crate::tls::Tls;
-use crate::wire::{self, RefusalCode, WatchEnd, WatchEvent, WatchRequest};
+use crate::tokio::{Client, ClusterInfo, Stream};
+use crate::{Address, ClientError};
 use ::tokio::io::{AsyncReadExt, AsyncWriteExt};
 use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use ::tokio::time::{Instant, sleep_until, timeout};
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::handshake::Dialer;
+use ringraft_net::limits::{KEY_BYTES_MAX, Limits};
+use ringraft_net::link::ceiling_us;
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::{self, RefusalCode, WatchEnd, WatchEvent, WatchRequest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -290,7 +290,7 @@ impl Watcher {
         let leader = self.info.leaders.get(number as usize).copied().flatten();
         let first = leader.and_then(|node| self.info.nodes.iter().position(|known| *known == node));
         let place = (first.unwrap_or(number as usize) + group.skip) % nodes.max(1);
-        let shard = crate::slots::shard_of_group(number, self.info.shards);
+        let shard = ringraft_net::slots::shard_of_group(number, self.info.shards);
         let Some(key) = self.info.nodes.get(place).map(|node| (*node, shard)) else { return self.failed(number) };
         let request = WatchRequest { group: number, from: group.progress.ask(), prefix: self.prefix.clone() };
         let mut frame = Vec::new();

@@ -8,7 +8,7 @@
 pub(crate) mod fake;
 
 use fake::{Accepting, Cluster};
-use ringraft_net::client::{Action, Address, ClientError, ConnectionId, Core, Options, Results, Submission};
+use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Results, Submission};
 use ringraft_net::wire::{NodeInfo, Operation, OperationRef, OperationResult, Position};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

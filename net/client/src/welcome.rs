@@ -24,7 +24,7 @@ use super::{
     routing::NO_ENDPOINT,
     slab::{Kind, List},
 };
-use crate::{
+use ringraft_net::{
     frame,
     handshake::{ANY_CLUSTER, ANY_NODE, ANY_SHARD, Dialer},
     link::{ceiling_us, jittered_us},

@@ -11,7 +11,7 @@
 //! It decides nothing.
 
 use super::{Address, slab::List};
-use crate::{
+use ringraft_net::{
     buffer::{ReceiveBuffer, SendBuffer},
     handshake::Dialer,
 };

@@ -6,11 +6,11 @@
 
 use super::operations::unexpected;
 use super::{Answer, Client, ClientError};
-use crate::client::pages::{Merge, key_behind};
-use crate::client::{KeyValue, RangePage, RangeQuery};
-use crate::slots;
-use crate::wire::items::{self, ItemsError};
-use crate::wire::{Consistency, Operation, OperationResult};
+use crate::pages::Merge;
+use crate::{KeyValue, RangePage, RangeQuery, key_behind};
+use ringraft_net::slots;
+use ringraft_net::wire::items::{self, ItemsError};
+use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
 /// Groups asked at once by one listing.
 const ASKED_MAX: usize = 64;

@@ -10,7 +10,7 @@ use super::{
     session::Session,
     slab::{List, NONE},
 };
-use crate::{limits::NODES_MAX, slots, wire::Topology};
+use ringraft_net::{limits::NODES_MAX, slots, wire::Topology};
 use std::collections::BTreeMap;
 
 /// One shard of one node.

@@ -12,7 +12,7 @@ use super::{
     dispatch::REDIRECTS_AT_ONCE,
     slab::{Kind, Place},
 };
-use crate::{
+use ringraft_net::{
     frame::{self, Frame, FrameKind},
     wire::{self, ArchivedOutcome, ArchivedReply, Outcome},
 };

@@ -4,7 +4,7 @@
 
 use std::{
     io,
-    os::fd::{AsFd, BorrowedFd},
+    os::fd::AsFd,
     pin::Pin,
     task::{Context, Poll},
 };
@@ -15,9 +15,9 @@ use ::tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use crate::{
-    client::Address,
-    socket::{self, Options, Socket},
+use crate::Address;
+use ringraft_net::{
+    socket::{self, Options},
     tls::{self, Tls},
 };
 
@@ -37,7 +37,7 @@ impl Stream {
     /// What the system says, or that the other side is not of the cluster.
     pub async fn connect(address: impl ToSocketAddrs, tls: &Tls) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
-        socket::configure(&stream, &Options::default())?;
+        socket::configure(&stream.as_fd(), &Options::default())?;
         Ok(match tls.connector() {
             Some((connector, name, first)) => {
                 let mut stream = connector.connect(name, stream).await.map_err(tls::explained)?;
@@ -49,17 +49,11 @@ impl Stream {
     }
 
     /// Connects to a shard as the client's core knows it.
-    pub(in crate::client) async fn to(address: &Address, tls: &Tls) -> io::Result<Self> {
+    pub(crate) async fn to(address: &Address, tls: &Tls) -> io::Result<Self> {
         match address {
             Address::Socket(address) => Self::connect(address, tls).await,
             Address::Name(name) => Self::connect(&**name, tls).await,
         }
-    }
-}
-
-impl Socket for TcpStream {
-    fn descriptor(&self) -> BorrowedFd<'_> {
-        self.as_fd()
     }
 }
 

@@ -4,7 +4,7 @@
 
 use super::operations::unexpected;
 use super::{Answer, Client, ClientError};
-use crate::{
+use ringraft_net::{
     redis::Value,
     wire::{Consistency, Operation, OperationResult},
 };

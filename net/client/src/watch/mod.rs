@@ -13,7 +13,7 @@
 
 pub mod tokio;
 
-use crate::wire::items::{self, ItemsError, index_of_version};
+use ringraft_net::wire::items::{self, ItemsError, index_of_version};
 use std::collections::BTreeMap;
 
 /// Where a watch begins.
@@ -155,8 +155,8 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::items::{ItemRef, push, version_at};
     use proptest::prelude::*;
+    use ringraft_net::wire::items::{ItemRef, push, version_at};
 
     fn change(message: &WatchMessage) -> Option<u64> {
         match message {

@@ -7,7 +7,7 @@
 mod world;
 
 use proptest::prelude::*;
-use ringraft_net::client::Options;
+use ringraft_client::Options;
 use ringraft_net::wire::Outcome;
 use std::collections::BTreeSet;
 use world::fake::Verdict;

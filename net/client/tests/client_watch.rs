@@ -4,10 +4,10 @@
 
 mod served;
 
-use ringraft_net::client::Options;
-use ringraft_net::client::tokio::Client;
-use ringraft_net::client::watch::tokio::Watch;
-use ringraft_net::client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::Options;
+use ringraft_client::tokio::Client;
+use ringraft_client::watch::tokio::Watch;
+use ringraft_client::watch::{WatchFrom, WatchMessage};
 use ringraft_net::wire::NodeInfo;
 use ringraft_net::wire::items::{ItemRef, push, version_at};
 use served::{Shared, accept, addresses, fake::Cluster, listeners, run};

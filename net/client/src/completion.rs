@@ -7,7 +7,7 @@
 //! It decides nothing.
 
 use super::ClientError;
-use crate::wire::{ArchivedOperationResult, OperationResult, OperationResultRef, Position};
+use ringraft_net::wire::{ArchivedOperationResult, OperationResult, OperationResultRef, Position};
 use std::collections::VecDeque;
 
 /// The end of one submission. Borrowed from the core until the next call to it.
@@ -17,7 +17,7 @@ pub struct Completion<'a> {
     pub tag: u64,
     /// Where the request stands in the history of its group; all zero when it has no result.
     pub position: Position,
-    /// The term there, see [`ReplyRef::term`](crate::wire::ReplyRef::term).
+    /// The term there, see [`ReplyRef::term`](ringraft_net::wire::ReplyRef::term).
     pub term: u64,
     /// What it gave.
     pub result: Result<Results<'a>, ClientError>,

@@ -16,7 +16,7 @@ use super::{
 };
 use std::io;
 
-use crate::{
+use ringraft_net::{
     frame,
     handshake::{ANY_CLUSTER, Dialer},
     link::{ceiling_us, jittered_us},

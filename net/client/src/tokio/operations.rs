@@ -5,7 +5,7 @@
 //! It sends nothing itself: `tokio.rs` does.
 
 use super::{Answer, Client, ClientError};
-use crate::wire::{Consistency, Operation, OperationResult};
+use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
 impl Client {
     /// Sets a key; whether it had a value.

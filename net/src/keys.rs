@@ -1,0 +1,20 @@
+//! Bounds of key ranges. Keys are ordered byte by byte.
+
+/// The first key behind all that begin with `prefix`; empty: there is none.
+#[must_use]
+pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    while let Some(last) = end.pop() {
+        if last < u8::MAX {
+            end.push(last + 1);
+            return end;
+        }
+    }
+    end
+}
+
+/// The first key behind `key`.
+#[must_use]
+pub fn key_behind(key: &[u8]) -> Vec<u8> {
+    [key, &[0]].concat()
+}

@@ -8,9 +8,7 @@
 #[macro_use(print, println, eprintln)]
 extern crate ringraft_tools;
 
-mod client;
 mod command;
-mod outcome;
 
 use std::process::ExitCode;
 

@@ -1,59 +1,23 @@
-//! The command line: its subcommands, and how the one that is asked for runs.
+//! The command line: parses the arguments and runs the chosen subcommand.
 //!
-//! Invariants: results go to standard output, everything else to standard error; the exit code of a command that changes
-//! something tells what became of the change, also when that cannot be printed.
+//! A folder may import only from the rows below its own; the tidy test checks this.
+//!
+//! | folders | commands |
+//! |---|---|
+//! | `client`, `server`, `experiment`, `help` | use keys; run nodes; measure and test ringraft; generate manuals |
+//! | `admin`, `machine` | operate a cluster; check and tune a machine |
+//! | `shared` | none: helpers only |
+//!
+//! Invariants: results go to standard output, and everything else to standard error. If a command changes something,
+//! its exit code reports the result of the change, even if that result cannot be printed.
 
-mod access;
-mod backup;
-mod batch;
-mod bench;
-mod beside;
-mod bytes;
-mod cas;
-mod change;
-mod chaos;
-mod cluster;
-mod compare;
-mod completions;
-mod config;
-mod course;
-mod dashboard;
-mod delete;
-mod doctor;
-mod format;
-mod get;
-mod idle;
-mod interrupt;
-mod join;
-mod list;
-mod local_run;
-mod man;
-mod matrix;
-mod members;
-mod node;
-mod own_addresses;
-mod place;
-mod prepared;
-mod profile;
-mod put;
-mod recover;
-mod relocate;
-mod removal;
-mod reports;
-mod restore;
-mod services;
-mod shell;
-mod sim;
-mod snapshot;
-mod status;
-mod suite;
-mod sweep;
-mod tls;
-mod transfer;
-mod tune;
-mod wait;
-mod wal;
-mod watch;
+mod admin;
+mod client;
+mod experiment;
+mod help;
+mod machine;
+mod server;
+mod shared;
 
 use std::env;
 use std::ffi::OsString;
@@ -66,7 +30,13 @@ use clap::{Parser, Subcommand};
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
-use crate::outcome::exit_code;
+use self::admin::{access, backup, config, dashboard, members, snapshot, status, tls, transfer, wait};
+use self::client::{batch, cas, delete, get, list, put, shell, watch};
+use self::experiment::{bench, chaos, matrix, profile, sim};
+use self::help::{completions, man};
+use self::machine::{doctor, tune};
+use self::server::{cluster, format, join, node, recover, restore, wal};
+use self::shared::outcome::exit_code;
 
 const EXAMPLES: &str = "\
 Examples:

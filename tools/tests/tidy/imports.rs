@@ -203,7 +203,10 @@ pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers:
             broken.push(format!("{}: its module is in no layer", file.path));
         }
     }
-    for Import { from, to } in imports(files, folder) {
+    // `crate::` paths start at the root of the crate, which may lie above `folder`.
+    let root = folder.split_inclusive("src/").next().unwrap_or(folder);
+    let is_inside = |import: &Import<'_>| import.from.starts_with(folder) && import.to.starts_with(folder);
+    for Import { from, to } in imports(files, root).into_iter().filter(is_inside) {
         let (above, below) = (module_of(from, folder), module_of(to, folder));
         if above != below && layer(above) >= layer(below) {
             broken.push(format!("{from} -> {to}: against the layers"));
@@ -272,6 +275,18 @@ mod tests {
         ]);
         assert_eq!(circles(&circle, "a/src/").len(), 3, "a part may import what it is a part of");
         assert_eq!(circles(&circle[..2], "a/src/"), Vec::<String>::new());
+    }
+
+    #[test]
+    fn layers_are_checked_inside_a_module() {
+        let files = files(&[
+            ("a/src/m/mod.rs", "mod x; mod y;"),
+            ("a/src/m/x.rs", "use crate::m::y::Y; use crate::z::Z;"),
+            ("a/src/m/y.rs", "pub struct Y;"),
+            ("a/src/z.rs", "pub struct Z;"),
+        ]);
+        assert_eq!(imports_against_layers(&files, "a/src/m/", &[&["mod"], &["x"], &["y"]]).len(), 0);
+        assert_eq!(imports_against_layers(&files, "a/src/m/", &[&["mod"], &["y"], &["x"]]).len(), 1);
     }
 
     #[test]

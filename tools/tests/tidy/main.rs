@@ -11,6 +11,7 @@ mod scan;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use rules::SourceFile;
 
@@ -34,6 +35,9 @@ const ENGINE_LAYERS: [&[&str]; 10] = [
     &["state_machine"],
     &["address", "durable", "exit", "limits", "opening", "payload"],
 ];
+/// The folders of the command line, from the top. Each imports only from the layers below it.
+const COMMAND_LAYERS: [&[&str]; 4] =
+    [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
 /// The one file that enters archived bytes.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
 
@@ -42,7 +46,9 @@ fn root() -> PathBuf {
 }
 
 /// Rust files, manifests and documents of the repository, sorted by path.
-fn repository() -> Vec<SourceFile> {
+static REPOSITORY: LazyLock<Vec<SourceFile>> = LazyLock::new(read_repository);
+
+fn read_repository() -> Vec<SourceFile> {
     let root = root();
     let mut files = Vec::new();
     let mut folders = vec![root.clone()];
@@ -67,15 +73,14 @@ fn repository() -> Vec<SourceFile> {
 
 #[track_caller]
 fn check(rule: impl Fn(&[SourceFile]) -> Vec<String>) {
-    let broken = rule(&repository());
+    let broken = rule(&REPOSITORY);
     assert!(broken.is_empty(), "\n{}\n", broken.join("\n"));
 }
 
 #[test]
 fn the_walk_sees_the_repository() {
-    let files = repository();
     for path in ["Cargo.toml", "README.md", "engine/raft/src/lib.rs", "wal/src/lib.rs", "tools/tests/tidy/main.rs"] {
-        assert!(files.iter().any(|file| file.path == path), "{path} is not seen");
+        assert!(REPOSITORY.iter().any(|file| file.path == path), "{path} is not seen");
     }
 }
 
@@ -95,6 +100,11 @@ fn files_import_in_no_circles() {
 #[test]
 fn modules_of_the_engine_import_downwards() {
     check(|files| imports::imports_against_layers(files, "engine/src/", &ENGINE_LAYERS));
+}
+
+#[test]
+fn folders_of_commands_import_downwards() {
+    check(|files| imports::imports_against_layers(files, "tools/src/command/", &COMMAND_LAYERS));
 }
 
 #[test]

@@ -1,0 +1,405 @@
+//! `ringraft access`: the users of a secured cluster, and what each of them may do.
+//!
+//! Invariants: exit code 0 of a change means that the cluster has it; a change is made to the newest users there are, and made
+//! again if somebody else was faster.
+
+mod token;
+
+use std::collections::BTreeSet;
+use std::thread;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Result, bail, ensure};
+use clap::{Args, Subcommand, ValueEnum};
+use comfy_table::{Table, presets};
+use ringraft_access::{ClusterRight, Document, KeyRight, Limits, Role, User};
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_tools::admin::{self, MayBeMade};
+use ringraft_tools::protection::date;
+use ringraft_tools::status::{self, ShardStatus};
+use serde_json::json;
+
+use self::token::SetToken;
+use super::change::refused;
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft access user admin --role admin --dir ./cluster        the user that --dir connects as
+  ringraft access role shop --read prices/ --read shop/ --write shop/ --dir ./cluster
+  ringraft access user shop --role shop --dir ./cluster
+  ringraft access on --dir ./cluster
+  ringraft access show --dir ./cluster
+
+A user is known by his certificate, which `ringraft tls user --dir ./tls shop` makes, or by a token, which `ringraft access token` \
+makes. The role admin exists in every cluster \
+and allows everything. A node's configuration file is a file for --credentials too; its certificate may do everything.";
+
+const SHOW_EXAMPLES: &str = "\
+Examples:
+  ringraft access show --dir ./cluster
+  ringraft access show --endpoints 10.0.0.1:7100 --credentials ada.json --json | jq .users";
+
+const ROLE_EXAMPLES: &str = "\
+Examples:
+  ringraft access role shop --read prices/ --read shop/ --write shop/ --dir ./cluster
+  ringraft access role reader --read '' --dir ./cluster                 every key
+  ringraft access role watcher --cluster status --dir ./cluster         for Prometheus
+  ringraft access role shop --remove --dir ./cluster";
+
+const USER_EXAMPLES: &str = "\
+Examples:
+  ringraft access user ada --role admin --dir ./cluster
+  ringraft access user shop --role shop --operations-per-second 1000 --dir ./cluster
+  ringraft access user shop --role shop --certificate shop.example.com --dir ./cluster
+  ringraft access user shop --remove --dir ./cluster";
+
+const ON_EXAMPLES: &str = "\
+Examples:
+  ringraft access on --dir ./cluster
+  ringraft access on --endpoints 10.0.0.1:7100 --credentials ada.json
+
+Exit code 1: a node does not answer or has not set tls = require, or you could not change the users afterwards.";
+
+const OFF_EXAMPLES: &str = "\
+Examples:
+  ringraft access off --dir ./cluster
+  ringraft access off --endpoints 10.0.0.1:7100 --credentials /etc/ringraft/node.toml";
+
+/// Between two looks whether a change is in force.
+const PAUSE: Duration = Duration::from_millis(100);
+/// A node that does not answer is waited for so long.
+const SILENT_PATIENCE: Duration = Duration::from_secs(2);
+
+/// Shows and changes the users of a secured cluster, and what they may do.
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Access {
+    Show(Show),
+    Role(SetRole),
+    User(SetUser),
+    Token(SetToken),
+    On(On),
+    Off(Off),
+}
+
+/// Shows the users and their roles.
+#[derive(Debug, Args)]
+#[command(after_help = SHOW_EXAMPLES)]
+pub(crate) struct Show {
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Creates a role, or replaces what it allows.
+#[derive(Debug, Args)]
+#[command(after_help = ROLE_EXAMPLES)]
+pub(crate) struct SetRole {
+    /// Name of the role.
+    name: String,
+    /// Allow to read and list the keys that begin with PREFIX. Can be repeated.
+    #[arg(long, value_name = "PREFIX")]
+    read: Vec<String>,
+    /// Allow to set and delete the keys that begin with PREFIX. Can be repeated.
+    #[arg(long, value_name = "PREFIX")]
+    write: Vec<String>,
+    /// Allow to watch the keys that begin with PREFIX. Can be repeated.
+    #[arg(long, value_name = "PREFIX")]
+    watch: Vec<String>,
+    /// What the role allows with the cluster itself.
+    #[arg(long, value_name = "RIGHT", value_delimiter = ',')]
+    cluster: Vec<Right>,
+    /// Remove the role.
+    #[arg(long, conflicts_with_all = ["read", "write", "watch", "cluster"])]
+    remove: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// What a role may allow with the cluster.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Right {
+    /// See the state of nodes and groups, and the metrics.
+    Status,
+    /// Move leaderships, take snapshots, reload configurations.
+    Operate,
+    /// Add, remove and replace nodes.
+    Nodes,
+    /// See and change the users.
+    Access,
+    /// Make backups, and read all keys.
+    Backup,
+}
+
+impl From<Right> for ClusterRight {
+    fn from(right: Right) -> Self {
+        match right {
+            Right::Status => Self::Status,
+            Right::Operate => Self::Operate,
+            Right::Nodes => Self::Nodes,
+            Right::Access => Self::Access,
+            Right::Backup => Self::Backup,
+        }
+    }
+}
+
+/// Creates a user, or replaces the roles, other certificates and limits of one.
+#[derive(Debug, Args)]
+#[command(after_help = USER_EXAMPLES)]
+pub(crate) struct SetUser {
+    /// Name of the user, as in `ringraft tls user`.
+    name: String,
+    /// A role of the user. Can be repeated.
+    #[arg(long, value_delimiter = ',', required_unless_present = "remove")]
+    role: Vec<String>,
+    /// DNS name in a certificate of the user that another tool has made. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    certificate: Vec<String>,
+    /// Limit on the operations of the user in a second, for each shard and for HTTP and gRPC of each node.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    operations_per_second: Option<u32>,
+    /// Limit on the bytes that the user writes and reads in a second, likewise.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    bytes_per_second: Option<u64>,
+    /// Limit on the connections of the user to each shard.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    connections: Option<u32>,
+    /// Remove the user, and close the connections of this user.
+    #[arg(long, conflicts_with_all = ["role", "certificate", "operations_per_second", "bytes_per_second", "connections"])]
+    remove: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// From now on, users may do only what their roles allow.
+#[derive(Debug, Args)]
+#[command(after_help = ON_EXAMPLES)]
+pub(crate) struct On {
+    #[command(flatten)]
+    target: Target,
+}
+
+/// From now on, everybody with a certificate of the cluster may do everything. Users and roles are kept.
+#[derive(Debug, Args)]
+#[command(after_help = OFF_EXAMPLES)]
+pub(crate) struct Off {
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Access {
+    /// Whether something is another behind it.
+    pub(crate) fn makes_a_change(&self) -> bool {
+        !matches!(self, Self::Show(_))
+    }
+}
+
+pub(crate) fn run(arguments: &Access) -> Result<Outcome> {
+    match arguments {
+        Access::Show(Show { target }) => show(target),
+        Access::Role(role) => role.run(),
+        Access::User(user) => user.run(),
+        Access::Token(token) => token.run(),
+        Access::On(On { target }) => {
+            check_certificates(target)?;
+            change(target, |document, _| {
+                document.enforced = true;
+                Ok(())
+            })
+        }
+        Access::Off(Off { target }) => change(target, |document, _| {
+            document.enforced = false;
+            Ok(())
+        }),
+    }
+}
+
+/// Without certificates nobody could be told from others.
+fn check_certificates(target: &Target) -> Result<()> {
+    let status = status::cluster(&target.all_addresses()?);
+    if let Some(silent) = status.unreachable.first() {
+        bail!("{} does not tell whether it asks for certificates: {}", silent.address, silent.error);
+    }
+    let is_open = |shard: &&ShardStatus| shard.rest.get("tls").is_none_or(|tls| tls != "require");
+    let open: BTreeSet<u64> = status.shards.iter().filter(is_open).map(|shard| shard.node).collect();
+    ensure!(
+        open.is_empty(),
+        "connections without a certificate are still possible: set tls = require on the nodes {open:?}, step by \
+         step as in tools/RUNBOOK.md, Secure a running cluster"
+    );
+    Ok(())
+}
+
+impl SetRole {
+    fn run(&self) -> Result<Outcome> {
+        let rights = [(&self.read, KeyRight::Read), (&self.write, KeyRight::Write), (&self.watch, KeyRight::Watch)];
+        let mut role = Role::default();
+        for (prefixes, right) in rights {
+            prefixes.iter().for_each(|prefix| _ = role.keys.entry(prefix.clone()).or_default().insert(right));
+        }
+        role.cluster = self.cluster.iter().map(|right| ClusterRight::from(*right)).collect();
+        if role == Role::default() && !self.remove {
+            return Err(Usage::of(
+                "the role would allow nothing: give --read, --write, --watch or --cluster, or --remove",
+            )
+            .into());
+        }
+        change(&self.target, |document, is_first| {
+            if !self.remove {
+                document.roles.insert(self.name.clone(), role.clone());
+                return Ok(());
+            }
+            let was_there = document.roles.remove(&self.name).is_some();
+            ensure!(was_there || !is_first, "there is no role {}", self.name);
+            let mut users = document.users.iter().filter(|(_, user)| user.roles.contains(&self.name));
+            match users.next() {
+                Some((user, _)) => bail!("user {user} has the role {}: give the user other roles first", self.name),
+                None => Ok(()),
+            }
+        })
+    }
+}
+
+impl SetUser {
+    fn run(&self) -> Result<Outcome> {
+        change(&self.target, |document, is_first| {
+            if self.remove {
+                let was_there = document.users.remove(&self.name).is_some();
+                ensure!(was_there || !is_first, "there is no user {}", self.name);
+                return Ok(());
+            }
+            let certificates = self.certificate.iter().map(|name| name.to_ascii_lowercase()).collect();
+            let limits = Limits {
+                operations: self.operations_per_second,
+                bytes: self.bytes_per_second,
+                connections: self.connections,
+            };
+            let user = document.users.entry(self.name.clone()).or_default();
+            let tokens = std::mem::take(&mut user.tokens);
+            *user = User { roles: self.role.iter().cloned().collect(), certificates, tokens, limits };
+            Ok(())
+        })
+    }
+}
+
+fn ask(target: &Target, request: &AdminRequest, deadline: Instant) -> Result<AdminReply> {
+    let reply = admin::ask_leader(target.topology()?, 0, request, deadline)?;
+    reply.ok_or_else(|| {
+        MayBeMade(String::from("the connection broke before the answer: look at `ringraft access show`")).into()
+    })
+}
+
+/// Lets the cluster have other users. `edit` is told whether it is called for the first time: later on, what it does may have
+/// been done by the time before.
+fn change(target: &Target, edit: impl Fn(&mut Document, bool) -> Result<()>) -> Result<Outcome> {
+    let (deadline, mut is_first, mut may_be_made) = (Instant::now() + target.timeout(), true, false);
+    let epoch = loop {
+        let seen = ask(target, &AdminRequest::Access, deadline).map_err(|error| match may_be_made {
+            true => MayBeMade(format!("{error:#}")).into(),
+            false => error,
+        });
+        let before = match seen? {
+            AdminReply::Access { text } => Document::decode(text.as_bytes())?,
+            other => return Ok(refused(&other, target.json)),
+        };
+        let mut next = before.clone();
+        edit(&mut next, std::mem::take(&mut is_first))?;
+        if next == before {
+            break before.epoch;
+        }
+        next.epoch += 1;
+        next.check()?;
+        match ask(target, &AdminRequest::SetAccess { text: next.encode() }, deadline)? {
+            AdminReply::Access { .. } => break next.epoch,
+            AdminReply::Refused { code, .. } if code.is_retryable() && Instant::now() < deadline => {
+                may_be_made |= code == AdminRefusal::TimedOut;
+                thread::sleep(PAUSE);
+            }
+            other => return Ok(refused(&other, target.json)),
+        }
+    };
+    let behind = wait_for(target, epoch, deadline);
+    if target.json {
+        println!("{}", json!({ "epoch": epoch, "behind": behind }));
+    } else if behind.is_empty() {
+        println!("done");
+    } else {
+        println!("done; not known whether it is in force at {}", behind.join(", "));
+    }
+    Ok(SUCCESS)
+}
+
+/// Waits until every shard goes by a change; those of which that is not known.
+fn wait_for(target: &Target, epoch: u64, deadline: Instant) -> Vec<String> {
+    let Ok(addresses) = target.all_addresses() else { return target.endpoints().unwrap_or_default() };
+    let started = Instant::now();
+    loop {
+        let status = status::cluster(&addresses);
+        let is_behind = |shard: &&ShardStatus| {
+            shard.rest.get("access_epoch").and_then(serde_json::Value::as_u64).is_none_or(|known| known < epoch)
+        };
+        let behind = status.shards.iter().filter(is_behind).map(|shard| format!("node {}", shard.node));
+        let silent = status.unreachable.iter().map(|silent| silent.address.clone());
+        let behind: BTreeSet<String> = behind.chain(silent).collect();
+        let is_waited_for = behind.len() > status.unreachable.len() || started.elapsed() < SILENT_PATIENCE;
+        if behind.is_empty() || !is_waited_for || Instant::now() >= deadline {
+            return behind.into_iter().collect();
+        }
+        thread::sleep(PAUSE);
+    }
+}
+
+fn print_table<const N: usize>(header: [&str; N], rows: Vec<[String; N]>) {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING).set_header(header).add_rows(rows);
+    println!("{table}");
+}
+
+fn show(target: &Target) -> Result<Outcome> {
+    let document = match ask(target, &AdminRequest::Access, Instant::now() + target.timeout())? {
+        AdminReply::Access { text } => Document::decode(text.as_bytes())?,
+        other => return Ok(refused(&other, target.json)),
+    };
+    if target.json {
+        println!("{}", serde_json::to_string_pretty(&document)?);
+        return Ok(SUCCESS);
+    }
+    let joined = |names: &BTreeSet<String>| names.iter().cloned().collect::<Vec<_>>().join(" ");
+    let limits = |limits: &Limits| {
+        let operations = limits.operations.map(|count| format!("{count} operations/s"));
+        let bytes = limits.bytes.map(|count| format!("{count} bytes/s"));
+        let connections = limits.connections.map(|count| format!("{count} connections"));
+        operations.into_iter().chain(bytes).chain(connections).collect::<Vec<_>>().join(", ")
+    };
+    let tokens = |user: &User| {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+        let tokens = user.tokens.iter().map(|(name, token)| {
+            let ends = if token.ends < now { "ended" } else { "ends" };
+            format!("{name} ({ends} on {})", date(token.ends))
+        });
+        tokens.collect::<Vec<_>>().join(", ")
+    };
+    let users = document.users.iter().map(|(name, user)| {
+        [name.clone(), joined(&user.roles), joined(&user.certificates), tokens(user), limits(&user.limits)]
+    });
+    print_table(["user", "roles", "other certificates", "tokens", "limits"], users.collect());
+    let roles = document.roles.iter().map(|(name, role)| {
+        let keys = role.keys.iter().map(|(prefix, rights)| {
+            let rights: Vec<&str> = rights.iter().map(|right| right.name()).collect();
+            format!("{prefix:?}: {}", rights.join(" "))
+        });
+        let cluster = role.cluster.iter().map(|right| String::from(right.name()));
+        [name.clone(), keys.collect::<Vec<_>>().join(", "), cluster.collect::<Vec<_>>().join(" ")]
+    });
+    print_table(["role", "keys", "cluster"], roles.collect());
+    println!(
+        "{}",
+        if document.enforced {
+            "on: users may do only what their roles allow"
+        } else {
+            "off: everybody with a certificate of the cluster may do everything (`ringraft access on` changes that)"
+        }
+    );
+    Ok(SUCCESS)
+}

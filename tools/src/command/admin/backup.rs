@@ -1,0 +1,342 @@
+//! `ringraft backup`: everything in a cluster as one file, while it serves; `ringraft backup verify` reads one.
+//!
+//! Invariants: a backup has everything that was acknowledged before it was begun, each group as of one entry; a file has its name
+//! when it is whole, was read again, and is durable; memory does not grow with the cluster.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::{Args, Subcommand};
+use ringraft_access::rfc3339;
+use ringraft_client::tokio::Client;
+use ringraft_engine::snapshot::{BLOCK_BYTES, BackupGroup, BackupHead, BackupReader};
+use ringraft_engine::state_machine::{KeyRecord, RESERVED};
+use ringraft_net::slots;
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Consistency, Operation, Topology};
+use ringraft_tools::probe::Connection;
+use ringraft_tools::{admin, output};
+use serde_json::json;
+
+use crate::command::shared::client::{Target, with_client};
+use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft backup --to today.backup --dir ./cluster
+  ringraft backup --to /backups/monday.backup --endpoints 10.0.0.1:7100 --credentials ada.json
+  ringraft backup --to - --endpoints 10.0.0.1:7100 | zstd > today.backup.zst
+  ringraft backup verify today.backup
+  ringraft cluster start --dir ./restored --restore today.backup
+
+The cluster serves on. The user needs the right `backup` if users have rights. --timeout-ms bounds single answers, not all of it.";
+
+const VERIFY_EXAMPLES: &str = "\
+Examples:
+  ringraft backup verify today.backup
+  ringraft backup verify today.backup --json | jq .keys
+
+Exit code 1: the backup is damaged or not complete.";
+
+/// A node that answers nothing for so long is given up. A replica that takes a snapshot of much answers late, but its node
+/// answers others.
+const SILENCE: Duration = Duration::from_secs(10);
+/// A replica that has not applied what is needed is waited for so long: another one has.
+const LAG_PATIENCE: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(50);
+/// Between two lines about the progress.
+const TELL_EVERY: Duration = Duration::from_secs(5);
+/// How often a group is begun anew when a node fails.
+const ATTEMPTS: usize = 5;
+const READ_BYTES: usize = 1 << 20;
+/// So much is written at once: a long flush in the end would hold up nodes on the same disk.
+const SYNC_BYTES: u64 = 4 << 20;
+
+/// Writes a backup of everything in a running cluster.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub(crate) struct Backup {
+    #[command(subcommand)]
+    verify: Option<Verify>,
+    /// File to write; `-` is standard output. The file must not exist.
+    #[arg(long, value_name = "FILE", required = true)]
+    to: Option<PathBuf>,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verify {
+    Verify(BackupFile),
+}
+
+/// Reads a backup and checks that it is whole.
+#[derive(Debug, Args)]
+#[command(after_help = VERIFY_EXAMPLES)]
+struct BackupFile {
+    /// The backup; `-` is standard input.
+    file: PathBuf,
+    /// Print one JSON object instead of lines.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(arguments: &Backup) -> Result<Outcome> {
+    match (&arguments.verify, &arguments.to) {
+        (Some(Verify::Verify(BackupFile { file, json })), _) => {
+            let (head, groups) = verify(file)?;
+            tell(&head, &groups, *json);
+            Ok(SUCCESS)
+        }
+        (None, Some(to)) => write(&arguments.target, to),
+        (None, None) => bail!("give --to FILE"),
+    }
+}
+
+/// Reads all of a backup. Its keys are those of users: the cluster's own are not restored.
+fn verify(path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
+    let mut file: Box<dyn Read> = match path == Path::new("-") {
+        true => Box::new(io::stdin().lock()),
+        false => Box::new(File::open(path).with_context(|| format!("cannot read {}", path.display()))?),
+    };
+    let (mut reader, mut buffer, mut own) = (BackupReader::default(), vec![0; READ_BYTES], 0);
+    loop {
+        let count = file.read(&mut buffer).with_context(|| format!("cannot read {}", path.display()))?;
+        if count == 0 {
+            let (head, mut groups) = reader.finish().with_context(|| path.display().to_string())?;
+            groups.iter_mut().take(1).for_each(|first| first.keys -= own); // group 0 has them
+            return Ok((head, groups));
+        }
+        let count_own = |_, key: KeyRecord<'_>| own += u64::from(key.key.starts_with(RESERVED));
+        reader.push(&buffer[..count], count_own).with_context(|| path.display().to_string())?;
+    }
+}
+
+pub(crate) fn tell(head: &BackupHead, groups: &[BackupGroup], as_json: bool) {
+    let ends = 2 * BLOCK_BYTES as u64; // the first and the last block: the sum is the length of the file
+    let (keys, bytes) = groups.iter().fold((0, ends), |sum, group| (sum.0 + group.keys, sum.1 + group.bytes));
+    let begun = rfc3339(UNIX_EPOCH + Duration::from_secs(head.begun_s));
+    if !as_json {
+        let is_whole = groups.iter().all(BackupGroup::is_there);
+        let there = groups.iter().filter(|group| group.is_there()).count();
+        let part = if is_whole { String::new() } else { format!("{there} of ") };
+        println!(
+            "{keys} keys in {part}{} groups, {bytes} bytes, begun at {begun}, cluster {}",
+            groups.len(),
+            head.cluster_id
+        );
+        if let Some(part) = head.part.as_ref().filter(|part| part.nodes.len() > 1) {
+            let nodes: Vec<String> = part.nodes.iter().map(u64::to_string).collect();
+            println!(
+                "This is the part of node {}. `ringraft restore` needs the backups of nodes {}.",
+                part.node,
+                nodes.join(", ")
+            );
+        }
+        return;
+    }
+    let groups: Vec<_> = (0..)
+        .zip(groups)
+        .map(|(number, group)| {
+            json!({ "group": number, "index": group.last.index, "term": group.last.term, "keys": group.keys, "bytes": group.bytes })
+        })
+        .collect();
+    let (cluster, release) = (&head.cluster_id, &head.release);
+    println!(
+        "{}",
+        json!({ "cluster_id": cluster, "release": release, "begun": begun, "keys": keys, "bytes": bytes, "groups": groups, "part": head.part })
+    );
+}
+
+fn write(target: &Target, to: &Path) -> Result<Outcome> {
+    keep_files_private();
+    let begun_s = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?.as_secs();
+    let mut out = Out::create(to)?;
+    with_client(target, async |client| {
+        let topology = admin::welcome(&target.endpoints()?)?;
+        let cluster = client.info().await?.cluster;
+        let cluster_id = cluster.iter().map(|byte| format!("{byte:02x}")).collect();
+        let release = env!("CARGO_PKG_VERSION").to_owned();
+        out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
+        let mut failed = BTreeSet::new();
+        for group in 0..topology.groups {
+            copy_group(&client, &topology, group, (&mut out, &mut failed)).await?;
+        }
+        Ok(())
+    })?;
+    if let Some((head, groups)) = out.finish()? {
+        tell(&head, &groups, target.json);
+    }
+    Ok(SUCCESS)
+}
+
+/// Copies a group from the first node that has all of it; from another one if that fails. Nodes that `failed` come last.
+async fn copy_group(
+    client: &Client,
+    topology: &Topology,
+    group: u32,
+    (out, failed): (&mut Out, &mut BTreeSet<u64>),
+) -> Result<()> {
+    // Whatever was acknowledged so far is at this place in the log, or before it.
+    // Any key of the group tells; the first range of a group would hold it up, since keys are sorted for it.
+    let key = (0_u32..).map(|number| number.to_string().into_bytes());
+    let key = key.into_iter().find(|key| slots::group_of_key(key, topology.groups) == group).unwrap_or_default();
+    let answer = client.request_with(vec![Operation::Get { key }], Consistency::Linearizable, 0, None).await;
+    let needed = answer.with_context(|| format!("group {group} does not answer"))?.position.index;
+    let leader = topology.leaders.get(group as usize).copied().flatten();
+    let shard = usize::from(slots::shard_of_group(group, topology.shards));
+    let mut nodes: Vec<_> = topology.nodes.iter().collect();
+    nodes.sort_by_key(|node| (failed.contains(&node.node), Some(node.node) == leader)); // followers have more time
+    let (begin, mut problems) = ((out.bytes, out.reader.clone()), Vec::new());
+    for node in nodes.iter().cycle().take(ATTEMPTS.max(nodes.len())) {
+        let Some(address) = node.addresses.get(shard) else { continue };
+        match copy_from(address, (group, needed), out) {
+            Ok(()) => return Ok(()),
+            Err(error) => problems.push(format!("{address}: {error:#}")),
+        }
+        failed.insert(node.node);
+        out.go_back(&begin).with_context(|| problems.join("; "))?;
+    }
+    bail!("no node gives all of group {group}: {}", problems.join("; "))
+}
+
+fn copy_from(address: &str, (group, needed): (u32, u64), out: &mut Out) -> Result<()> {
+    let connect = || -> Result<Connection> {
+        let (mut connection, _) = Connection::open(address)?;
+        connection.set_patience(SILENCE)?;
+        Ok(connection)
+    };
+    let (mut connection, deadline) = (connect()?, Instant::now() + LAG_PATIENCE);
+    let index = loop {
+        let asked = Instant::now();
+        let answer = match connection.administrate(&AdminRequest::ReadSnapshot { group, index: 0, offset: needed }) {
+            Err(_) if asked.elapsed() >= SILENCE => {
+                connection = connect()?; // whoever greets is alive, and at it still
+                continue;
+            }
+            answer => answer?,
+        };
+        match answer {
+            AdminReply::SnapshotTaken { index, .. } => break index,
+            AdminReply::Refused { code: AdminRefusal::Pending, .. } if Instant::now() < deadline => {
+                thread::sleep(PAUSE);
+            }
+            AdminReply::Refused { message, .. } => bail!("{message}"),
+            AdminReply::NotLeader { .. } => bail!("it has no replica of the group"),
+            other => bail!("it answered with {other:?}"),
+        }
+    };
+    let (mut offset, mut all) = (0, 1);
+    while offset < all {
+        match connection.administrate(&AdminRequest::ReadSnapshot { group, index, offset })? {
+            AdminReply::SnapshotPiece { file_bytes, bytes } if !bytes.is_empty() => {
+                out.write(&bytes)?;
+                offset += bytes.len() as u64;
+                all = file_bytes;
+                out.tell(group);
+            }
+            AdminReply::Refused { message, .. } => bail!("{message}"),
+            _ => bail!("it answered something else than was asked"),
+        }
+    }
+    Ok(())
+}
+
+/// Where a backup is written. Every byte is looked at before.
+pub(crate) struct Out {
+    file: Option<File>,
+    path: PathBuf,
+    part: PathBuf,
+    reader: BackupReader,
+    bytes: u64,
+    told: Instant,
+}
+
+impl Out {
+    pub(crate) fn create(path: &Path) -> Result<Self> {
+        let (mut part, told) = (path.as_os_str().to_owned(), Instant::now());
+        part.push(".part");
+        let (path, part, reader) = (path.to_owned(), PathBuf::from(part), BackupReader::default());
+        if path == Path::new("-") {
+            ensure!(
+                !io::stdout().is_terminal(),
+                "a backup is no text: give --to a file, or pass it to another program"
+            );
+            return Ok(Self { file: None, path, part, reader, bytes: 0, told });
+        }
+        ensure!(!path.exists(), "{} exists already: choose another name", path.display());
+        let file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&part);
+        let file = file.with_context(|| format!("cannot write {}", part.display()))?;
+        file.try_lock().with_context(|| format!("another backup is being written to {}", part.display()))?;
+        file.set_len(0).with_context(|| format!("cannot write {}", part.display()))?;
+        Ok(Self { file: Some(file), path, part, reader, bytes: 0, told })
+    }
+
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
+        self.reader.push(bytes, |_, _| {})?;
+        match &mut self.file {
+            Some(file) => {
+                let is_due = self.bytes / SYNC_BYTES != (self.bytes + bytes.len() as u64) / SYNC_BYTES;
+                let written = file.write_all(bytes).and_then(|()| if is_due { file.sync_data() } else { Ok(()) });
+                written.with_context(|| format!("cannot write {}", self.part.display()))?;
+            }
+            None => output::checked(io::stdout().write_all(bytes)),
+        }
+        self.bytes += bytes.len() as u64;
+        Ok(())
+    }
+
+    /// Forgets what was written since.
+    fn go_back(&mut self, (bytes, reader): &(u64, BackupReader)) -> Result<()> {
+        self.reader = reader.clone();
+        if self.bytes == *bytes {
+            return Ok(());
+        }
+        let lost = "a node failed, and what was written to standard output cannot be taken back";
+        let file = self.file.as_mut().context(lost)?;
+        file.set_len(*bytes)?;
+        file.seek(SeekFrom::Start(*bytes))?;
+        self.bytes = *bytes;
+        Ok(())
+    }
+
+    fn tell(&mut self, group: u32) {
+        if self.told.elapsed() >= TELL_EVERY {
+            self.told = Instant::now();
+            eprintln!("ringraft: group {group}, {} MiB so far", self.bytes >> 20);
+        }
+    }
+
+    /// Gives the file its name when all of it can be read again.
+    pub(crate) fn finish(&mut self) -> Result<Option<(BackupHead, Vec<BackupGroup>)>> {
+        let end = self.reader.end();
+        self.write(&end)?;
+        std::mem::take(&mut self.reader).finish()?;
+        let Some(file) = &self.file else {
+            output::checked(io::stdout().flush());
+            return Ok(None);
+        };
+        file.sync_all().with_context(|| format!("cannot write {}", self.part.display()))?;
+        let found = verify(&self.part)?;
+        // Unlike a rename this takes no other file's place.
+        fs::hard_link(&self.part, &self.path).with_context(|| format!("cannot make {}", self.path.display()))?;
+        let folder = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        File::open(folder).and_then(|folder| folder.sync_all()).with_context(|| folder.display().to_string())?;
+        Ok(Some(found))
+    }
+}
+
+impl Drop for Out {
+    /// What has no other name is not whole.
+    fn drop(&mut self) {
+        if self.file.is_some() {
+            let _ = fs::remove_file(&self.part);
+        }
+    }
+}

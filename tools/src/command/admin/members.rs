@@ -1,0 +1,261 @@
+//! `ringraft node list|add|remove|replace|move`: the nodes of a cluster, and changes of them.
+//!
+//! Invariants: exit code 0 of a change means that it is complete, or with `--no-wait` that it is decided; asking again is
+//! safe, since a change that was made already changes nothing.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+use comfy_table::{Table, presets};
+use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
+use ringraft_net::wire::AdminRequest;
+use ringraft_tools::admin::{self, Changed, Goal, Watch};
+use ringraft_tools::probe::Connection;
+use serde_json::{Value, json};
+
+use super::change::{Waiting, refused, shard_addresses};
+use super::relocate::{self, Move};
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+
+const LIST_EXAMPLES: &str = "\
+Examples:
+  ringraft node list --dir ./cluster
+  ringraft node list --endpoints 10.0.0.1:7100 --json | jq '.nodes[] | {id, state, down}'
+
+Exit code 1: a node is down.";
+
+const ADD_EXAMPLES: &str = "\
+Examples:
+  ringraft node add 4 --address 10.0.0.4:7100 --endpoints 10.0.0.1:7100
+  ringraft node add 4 --address 10.0.0.4:7100 --dir ./cluster --no-wait
+
+To do this and start the node in one step, run `ringraft join` on the new machine.
+To change the address of a node, use `ringraft node move`.
+
+Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
+command.";
+
+const REMOVE_EXAMPLES: &str = "\
+Examples:
+  ringraft node remove 3 --endpoints 10.0.0.1:7100
+  ringraft node remove 3 --dir ./cluster --wait 3600
+
+Keep the node running: the cluster first moves its replicas to the other nodes. A node that is gone for good can be \
+removed too.
+
+Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
+command.";
+
+const REPLACE_EXAMPLES: &str = "\
+Examples:
+  ringraft node replace 3 --with 4 --address 10.0.0.4:7100 --endpoints 10.0.0.1:7100
+
+To do this and start the node in one step, run `ringraft join --replace 3` on the new machine.
+
+Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
+command.";
+
+/// The subcommands of `ringraft node`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Members {
+    List(List),
+    Add(Add),
+    Remove(Remove),
+    Replace(Replace),
+    Move(Move),
+}
+
+impl Members {
+    /// Whether the nodes are others behind it.
+    pub(crate) fn makes_a_change(&self) -> bool {
+        !matches!(self, Self::List(_))
+    }
+}
+
+/// Shows the nodes of a cluster, their states, and how many groups are assigned to each.
+#[derive(Debug, Args)]
+#[command(after_help = LIST_EXAMPLES)]
+pub(crate) struct List {
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Adds a node that `ringraft join` has prepared, and waits until it has caught up.
+#[derive(Debug, Args)]
+#[command(after_help = ADD_EXAMPLES)]
+pub(crate) struct Add {
+    /// Id of the new node; must never have been used in this cluster.
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    node: u64,
+    #[command(flatten)]
+    newcomer: Newcomer,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Moves all replicas off a node, then removes it from the cluster.
+#[derive(Debug, Args)]
+#[command(after_help = REMOVE_EXAMPLES)]
+pub(crate) struct Remove {
+    /// Id of the node.
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    node: u64,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Replaces a node by a new one, for example after its disk was lost.
+#[derive(Debug, Args)]
+#[command(after_help = REPLACE_EXAMPLES)]
+pub(crate) struct Replace {
+    /// Id of the node that leaves.
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    node: u64,
+    /// Id of the new node; must never have been used in this cluster.
+    #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
+    with: u64,
+    #[command(flatten)]
+    newcomer: Newcomer,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    target: Target,
+}
+
+/// What is said of a new node.
+#[derive(Debug, Args)]
+struct Newcomer {
+    /// Address of the new node: `host:port` of its first shard, the other shards use the next ports; or one address per
+    /// shard, separated by commas.
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true)]
+    address: Vec<String>,
+    /// Instance number of its data directory, as `ringraft join` prints it; 0: unknown.
+    #[arg(long, default_value_t = 0)]
+    instance: u64,
+}
+
+pub(crate) fn run(arguments: &Members) -> Result<Outcome> {
+    match arguments {
+        Members::List(arguments) => list(&arguments.target),
+        Members::Add(Add { node, newcomer, waiting, target }) => {
+            let addresses = newcomer.addresses(target)?;
+            change(target, waiting, &AdminRequest::AddNode { node: *node, addresses, instance: newcomer.instance })
+        }
+        Members::Remove(Remove { node, waiting, target }) => {
+            change(target, waiting, &AdminRequest::RemoveNode { node: *node })
+        }
+        Members::Replace(Replace { node: old, with, newcomer, waiting, target }) => {
+            let (addresses, instance) = (newcomer.addresses(target)?, newcomer.instance);
+            change(target, waiting, &AdminRequest::ReplaceNode { old: *old, node: *with, addresses, instance })
+        }
+        Members::Move(arguments) => relocate::run(arguments),
+    }
+}
+
+impl Newcomer {
+    fn addresses(&self, target: &Target) -> Result<Vec<String>> {
+        shard_addresses(&self.address, target.topology()?.shards)
+    }
+}
+
+fn list(target: &Target) -> Result<Outcome> {
+    let mut watch = Watch::new(&target.endpoints()?);
+    let topology = &watch.look()?.topology;
+    let down = down(topology);
+    let outcome = Outcome::of(down.is_empty());
+    if target.json {
+        let mut object = document(topology);
+        for node in object["nodes"].as_array_mut().into_iter().flatten() {
+            node["down"] = json!(node["id"].as_u64().is_some_and(|id| down.contains(&id)));
+        }
+        println!("{}", serde_json::to_string_pretty(&object)?);
+        return Ok(outcome);
+    }
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING).set_header(["node", "state", "addresses", "groups", "votes in group 0"]);
+    for node in topology.nodes() {
+        let row = Row::of(topology, node);
+        let votes = if row.is_control_voter { "yes" } else { "no" };
+        let (id, addresses, groups) = (row.id.to_string(), row.addresses.join(","), row.groups.to_string());
+        let state = if down.contains(&row.id) { format!("{}, down", row.state) } else { row.state.to_owned() };
+        table.add_row([id.as_str(), &state, &addresses, &groups, votes]);
+    }
+    println!("{table}");
+    println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
+    Ok(outcome)
+}
+
+/// Nodes of which a shard does not answer.
+fn down(topology: &Topology) -> Vec<u64> {
+    let answers = |node: &NodeRecord| node.addresses.iter().all(|address| Connection::open(address).is_ok());
+    thread::scope(|scope| {
+        let asked: Vec<_> =
+            topology.nodes().iter().map(|node| (node.id.0, scope.spawn(move || answers(node)))).collect();
+        asked.into_iter().filter_map(|(id, asked)| (!asked.join().unwrap_or(false)).then_some(id)).collect()
+    })
+}
+
+struct Row<'a> {
+    id: u64,
+    state: &'static str,
+    addresses: &'a [String],
+    groups: usize,
+    is_control_voter: bool,
+}
+
+impl<'a> Row<'a> {
+    fn of(topology: &Topology, node: &'a NodeRecord) -> Self {
+        let state = match node.state {
+            NodeState::Joining => "joining",
+            NodeState::Active => "active",
+            NodeState::Leaving => "leaving",
+        };
+        let is_control_voter = topology.replicas(CONTROL_GROUP).contains(&node.id);
+        let groups = admin::groups_of(topology, node.id.0);
+        Self { id: node.id.0, state, addresses: &node.addresses, groups, is_control_voter }
+    }
+}
+
+fn document(topology: &Topology) -> Value {
+    let nodes = topology.nodes().iter().map(|node| {
+        let Row { id, state, addresses, groups, is_control_voter } = Row::of(topology, node);
+        json!({ "id": id, "state": state, "addresses": addresses, "groups": groups, "control_voter": is_control_voter })
+    });
+    let (nodes, removed) = (nodes.collect::<Vec<_>>(), topology.removed());
+    json!({ "epoch": topology.epoch(), "groups": topology.groups(), "nodes": nodes, "removed": removed })
+}
+
+/// Asks for a change, and waits until it is complete.
+fn change(target: &Target, waiting: &Waiting, request: &AdminRequest) -> Result<Outcome> {
+    let endpoints = target.endpoints()?;
+    match admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
+        Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
+        Changed::Accepted => {}
+    }
+    let mut watch = Watch::new(&endpoints);
+    let deadline = Instant::now() + Duration::from_secs(waiting.timeout);
+    let complete =
+        !waiting.no_wait && admin::wait_for(&mut watch, &Goal::of(request), deadline, |line| eprintln!("{line}"))?;
+    if target.json {
+        let mut object = document(&watch.look()?.topology);
+        object["complete"] = json!(complete);
+        println!("{object}");
+    } else {
+        println!("{}", if complete { "done" } else { "accepted; the cluster continues with the change" });
+    }
+    if !complete && !waiting.no_wait {
+        eprintln!(
+            "ringraft: the change is not complete after {} s but continues; `ringraft node list` shows its progress",
+            waiting.timeout
+        );
+        return Ok(FAILURE);
+    }
+    Ok(SUCCESS)
+}

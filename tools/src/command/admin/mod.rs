@@ -1,0 +1,14 @@
+//! Commands with which an operator inspects, configures and changes a cluster.
+
+pub(super) mod access;
+pub(super) mod backup;
+pub(super) mod change;
+pub(super) mod config;
+pub(super) mod dashboard;
+pub(super) mod members;
+mod relocate;
+pub(super) mod snapshot;
+pub(super) mod status;
+pub(super) mod tls;
+pub(super) mod transfer;
+pub(super) mod wait;

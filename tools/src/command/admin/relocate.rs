@@ -1,0 +1,117 @@
+//! `ringraft node move`: the cluster learns the new address of a node.
+//!
+//! Invariants: a node is known by the instance of its data directory, so that no other one can take its place; asking again is safe.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use clap::Args;
+use ringraft_net::wire::AdminRequest;
+use ringraft_raft::NodeId;
+use ringraft_tools::admin::{self, Changed, Watch};
+use ringraft_tools::probe::Connection;
+use ringraft_tools::status;
+use serde_json::json;
+
+use super::change::{Waiting, refused, shard_addresses};
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{Outcome, Usage};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft node move 3 --address 10.1.0.3:7100 --endpoints 10.0.0.1:7100
+
+Then stop the node, move its machine or its data, and start it with the new address in `peers`. The command waits until it answers \
+there. tools/RUNBOOK.md, \"Move a node to another address\", also says what to do if all nodes move.
+
+Exit code 1: the cluster refused the new address, or the node does not answer there yet.";
+
+/// Between two tries to reach the node.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Gives a node a new address, and waits until it answers there.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Move {
+    /// Id of the node.
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    node: u64,
+    /// New address of the node: `host:port` of its first shard, the other shards use the next ports; or one address per shard,
+    /// separated by commas.
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true)]
+    address: Vec<String>,
+    #[command(flatten)]
+    waiting: Waiting,
+    #[command(flatten)]
+    target: Target,
+}
+
+pub(crate) fn run(arguments: &Move) -> Result<Outcome> {
+    let Move { node, address, waiting, target } = arguments;
+    let (node, given) = (*node, target.endpoints()?);
+    let mut watch = Watch::new(&given);
+    let view = watch.look()?;
+    let addresses = shard_addresses(address, view.topology.shards())?;
+    let known = view.topology.node(NodeId(node));
+    let known = known.ok_or_else(|| Usage::of(format!("the cluster has no node {node}")))?.addresses.clone();
+    let new = &addresses[0];
+    let id = view.shared.iter().find(|(key, _)| key == "cluster_id").map_or("", |(_, id)| id);
+    let node_of_cluster = format!("node {node} of cluster {id}");
+    if let Some(other) = who_answers(new).filter(|other| *other != node_of_cluster) {
+        bail!("{other} answers at {new}: give the new address of {node_of_cluster}");
+    }
+    let everywhere = [given, view.endpoints(), vec![addresses[0].clone()]].concat();
+    let instance = instance(&everywhere, node)?;
+    let deadline = Instant::now() + target.timeout();
+    // A new address is accepted only together with the instance, so the cluster first learns that.
+    for addresses in [&known, &addresses] {
+        let request = AdminRequest::AddNode { node, addresses: addresses.clone(), instance };
+        if let Changed::Refused(reply) = admin::change_nodes_at(&everywhere, &request, deadline)? {
+            return Ok(refused(&reply, target.json));
+        }
+    }
+    let answers = who_answers(new).is_some_and(|found| found == node_of_cluster)
+        || !waiting.no_wait && {
+            eprintln!("the cluster now expects node {node} at {new}: start it there, with this address in `peers`");
+            wait(new, &node_of_cluster, Duration::from_secs(waiting.timeout))
+        };
+    if target.json {
+        println!("{}", json!({ "node": node, "addresses": addresses, "answers": answers }));
+    } else if answers {
+        println!("node {node} answers at {new}");
+    } else if waiting.no_wait {
+        println!("accepted; start node {node} at {new}");
+    } else {
+        eprintln!("ringraft: the cluster has the new address, but node {node} does not answer at {new} yet");
+    }
+    Ok(Outcome::of(answers || waiting.no_wait))
+}
+
+/// The node behind an address, with its cluster: `node 3 of cluster 0001...`.
+fn who_answers(address: &str) -> Option<String> {
+    let (_, welcome) = Connection::open(address).ok()?;
+    let cluster: String = welcome.cluster.iter().map(|byte| format!("{byte:02x}")).collect();
+    Some(format!("node {} of cluster {cluster}", welcome.node))
+}
+
+fn wait(address: &str, wanted: &str, patience: Duration) -> bool {
+    let deadline = Instant::now() + patience;
+    while Instant::now() < deadline {
+        if who_answers(address).is_some_and(|found| found == wanted) {
+            return true;
+        }
+        thread::sleep(PAUSE);
+    }
+    false
+}
+
+/// The instance of a node's data directory, as any node knows it.
+fn instance(addresses: &[String], node: u64) -> Result<u64> {
+    let status = status::cluster(addresses);
+    let told = |shard: &status::ShardStatus| shard.rest.get("instances")?.get(node.to_string())?.as_str()?.parse().ok();
+    let instance = status.shards.iter().find_map(told);
+    instance.with_context(|| {
+        format!("none of the nodes that answer knows the data directory of node {node}: start node {node} once, where it was or at its new address")
+    })
+}

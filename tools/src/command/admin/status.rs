@@ -1,0 +1,164 @@
+//! `ringraft status`: what every shard says, as a table or as JSON.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use clap::Args;
+use comfy_table::{Table, presets};
+use ringraft_tools::status::{self, ClusterStatus};
+
+use super::tls;
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft status --dir ./cluster
+  ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
+
+Exit code 1: a group has no leader that serves requests, a shard does not answer, or the nodes belong to different clusters.";
+
+/// Shows every replica: role, term, progress, state hash.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Status {
+    #[command(flatten)]
+    target: Target,
+}
+
+pub(crate) fn run(arguments: &Status) -> Result<Outcome> {
+    print(&look(&arguments.target)?, arguments.target.json)
+}
+
+/// Asks every shard that the cluster knows, and the given addresses too: a node may have moved, or belong to another cluster.
+fn look(target: &Target) -> Result<ClusterStatus> {
+    if target.dir.is_some() {
+        return Ok(status::cluster(&target.all_addresses()?));
+    }
+    let nodes = target.topology()?.nodes;
+    let mut addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+    let others = target.endpoints()?.into_iter().filter(|given| !addresses.contains(given)).collect::<Vec<_>>();
+    addresses.extend(others);
+    let mut status = status::cluster(&addresses);
+    status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.rest.get("cluster_id").cloned())); // two names of one address
+    if status.clusters().len() > 1 {
+        return Ok(status); // the same id is another node there
+    }
+    let found: BTreeSet<(u64, u16)> = status.shards.iter().map(|shard| (shard.node, shard.shard)).collect();
+    status.unreachable.retain(|silent| {
+        let mut shards = nodes.iter().flat_map(|node| (0..).zip(&node.addresses).map(|(shard, at)| (node.node, shard, at)));
+        let moved = shards.find(|(node, shard, at)| **at == silent.address && found.contains(&(*node, *shard)));
+        if let Some((node, _, at)) = moved {
+            eprintln!(
+                "ringraft: node {node} answers, but the cluster expects it at {at}: `ringraft node move` tells it the new \
+                 address"
+            );
+        }
+        moved.is_none()
+    });
+    Ok(status)
+}
+
+/// Prints a status and says by the exit code whether the cluster is whole.
+pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<Outcome> {
+    if as_json {
+        println!("{}", serde_json::to_string_pretty(status)?);
+    } else {
+        println!("{}", table(status));
+        for silent in &status.unreachable {
+            println!("{}: {}", silent.address, silent.error);
+        }
+        if let Some(problem) = two_clusters(status) {
+            println!("{problem}");
+        }
+        for node in status.doubled_nodes() {
+            println!(
+                "node {node} runs twice: one of the processes uses a copy of the data directory; stop that process at once"
+            );
+        }
+        for (node, missing) in status.newcomers() {
+            println!(
+                "node {node} is new and waits until it has met more of the nodes {missing:?}: start them, and check that node \
+                 {node} reaches them"
+            );
+        }
+        for node in status.full_nodes() {
+            println!(
+                "node {node}: its disk is full. Free some space: it soon takes no more writes, and cannot become a leader"
+            );
+        }
+        status.losses().iter().for_each(|loss| println!("{loss}"));
+        if let Some(step) = tls::next_step(status).filter(|step| step.is_pressing) {
+            println!("next step for the security of this cluster: {}", step.text);
+        }
+    }
+    Ok(if is_whole(status) { SUCCESS } else { FAILURE })
+}
+
+/// What to say if these nodes are not of one cluster.
+fn two_clusters(status: &ClusterStatus) -> Option<String> {
+    let clusters = status.clusters();
+    let of = |(id, nodes): (&&str, &BTreeSet<u64>)| {
+        let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
+        format!("node{} {} of cluster {id}", if nodes.len() == 1 { "" } else { "s" }, nodes.join(", "))
+    };
+    let parts: Vec<String> = clusters.iter().map(of).collect();
+    (parts.len() > 1).then(|| {
+        format!(
+            "these nodes belong to {} clusters: {}. Clients may write to either: stop the cluster that is no longer used",
+            parts.len(),
+            parts.join("; ")
+        )
+    })
+}
+
+/// Whether every group is led, every shard answers, and no node needs an operator.
+pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
+    let leaders = status.leaders();
+    let groups = status.shards.iter().flat_map(|shard| &shard.groups);
+    let led = groups.clone().all(|group| leaders.contains_key(&group.group));
+    status.unreachable.is_empty()
+        && status.clusters().len() <= 1
+        && status.doubled_nodes().is_empty()
+        && status.newcomers().is_empty()
+        && status.full_nodes().is_empty()
+        && groups.count() > 0
+        && led
+}
+
+fn table(status: &ClusterStatus) -> Table {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING);
+    table.set_header([
+        "group",
+        "node",
+        "shard",
+        "role",
+        "term",
+        "leader",
+        "committed",
+        "applied",
+        "last",
+        "keys",
+        "state hash",
+    ]);
+    let mut rows = Vec::new();
+    for shard in &status.shards {
+        for group in &shard.groups {
+            let role = if group.serving { group.role.clone() } else { format!("{} (not serving)", group.role) };
+            let leader = group.leader.map_or_else(|| "?".to_owned(), |node| node.to_string());
+            let numbers =
+                [group.commit_index, group.last_applied, group.last_index, group.keys].map(|number| number.to_string());
+            let mut row = vec![group.group.to_string(), shard.node.to_string(), shard.shard.to_string(), role];
+            row.extend([group.term.to_string(), leader]);
+            row.extend(numbers);
+            row.push(group.state_hash.clone());
+            rows.push((group.group, shard.node, row));
+        }
+    }
+    rows.sort();
+    rows.into_iter().for_each(|(_, _, row)| {
+        table.add_row(row);
+    });
+    table
+}

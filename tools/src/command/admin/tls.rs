@@ -1,0 +1,182 @@
+//! `ringraft tls`: certificates of a cluster's own authority, and how well a cluster is protected.
+
+use std::path::PathBuf;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use anyhow::Result;
+use clap::{Args, Subcommand};
+use comfy_table::{Table, presets};
+use ringraft_tools::authority::Authority;
+use ringraft_tools::protection::{self, NodeProtection, Step};
+use ringraft_tools::status::{self, ClusterStatus};
+use serde_json::json;
+
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft tls authority --dir ./tls --cluster-id 000102030405060708090a0b0c0d0e0f
+  ringraft tls node --dir ./tls --id 1 --host db1.example --host 10.0.0.1
+  ringraft tls user --dir ./tls ada
+  ringraft tls status --credentials ./tls/ada.json --endpoints 10.0.0.1:7100
+
+Keep authority.key away from the machines of the cluster: whoever has it can make certificates.";
+
+const AUTHORITY_EXAMPLES: &str = "\
+Examples:
+  ringraft tls authority --dir ./tls --cluster-id 000102030405060708090a0b0c0d0e0f";
+
+const NODE_EXAMPLES: &str = "\
+Examples:
+  ringraft tls node --dir ./tls --id 1
+  ringraft tls node --dir ./tls --id 1 --host db1.example --host 10.0.0.1   for HTTP clients
+  ringraft tls node --dir ./tls --id 1 --renew                              a new one before the old one ends
+
+Copy node-1.pem, node-1.key and authority.pem to the machine of node 1, and name them in its settings tls_certificate, \
+tls_key and tls_authorities.";
+
+const USER_EXAMPLES: &str = "\
+Examples:
+  ringraft tls user --dir ./tls ada
+  ringraft put --credentials ./tls/ada.json --endpoints 10.0.0.1:7100 greeting hello";
+
+const STATUS_EXAMPLES: &str = "\
+Examples:
+  ringraft tls status --dir ./cluster
+  ringraft tls status --credentials ./tls/ada.json --endpoints 10.0.0.1:7100 --json | jq -r .next_step
+
+Exit code 1: a node does not answer.";
+
+/// Makes certificates for the nodes and users of a cluster, and shows how well a cluster is protected.
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Tls {
+    Authority(Create),
+    Node(Node),
+    User(User),
+    Status(Status),
+}
+
+impl Tls {
+    /// See the method of `Command`.
+    pub(crate) fn makes_a_change(&self) -> bool {
+        !matches!(self, Self::Status(_))
+    }
+}
+
+/// Shows for each node which connections use TLS and when its certificate ends, and what to do next.
+#[derive(Debug, Args)]
+#[command(after_help = STATUS_EXAMPLES)]
+pub(crate) struct Status {
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Makes the authority of a cluster, which signs the certificates of its nodes and users.
+#[derive(Debug, Args)]
+#[command(after_help = AUTHORITY_EXAMPLES)]
+pub(crate) struct Create {
+    /// Folder of the authority and of what it signs.
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+    /// Id of the cluster, as in the configuration of its nodes.
+    #[arg(long, value_name = "ID")]
+    cluster_id: String,
+}
+
+/// Makes the certificate of a node.
+#[derive(Debug, Args)]
+#[command(after_help = NODE_EXAMPLES)]
+pub(crate) struct Node {
+    /// Folder of the authority.
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+    /// Id of the node.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    id: u64,
+    /// Name or address by which HTTP and gRPC clients reach the node. Can be repeated. With --renew and
+    /// without --host, the names of the old certificate are kept.
+    #[arg(long, value_name = "NAME")]
+    host: Vec<String>,
+    /// How many days it is valid.
+    #[arg(long, default_value_t = 730, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+    days: u32,
+    /// Replaces the certificate and the key that are there.
+    #[arg(long)]
+    renew: bool,
+}
+
+/// Makes the certificate of a user, and the file for --credentials.
+#[derive(Debug, Args)]
+#[command(after_help = USER_EXAMPLES)]
+pub(crate) struct User {
+    /// Folder of the authority.
+    #[arg(long, value_name = "FOLDER")]
+    dir: PathBuf,
+    /// Name of the user: lower-case letters, digits and dashes.
+    name: String,
+    /// How many days it is valid.
+    #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+    days: u32,
+    /// Replaces the certificate and the key that are there.
+    #[arg(long)]
+    renew: bool,
+}
+
+/// What the operator of this cluster should do next.
+pub(super) fn next_step(status: &ClusterStatus) -> Option<Step> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    protection::next_step(&protection::nodes(status), status.unreachable.is_empty(), now)
+}
+
+fn show(arguments: &Status) -> Result<Outcome> {
+    let status = status::cluster(&arguments.target.all_addresses()?);
+    let nodes = protection::nodes(&status);
+    let unknown = || String::from("no node shows its state, so nothing is known: see the errors");
+    let next_step = if nodes.is_empty() { Some(unknown()) } else { next_step(&status).map(|step| step.text) };
+    if arguments.target.json {
+        let report = json!({ "nodes": nodes, "next_step": next_step, "unreachable": status.unreachable });
+        println!("{}", serde_json::to_string_pretty(&report)?);
+    } else {
+        println!("{}", table(&nodes));
+        for silent in &status.unreachable {
+            println!("{}: {}", silent.address, silent.error);
+        }
+        println!("next: {}", next_step.as_deref().unwrap_or("nothing; the cluster is secured"));
+    }
+    Ok(Outcome::of(status.unreachable.is_empty()))
+}
+
+fn table(nodes: &[NodeProtection]) -> Table {
+    let mut table = Table::new();
+    table.load_preset(presets::NOTHING);
+    table.set_header(["node", "tls", "open without TLS", "since start", "certificate ends", "users"]);
+    for node in nodes {
+        let ends =
+            if node.certificate_ends_s == 0 { "-".to_owned() } else { protection::date(node.certificate_ends_s) };
+        let users = if node.access_enforced { "by their roles" } else { "may do everything" };
+        let numbers = [node.plain_connections, node.plain_connections_ever].map(|number| number.to_string());
+        let [open, ever] = numbers;
+        table.add_row([node.node.to_string(), node.tls.clone(), open, ever, ends, users.to_owned()]);
+    }
+    table
+}
+
+pub(crate) fn run(arguments: &Tls) -> Result<Outcome> {
+    keep_files_private();
+    let made = match arguments {
+        Tls::Status(arguments) => return show(arguments),
+        Tls::Authority(Create { dir, cluster_id }) => {
+            Authority::create(dir, cluster_id)?;
+            dir.join("authority.pem")
+        }
+        Tls::Node(Node { dir, id, host, days, renew }) => {
+            Authority::open(dir)?.renewing(*renew).node(*id, host, *days)?
+        }
+        Tls::User(User { dir, name, days, renew }) => Authority::open(dir)?.renewing(*renew).user(name, *days)?,
+    };
+    println!("{}", made.display());
+    Ok(SUCCESS)
+}

@@ -1,0 +1,86 @@
+//! `ringraft wait`: returns when a cluster is healthy, or when one of its nodes may be stopped.
+//!
+//! Invariant: exit code 0 means that at that moment nothing was known that speaks against it.
+
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use clap::Args;
+use ringraft_tools::{health, status};
+use serde_json::json;
+
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::{Outcome, Usage};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft wait --healthy --dir ./cluster
+  ringraft wait --healthy --node 2 --timeout-ms 600000 --endpoints 10.0.0.1:7100
+
+In a script, stop the node only if the command succeeds: `ringraft wait ... && ssh node-2 reboot`.
+A cluster of one or two nodes never stays healthy without one of them.
+
+Exit code 1: it was not so within --timeout-ms; the message says why. The command looks at least twice, and a look takes up \
+to 4 seconds while a node does not answer.";
+
+/// Between two looks: whoever keeps up has applied by then what was committed before.
+const PAUSE: Duration = Duration::from_millis(300);
+
+/// Waits until every node works and every replica has caught up: then the next node may be stopped.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Wait {
+    /// Wait until the cluster is healthy.
+    #[arg(long, required = true)]
+    healthy: bool,
+    /// Wait until the cluster stays healthy without this node: then you may stop it.
+    #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
+    node: Option<u64>,
+    #[command(flatten)]
+    target: Target,
+}
+
+pub(crate) fn run(arguments: &Wait) -> Result<Outcome> {
+    let Wait { node, target, .. } = arguments;
+    let deadline = Instant::now() + target.timeout();
+    let (mut before, mut told, mut looks) = (BTreeMap::new(), Vec::new(), 0);
+    let problems = loop {
+        looks += 1;
+        let problems = match target.topology() {
+            Ok(topology) => {
+                if let Some(node) = node.filter(|node| topology.nodes.iter().all(|known| known.node != *node)) {
+                    return Err(Usage::of(format!("the cluster has no node {node}")).into());
+                }
+                let addresses: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+                let status = status::cluster(&addresses);
+                let problems = health::problems(&topology, &before, &status, *node);
+                before = health::commits(&status);
+                problems
+            }
+            Err(error) => vec![format!("{error:#}")],
+        };
+        if problems.is_empty() || looks > 1 && Instant::now() + PAUSE >= deadline {
+            break problems;
+        }
+        if looks > 1 && problems != told {
+            eprintln!("ringraft: waiting: {}", problems.join("; "));
+            told = problems;
+        }
+        thread::sleep(PAUSE);
+    };
+    let is_healthy = problems.is_empty();
+    if target.json {
+        println!("{}", json!({ "healthy": is_healthy, "problems": problems }));
+    } else if is_healthy {
+        match node {
+            Some(node) => println!("node {node} may be stopped: the others have everything"),
+            None => println!("healthy: every node works and has everything"),
+        }
+    } else {
+        let what = node.map_or_else(|| "not healthy".to_owned(), |node| format!("node {node} must not be stopped yet"));
+        eprintln!("ringraft: {what}: {}", problems.join("; "));
+    }
+    Ok(Outcome::of(is_healthy))
+}

@@ -1,0 +1,124 @@
+//! `ringraft put-batch|get-batch|delete-batch`: many keys from a file or standard input, many requests on their way.
+//!
+//! ```text
+//!   reader thread ── bounded channel ──▶ at most --in-flight requests, one at a time for a key ──▶ counts, progress bar
+//! ```
+//! Invariants: lines with the same key take effect in their order; memory is bounded by --in-flight lines; a malformed line
+//! ends the batch, what was before it is done; the summary counts every line that was sent.
+
+mod input;
+mod run;
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use clap::Args;
+use ringraft_net::wire::Consistency;
+
+use self::input::Form;
+pub(super) use self::input::{line_of, object_of};
+use crate::command::shared::client::Target;
+use crate::command::shared::outcome::Outcome;
+
+const PUT_EXAMPLES: &str = "\
+Examples:
+  ringraft put-batch --dir ./cluster pairs.txt
+  printf 'a=1\\nb=2\\n' | ringraft put-batch --addr 10.0.0.1:7100,10.0.0.2:7100
+  ringraft put-batch --dir ./cluster --format json --json < pairs.jsonl
+
+A line is `key=value`, `key<TAB>value`, or a JSON object {\"key\": \"k\", \"value\": \"v\"}, with key_hex and \
+value_hex for bytes that are not text. A line that starts with {\" is always JSON. Without --format, the first other \
+line decides how all others are read.
+
+Empty lines are skipped. If a key occurs twice, the later line wins. put-batch reads back what `ringraft get-batch` \
+and `ringraft list` print.
+
+Exit code 1: some keys were not set. Exit code 5: the outcome is unknown for some keys. The messages name the lines \
+and keys.";
+
+const GET_EXAMPLES: &str = "\
+Examples:
+  ringraft get-batch --dir ./cluster keys.txt
+  ringraft get-batch --addr 10.0.0.1:7100 --consistency stale keys.txt > pairs.tsv
+  ringraft get-batch --dir ./cluster --json < keys.txt
+
+Each line is a key, or a pair as `ringraft put-batch` reads it, whose value is ignored. With --format pairs a key \
+ends at the first `=`.
+
+The command prints `key<TAB>value` in the order in which answers arrive. A pair that does not fit on such a line, \
+for example because of a line break, is printed as a JSON object. With --json every line is an object with key, \
+found and value, and the last line is the summary. `ringraft put-batch` reads both forms.
+
+Exit code 3: some keys do not exist. Exit code 1: some keys could not be read.";
+
+const DELETE_EXAMPLES: &str = "\
+Examples:
+  ringraft delete-batch --dir ./cluster keys.txt
+  ringraft delete-batch --addr 10.0.0.1:7100 --format pairs pairs.txt   deletes the keys of the pairs
+  cut -f1 pairs.tsv | ringraft delete-batch --dir ./cluster --json
+
+Exit code 3: some keys did not exist. Exit code 1: some keys were not deleted. Exit code 5: the outcome is unknown \
+for some keys.";
+
+/// Sets many keys, read from a file or standard input.
+#[derive(Debug, Args)]
+#[command(after_help = PUT_EXAMPLES)]
+pub(crate) struct PutBatch {
+    #[command(flatten)]
+    batch: Batch,
+}
+
+/// Prints the values of many keys.
+#[derive(Debug, Args)]
+#[command(after_help = GET_EXAMPLES)]
+pub(crate) struct GetBatch {
+    #[command(flatten)]
+    batch: Batch,
+    /// How fresh the values must be: linearizable, lease, follower or stale; see `ringraft get --help`.
+    #[arg(long, value_name = "KIND", default_value = "linearizable")]
+    consistency: Consistency,
+}
+
+/// Deletes many keys.
+#[derive(Debug, Args)]
+#[command(after_help = DELETE_EXAMPLES)]
+pub(crate) struct DeleteBatch {
+    #[command(flatten)]
+    batch: Batch,
+}
+
+/// What the three share.
+#[derive(Debug, Args)]
+struct Batch {
+    #[command(flatten)]
+    target: Target,
+    /// File to read; `-` reads standard input.
+    #[arg(default_value = "-")]
+    file: PathBuf,
+    /// Format of the lines.
+    #[arg(long, value_enum, default_value = "auto")]
+    format: Form,
+    /// How many requests to keep in flight.
+    #[arg(long, value_name = "N", default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4_096))]
+    in_flight: u32,
+}
+
+/// What is done with every line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Work {
+    Put,
+    Get(Consistency),
+    Delete,
+}
+
+pub(crate) fn put(arguments: &PutBatch) -> Result<Outcome> {
+    run::run(&arguments.batch, Work::Put)
+}
+
+pub(crate) fn get(arguments: &GetBatch) -> Result<Outcome> {
+    run::run(&arguments.batch, Work::Get(arguments.consistency))
+}
+
+pub(crate) fn delete(arguments: &DeleteBatch) -> Result<Outcome> {
+    run::run(&arguments.batch, Work::Delete)
+}

@@ -1,0 +1,142 @@
+//! `ringraft list`: the keys of all groups in their order.
+
+use anyhow::{Context, Result};
+use clap::Args;
+use ringraft_client::{KeyValue, RangeQuery, key_behind, prefix_end};
+use ringraft_net::wire::Consistency;
+use serde_json::{Value, json};
+
+use super::batch::{line_of, object_of};
+use crate::command::shared::bytes::{print_bytes, put_bytes};
+use crate::command::shared::client::{self, Target};
+use crate::command::shared::outcome::{Outcome, SUCCESS};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft list --dir ./cluster                                up to 1,000 keys with values
+  ringraft list --dir ./cluster --prefix user: --limit 10
+  ringraft list --dir ./cluster --prefix user: --limit 10 --after user:10      the next ten
+  ringraft list --dir ./cluster --start a --end n --keys-only  from a up to, but not including, n
+  ringraft list --dir ./cluster --limit 0 --json               everything, as one JSON object
+  ringraft list --dir ./cluster --consistency stale --prefix user:
+  ringraft list --dir ./cluster --limit 0 > pairs.tsv          `put-batch` can read this file
+
+A pair that is not plain text on one line is printed as a JSON object {\"key\": \"k\", \"value\": \"v\"}, with \
+key_hex and value_hex for bytes that are not text.
+
+The list is not a snapshot of the whole cluster: each group is read at its own moment, so writes made meanwhile may \
+appear in one group and not in another.";
+
+/// Lists keys and their values in byte order, one pair per line.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct List {
+    #[command(flatten)]
+    target: Target,
+    /// List only keys that begin with this.
+    #[arg(long, value_name = "TEXT", conflicts_with_all = ["start", "end"])]
+    prefix: Option<String>,
+    /// Start at this key.
+    #[arg(long, value_name = "KEY")]
+    start: Option<String>,
+    /// Stop before this key.
+    #[arg(long, value_name = "KEY")]
+    end: Option<String>,
+    /// Start after this key: the last key of the previous page.
+    #[arg(long, value_name = "KEY", conflicts_with = "start")]
+    after: Option<String>,
+    /// How many keys to list at most; 0: all.
+    #[arg(long, value_name = "N", default_value_t = 1_000)]
+    limit: u32,
+    /// Print keys without values.
+    #[arg(long)]
+    keys_only: bool,
+    /// How fresh the values must be: linearizable, lease, follower or stale; see `ringraft get --help`.
+    #[arg(long, value_name = "KIND", default_value = "linearizable")]
+    consistency: Consistency,
+}
+
+impl List {
+    fn query(&self) -> RangeQuery {
+        let bytes = |text: &Option<String>| text.clone().unwrap_or_default().into_bytes();
+        let (start, end) = match &self.prefix {
+            Some(prefix) => (prefix.clone().into_bytes(), prefix_end(prefix.as_bytes())),
+            None => (bytes(&self.start), bytes(&self.end)),
+        };
+        let after = self.after.as_ref().map(|key| key_behind(key.as_bytes()));
+        let start = after.unwrap_or_default().max(start);
+        RangeQuery { start, end, limit: self.limit, keys_only: self.keys_only }
+    }
+}
+
+pub(crate) fn run(arguments: &List) -> Result<Outcome> {
+    let (items, more) = client::with_client(&arguments.target, async |client| {
+        let (mut items, mut query) = (Vec::new(), arguments.query());
+        loop {
+            let page = client.range_with(&query, arguments.consistency, 0).await.context("not listed")?;
+            items.extend(page.items);
+            let left = arguments.limit as usize - items.len().min(arguments.limit as usize);
+            let Some(next) = page.next else { return Ok((items, false)) };
+            if arguments.limit > 0 && left == 0 {
+                return Ok((items, true));
+            }
+            query = query.after(next).limit(left as u32);
+        }
+    })?;
+    if arguments.target.json {
+        let keys: Vec<Value> = items.iter().map(|item| object(item, arguments.keys_only)).collect();
+        println!("{}", json!({ "keys": keys, "more": more }));
+        return Ok(SUCCESS);
+    }
+    print_bytes(&items.iter().flat_map(|item| line(item, arguments.keys_only)).collect::<Vec<u8>>());
+    if let (true, Some(last)) = (more, items.last()) {
+        let last = String::from_utf8_lossy(&last.key);
+        eprintln!("ringraft: there are more keys; continue with --after {last:?}");
+    }
+    Ok(SUCCESS)
+}
+
+fn object(item: &KeyValue, keys_only: bool) -> Value {
+    let mut object = json!({ "version": item.version });
+    put_bytes(&mut object, "key", Some(&item.key));
+    if !keys_only {
+        put_bytes(&mut object, "value", Some(&item.value));
+    }
+    object
+}
+
+/// The key, a tab and the value, as batches read them; what is no plain text of one line is an object.
+fn line(item: &KeyValue, keys_only: bool) -> Vec<u8> {
+    let value = (!keys_only).then_some(&item.value[..]);
+    let is_plain = [Some(&item.key[..]), value].into_iter().flatten().all(|bytes| plain(bytes).is_some());
+    let mut line = if is_plain { line_of(&item.key, value) } else { object_of(&item.key, value) };
+    line.push(b'\n');
+    line
+}
+
+/// The text, if it can be shown as it is.
+fn plain(bytes: &[u8]) -> Option<&str> {
+    std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control))
+}
+
+/// Bytes for a terminal.
+pub(super) fn for_people(bytes: &[u8]) -> String {
+    plain(bytes).map_or_else(|| bytes.escape_ascii().to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_are_plain_text() {
+        let item = |key: &[u8], value: &[u8]| KeyValue { key: key.to_vec(), value: value.to_vec(), version: 7 };
+        let line = |item: &KeyValue, keys_only| String::from_utf8(line(item, keys_only)).unwrap();
+        assert_eq!(line(&item(b"a", "gr\u{fc}n".as_bytes()), false), "a\tgr\u{fc}n\n");
+        assert_eq!(line(&item(b"b\n", b"\xff"), false), "{\"key\":\"b\\n\",\"value_hex\":\"ff\"}\n");
+        assert_eq!(line(&item(b"b\x1b", b"\xff"), true), "{\"key\":\"b\\u001b\"}\n");
+        assert_eq!(line(&item(b"c", b"x"), true), "c\n");
+        assert_eq!(object(&item(b"a", b"\xff"), false), json!({ "key": "a", "value_hex": "ff", "version": 7 }));
+        assert_eq!(object(&item(b"a", b""), true), json!({ "key": "a", "version": 7 }));
+    }
+}

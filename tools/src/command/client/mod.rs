@@ -1,0 +1,10 @@
+//! Commands that read and write keys.
+
+pub(super) mod batch;
+pub(super) mod cas;
+pub(super) mod delete;
+pub(super) mod get;
+pub(super) mod list;
+pub(super) mod put;
+pub(super) mod shell;
+pub(super) mod watch;

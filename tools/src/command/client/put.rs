@@ -1,0 +1,44 @@
+//! `ringraft put`: sets a key.
+
+use anyhow::Result;
+use clap::Args;
+use ringraft_net::wire::{Operation, OperationResult};
+use serde_json::json;
+
+use crate::command::shared::bytes::argument_bytes;
+use crate::command::shared::client::{self, Target};
+use crate::command::shared::outcome::{Outcome, SUCCESS};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft put --dir ./cluster greeting hello
+  ringraft put --endpoints 10.0.0.1:7100,10.0.0.2:7100 greeting hello
+  ringraft put --dir ./cluster picture - < picture.png
+
+For a key or a value that is not UTF-8 use `ringraft put-batch`, which takes them in hexadecimal, as key_hex and value_hex:
+  echo '{\"key_hex\": \"ff00\", \"value_hex\": \"00ff\"}' | ringraft put-batch --dir ./cluster";
+
+/// Sets a key to a value.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Put {
+    #[command(flatten)]
+    target: Target,
+    /// The key.
+    key: String,
+    /// The new value; `-` reads it from standard input.
+    #[arg(allow_hyphen_values = true)]
+    value: String,
+}
+
+pub(crate) fn run(arguments: Put) -> Result<Outcome> {
+    let operation = Operation::Put { key: arguments.key.into_bytes(), value: argument_bytes(&arguments.value)? };
+    let answer = client::execute(&arguments.target, operation)?;
+    let OperationResult::Put { replaced } = answer.result else { return Err(answer.unexpected()) };
+    if arguments.target.json {
+        println!("{}", answer.with_position(json!({ "replaced": replaced, "version": answer.version() })));
+    } else {
+        println!("OK");
+    }
+    Ok(SUCCESS)
+}

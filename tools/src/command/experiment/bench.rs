@@ -1,0 +1,300 @@
+//! `ringraft bench`: loads a cluster and reports; starts one for the run if none is given.
+//!
+//! Invariant: what was measured is printed whatever fails afterwards.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
+
+use anyhow::{Context, Error, Result, ensure};
+use clap::{Args, Subcommand};
+use ringraft_bench::machine::CountFlushes;
+use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
+use ringraft_bench::{BenchArgs, Cluster, Ended, Floor, Protocol, TargetName};
+use ringraft_client::tokio::Client;
+use ringraft_client::{Options, RangeQuery};
+use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes};
+use ringraft_tools::credentials;
+use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
+use ringraft_tools::probe::PATIENCE;
+use ringraft_tools::{admin, output, status};
+
+use super::compare::{self, Compare};
+use super::course::{self, Course};
+use super::local_run::{LocalRun, servers};
+use super::suite::{self, Suite};
+use super::sweep::{self, Sweep};
+use super::{idle, interrupt};
+use crate::command::machine::doctor;
+use crate::command::shared::client::runtime;
+use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::shared::removal;
+
+/// Loads a cluster, by default a temporary one of three nodes on this machine, and reports throughput and latency.
+///
+/// Exit code 0 only if every operation succeeded.
+#[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct Bench {
+    #[command(subcommand)]
+    further: Option<Further>,
+    #[command(flatten)]
+    pub(super) bench: BenchArgs,
+    /// Where to create the folder of the temporary cluster; must be on a real disk [default: the temporary folder, or
+    /// the current folder if that one is in memory]
+    #[arg(long, value_name = "FOLDER", help_heading = "Local cluster", conflicts_with = "endpoints")]
+    pub(super) dir: Option<PathBuf>,
+    /// Nodes of the temporary cluster
+    #[arg(long, value_parser = ["1", "3", "5", "7"], default_value = "3", help_heading = "Local cluster")]
+    nodes: String,
+    /// Raft groups of the temporary cluster [default: one per shard]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=16_384), help_heading = "Local cluster")]
+    groups: Option<u32>,
+    /// Shards of each node of the temporary cluster, one core each
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64), help_heading = "Local cluster")]
+    shards: u16,
+    /// Secure the temporary cluster: all connections use TLS
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol"])]
+    secure: bool,
+    /// Measure what clients notice while the temporary cluster grows from three nodes to seven, shrinks back to three,
+    /// and replaces a node whose disk was wiped: failed operations and latency of each step
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "nodes"])]
+    grow: bool,
+    /// Measure what clients notice while a node is paused for 30 s and catches up, and while a node is killed and
+    /// restarted: failed operations and latency of each step
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow"])]
+    outage: bool,
+    /// Send no load; measure the processor time of idle groups, and how soon all groups have a leader after the first
+    /// start and after a restart of all nodes
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal"])]
+    idle: bool,
+    /// More arguments for every node of the temporary cluster, after `--`
+    #[arg(last = true, value_name = "NODE ARGUMENTS")]
+    node_arguments: Vec<String>,
+}
+
+#[derive(Debug, Subcommand)]
+enum Further {
+    Compare(Compare),
+    Suite(Suite),
+    Sweep(Sweep),
+}
+
+impl Bench {
+    /// The temporary cluster that this load asks for.
+    pub(super) fn shape(&self) -> Result<Shape> {
+        let protocol = self.bench.protocol;
+        let mut node_arguments = self.node_arguments.clone();
+        if protocol == Protocol::Http {
+            // Connections are spread over all nodes, as those to other systems are.
+            node_arguments.splice(..0, ["--http-proxy", "on"].map(String::from));
+        }
+        Ok(Shape {
+            nodes: self.nodes.parse()?,
+            groups: self.groups.unwrap_or(u32::from(self.shards)),
+            shards: self.shards,
+            base_port: None,
+            http: if matches!(protocol, Protocol::Native | Protocol::Redis) { Http::Off } else { Http::Free },
+            hosts: Vec::new(),
+            node_arguments,
+            secure: self.secure,
+        })
+    }
+
+    /// Where the load is sent to.
+    pub(super) fn endpoints(&self, file: &ClusterFile) -> Vec<String> {
+        match self.bench.protocol {
+            Protocol::Native | Protocol::Redis => file.endpoints(),
+            Protocol::Http | Protocol::Grpc => file.nodes.iter().filter_map(|node| node.http.clone()).collect(),
+        }
+    }
+}
+
+pub(crate) fn run(arguments: &Bench) -> Result<Outcome> {
+    let stop = interrupt::stop_flag()?;
+    match &arguments.further {
+        Some(Further::Compare(compare)) => return compare::run(compare, &stop).map(Outcome::of),
+        Some(Further::Suite(suite)) => return suite::run(suite, &stop).map(Outcome::of),
+        Some(Further::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
+        None => {}
+    }
+    arguments.bench.validate().map_err(Usage::of)?;
+    ringraft_bench::check_rights(&arguments.bench)?;
+    let courses = [(arguments.grow, Course::Grow), (arguments.outage, Course::Outage)];
+    if let Some((_, course)) = courses.into_iter().find(|(is_asked, _)| *is_asked) {
+        course::prepare_output(course, &arguments.bench)?;
+        let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
+        let good = course::run(course, &arguments.bench, &mut local.cluster, &stop);
+        local.stop()?;
+        return good.map(Outcome::of);
+    }
+    if arguments.idle {
+        let started = Instant::now();
+        let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
+        let good = idle::run(&arguments.bench, &mut local.cluster, started, &stop);
+        local.stop()?;
+        return good.map(Outcome::of);
+    }
+    if let Some(folder) = &arguments.bench.output {
+        ringraft_bench::prepare_output(folder)?;
+    }
+    let (ended, trouble) = if arguments.bench.needs_cluster() {
+        with_local_cluster(arguments, &stop)?
+    } else {
+        in_cluster_of_others(&arguments.bench, &stop)?
+    };
+    Ok(tell(&arguments.bench, &ended, trouble.as_ref()))
+}
+
+/// Writes the report and prints it; one that cannot be written is printed all the same.
+fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> Outcome {
+    let written = bench.output.as_deref().map_or(Ok(()), |folder| ended.write(folder));
+    // Before the report is printed: whoever reads it may go away, which ends this process.
+    if let Err(error) = &written {
+        eprintln!("ringraft: {error}");
+    }
+    if let Some(error) = trouble {
+        eprintln!("ringraft: {error:#}");
+    }
+    output::checked(ended.print(bench.json));
+    Outcome::of(written.is_ok() && trouble.is_none() && ended.report.ok())
+}
+
+/// A run in a cluster that is somebody's, which is left as it was; and what went wrong behind it. Keys that are deleted afterwards
+/// have numbers at random, so that they are hardly those of a user or of another run.
+fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
+    let is_ringraft = bench.target == TargetName::Ringraft;
+    let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
+    if is_ringraft {
+        let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };
+        eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
+    }
+    let first_key = if is_cleaned { rand::random_range(0..=KEYS_MAX - bench.keys) } else { 0 };
+    let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
+    let cluster = Cluster { endpoints: &bench.endpoints, ..Cluster::default() };
+    let ended = ringraft_bench::run_until(bench, &cluster, (&AtomicBool::new(false), stop));
+    let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + bench.keys) } else { Ok(()) };
+    let trouble =
+        cleaned.context(format!("some keys of the load, which begin with {KEY_PREFIX}, are still there")).err();
+    if let (Err(_), Some(trouble)) = (&ended, &trouble) {
+        eprintln!("ringraft: {trouble:#}");
+    }
+    Ok((ended?, trouble))
+}
+
+fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
+    let is_own = |key: &[u8]| number_of(key).is_some_and(|number| numbers.contains(&number));
+    let options = Options { tls: credentials::tls_of(endpoints), ..Options::default() };
+    let (_, failed) = runtime()?.block_on(async {
+        let client = Client::connect(endpoints, options).await?;
+        removal::remove(&client, RangeQuery::prefix(KEY_PREFIX), is_own).await
+    })?;
+    ensure!(failed == 0, "{failed} deletes failed");
+    Ok(())
+}
+
+/// The run, and what went wrong behind it.
+fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
+    let shape = arguments.shape()?;
+    let mut local = LocalRun::start(arguments.dir.as_deref(), None, &shape)?;
+    let (folder, nodes) = (local.folder.path().to_owned(), shape.nodes);
+    let alone = arguments.bench.is_one_at_a_time();
+    let floor_before = alone.then(|| doctor::floor(&folder, nodes)).transpose()?;
+    let processes = servers(&mut local.cluster);
+    let file = local.cluster.file();
+    let endpoints = arguments.endpoints(file);
+    let bench = BenchArgs { tls: credentials::tls_of(&endpoints), ..arguments.bench.clone() };
+    let flags = (&AtomicBool::new(false), stop);
+    let addresses = file.addresses();
+    let count_flushes = || flushes_by_node(&addresses);
+    let count_flushes = Some(&count_flushes as &CountFlushes<'_>);
+    let ask_times = || times_by_node(&addresses);
+    let cluster = Cluster {
+        servers: &processes,
+        endpoints: &endpoints,
+        folder: Some(&folder),
+        count_flushes,
+        ask_times: Some(&ask_times),
+    };
+    let mut ended = ringraft_bench::run_until(&bench, &cluster, flags);
+    let nodes_ended = report_ended(&mut local.cluster);
+    let mut trouble = None;
+    if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {
+        match doctor::floor(&folder, nodes) {
+            Ok(after) => ended.report.floor = Some(Floor::mean(before, after)),
+            Err(error) => trouble = Some(error.context("the floor was not measured")),
+        }
+    }
+    let stopped = local.stop();
+    let ended = ended.with_context(|| format!("the run gave no report{nodes_ended}"))?;
+    Ok((ended, trouble.or(stopped.err())))
+}
+
+/// How often each node has flushed its logs; empty when a shard does not tell.
+fn flushes_by_node(addresses: &[String]) -> BTreeMap<u64, u64> {
+    let status = status::cluster(addresses);
+    let mut by_node = BTreeMap::new();
+    for shard in &status.shards {
+        let flushes = shard.rest.get("wal").and_then(|wal| wal["flushes"].as_u64());
+        let Some(flushes) = flushes.filter(|_| status.unreachable.is_empty()) else { return BTreeMap::new() };
+        *by_node.entry(shard.node).or_default() += flushes;
+    }
+    by_node
+}
+
+/// When the latest log entries of each shard took their steps; without the shards that do not tell.
+fn times_by_node(addresses: &[String]) -> Vec<(u64, Vec<EntryTimes>)> {
+    let ask = |address: &String| match admin::ask_node(address, &AdminRequest::Times, PATIENCE) {
+        Ok(AdminReply::Times { node, entries }) => Some((node, entries)),
+        _ => None,
+    };
+    addresses.iter().filter_map(ask).collect()
+}
+
+/// Says on standard error which nodes ended by themselves during the run; the text for an error message.
+fn report_ended(cluster: &mut LocalCluster) -> String {
+    let ids: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
+    let mut text = String::new();
+    for id in ids {
+        if let Some(status) = cluster.exit_status(id) {
+            text.push_str(&format!("\nnode {id} ended by itself ({status}){}", cluster.log_tail(id)));
+        }
+    }
+    if !text.is_empty() {
+        eprintln!("ringraft:{text}");
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    fn parsed(words: &[&str]) -> Bench {
+        let command = <Bench as Args>::augment_args(Command::new("bench")).no_binary_name(true);
+        Bench::from_arg_matches(&command.get_matches_from(words)).expect("it is understood")
+    }
+
+    #[test]
+    fn a_report_that_is_there_already_ends_the_run_before_it_begins() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let output = folder.path().to_str().expect("UTF-8").to_owned();
+        std::fs::write(folder.path().join("report.json"), "kept").expect("a file");
+        // Nobody is there: a run that began would say so.
+        let refused = run(&parsed(&["--endpoints", "127.0.0.1:1", "--output", &output])).expect_err("it is refused");
+        assert!(refused.to_string().contains("exists already"), "{refused}");
+        assert_eq!(std::fs::read_to_string(folder.path().join("report.json")).expect("it is there"), "kept");
+    }
+
+    #[test]
+    fn contradicting_flags_are_wrong_usage() {
+        for words in [["--target", "etcd"], ["--target", "redis"], ["--duration", "0s"]] {
+            let refused = run(&parsed(&words)).expect_err("it is refused");
+            assert!(refused.is::<Usage>(), "{words:?}: {refused}");
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! `ringraft man`: the manual pages, for packages.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::{Args, CommandFactory};
+
+use crate::command::Cli;
+use crate::command::shared::outcome::{Outcome, SUCCESS};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft man ./man
+  man ./man/ringraft-join.1";
+
+/// Writes a manual page for each command into a folder.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, hide = true)]
+pub(crate) struct Man {
+    /// The folder; it is created if it is not there.
+    folder: PathBuf,
+}
+
+pub(crate) fn run(arguments: &Man) -> Result<Outcome> {
+    let folder = &arguments.folder;
+    let written = fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(Cli::command(), folder));
+    written.with_context(|| format!("cannot write in {}", folder.display()))?;
+    Ok(SUCCESS)
+}

@@ -1,0 +1,34 @@
+//! Settings of the machine that slow a node down, as `ringraft tune` sees them: never worse than a warning.
+
+use super::{Finding, Level};
+use crate::command::machine::tune::{Advice, Remedy, Verdict};
+
+/// What depends on the operator is no warning: whoever wants to know it asks `ringraft tune`.
+pub(super) fn finding(advice: Advice) -> Finding {
+    let level = if advice.verdict == Verdict::Costly { Level::Warn } else { Level::Ok };
+    Finding::new(advice.check, level, advice.now, advice.remedy.map(sentence).unwrap_or_default())
+}
+
+fn sentence(Remedy { better, why, command, .. }: Remedy) -> String {
+    format!("{better}, because {why}: {command}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command::machine::tune::Takes;
+
+    #[test]
+    fn only_what_costs_something_is_a_warning() {
+        let of = |verdict| {
+            let [better, why, command] = ["b", "w", "c"].map(String::from);
+            let remedy = Remedy { better, why, command, takes: Takes::Operator, changes: Vec::new() };
+            finding(Advice { check: "x", verdict, now: String::from("now"), remedy: Some(remedy) })
+        };
+        let costly = of(Verdict::Costly);
+        assert_eq!((costly.level, costly.remedy.as_deref()), (Level::Warn, Some("b, because w: c")));
+        for verdict in [Verdict::Good, Verdict::Optional, Verdict::NotMeasured] {
+            assert_eq!(of(verdict).level, Level::Ok);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! Commands that check and tune the machine on which a node runs.
+
+pub(super) mod doctor;
+mod place;
+pub(super) mod tune;

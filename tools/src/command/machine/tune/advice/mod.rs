@@ -1,0 +1,248 @@
+//! What the settings of a machine cost a node, and what is better: a snapshot in, advice out.
+//!
+//! Invariants: nothing here reads or changes the machine; what it does not show is `NotMeasured`, never good; only what costs
+//! something now has changes that `--apply` makes, so that it has nothing left to do when it runs again.
+
+mod cores;
+mod interrupts;
+mod storage;
+
+use std::path::{Path, PathBuf};
+
+use ringraft_engine::config::ValidNodeConfig;
+use serde::Serialize;
+
+use super::cores::Cores;
+use super::machine::{Machine, SWAPPINESS};
+use super::setting::{Change, Setting};
+use crate::command::machine::place::Place;
+
+/// The settings of the node that count.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Node {
+    /// Where its log and its data are: the log first, because it is flushed for each write.
+    pub(crate) folders: Vec<PathBuf>,
+    /// Shards, one thread each.
+    pub(crate) shards: u16,
+    /// The setting `cpus`; empty: none.
+    pub(crate) cpus: Vec<u16>,
+    /// The setting `spin_before_park_us`.
+    pub(crate) spin_us: u64,
+}
+
+impl Node {
+    /// The one of a configuration, or one that has nothing set but a place.
+    pub(crate) fn of(place: &Place, config: Option<&ValidNodeConfig>) -> Self {
+        let absolute = |folder: &Path| std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+        let Some(config) = config else {
+            return Self { folders: vec![absolute(&place.data_dir)], shards: place.shards, ..Self::default() };
+        };
+        Self {
+            folders: vec![absolute(&config.wal_directory()), absolute(&config.data_dir)],
+            shards: config.shards,
+            cpus: config.cpus.0.clone(),
+            spin_us: config.spin_before_park_us,
+        }
+    }
+
+    /// The cores that its shards are bound to.
+    fn cores(&self) -> Cores {
+        self.cpus.iter().copied().collect()
+    }
+}
+
+/// How a setting is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Verdict {
+    /// As it should be, or nothing better can be had here.
+    Good,
+    /// Another value may be better, which depends on what else the machine is for.
+    Optional,
+    /// It makes a node slower than it need be.
+    Costly,
+    /// The machine does not show it.
+    NotMeasured,
+}
+
+/// One setting: what it is and, if another value is better, how to get there.
+#[derive(Debug, Serialize)]
+pub(crate) struct Advice {
+    /// Its name.
+    pub(crate) check: &'static str,
+    /// How it is.
+    pub(crate) verdict: Verdict,
+    /// What is there.
+    pub(crate) now: String,
+    /// There is one exactly if the verdict is `Optional` or `Costly`.
+    #[serde(flatten)]
+    pub(crate) remedy: Option<Remedy>,
+}
+
+/// What a better value takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Takes {
+    /// `ringraft tune --apply` sets it, and it is in effect.
+    Apply,
+    /// An operator, who knows what else the machine is for.
+    Operator,
+    /// A setting of the node and a restart of it.
+    NodeRestart,
+    /// A restart of the machine.
+    Reboot,
+}
+
+/// What is better than what is there.
+#[derive(Debug, Serialize)]
+pub(crate) struct Remedy {
+    /// The better value.
+    pub(crate) better: String,
+    /// What the present one costs.
+    pub(crate) why: String,
+    /// How to change it by hand.
+    pub(crate) command: String,
+    /// What it takes.
+    pub(crate) takes: Takes,
+    /// What `--apply` writes; there is something exactly if it takes no more than that.
+    pub(crate) changes: Vec<Change>,
+}
+
+impl Remedy {
+    fn new(better: impl Into<String>, why: impl Into<String>, command: impl Into<String>) -> Self {
+        let (takes, changes) = (Takes::Operator, Vec::new());
+        Self { better: better.into(), why: why.into(), command: command.into(), takes, changes }
+    }
+
+    fn with(self, changes: Vec<Change>) -> Self {
+        Self { takes: Takes::Apply, changes, ..self }
+    }
+
+    fn taking(self, takes: Takes) -> Self {
+        Self { takes, ..self }
+    }
+}
+
+impl Advice {
+    fn good(check: &'static str, now: impl Into<String>) -> Self {
+        Self { check, verdict: Verdict::Good, now: now.into(), remedy: None }
+    }
+
+    fn not_measured(check: &'static str, reason: &str) -> Self {
+        Self { check, verdict: Verdict::NotMeasured, now: format!("not measured here: {reason}"), remedy: None }
+    }
+
+    fn optional(check: &'static str, now: impl Into<String>, remedy: Remedy) -> Self {
+        Self { check, verdict: Verdict::Optional, now: now.into(), remedy: Some(remedy) }
+    }
+
+    fn costly(check: &'static str, now: impl Into<String>, remedy: Remedy) -> Self {
+        Self { check, verdict: Verdict::Costly, now: now.into(), remedy: Some(remedy) }
+    }
+}
+
+/// Looks at every setting, in the order in which people read them.
+pub(super) fn advise(machine: &Machine, node: &Node) -> Vec<Advice> {
+    vec![
+        cores::cpus(machine, node),
+        cores::spin(machine, node),
+        cores::isolation(machine, node),
+        cores::numa(machine, node),
+        interrupts::of_network(machine, node),
+        interrupts::of_disks(machine, node),
+        governor(machine),
+        storage::scheduler(&machine.disks),
+        storage::write_cache(&machine.disks),
+        storage::power_loss(&machine.disks),
+        clock(machine),
+        swap(machine),
+        transparent_huge_pages(machine),
+        huge_pages(machine),
+    ]
+}
+
+fn governor(machine: &Machine) -> Advice {
+    const CHECK: &str = "governor";
+    const FASTEST: &str = "performance";
+    let slow: Vec<&Setting> = machine.governors.values().filter(|governor| governor.now != FASTEST).collect();
+    if machine.governors.is_empty() {
+        return Advice::not_measured(CHECK, "the machine does not show who sets the clock rate of its cores");
+    }
+    let Some(first) = slow.first() else { return Advice::good(CHECK, FASTEST) };
+    let changes: Vec<Change> = slow.iter().filter_map(|governor| governor.to(FASTEST)).collect();
+    let why = "a core that was idle begins each request at a low clock rate";
+    if changes.is_empty() {
+        let command = "choose the profile for performance in the firmware: the driver does not offer this governor";
+        return Advice::optional(CHECK, &first.now, Remedy::new(FASTEST, why, command));
+    }
+    let command = format!("echo {FASTEST} | tee /sys/devices/system/cpu/cpu*/cpufreq/scaling_governor");
+    Advice::costly(CHECK, &first.now, Remedy::new(FASTEST, why, command).with(changes))
+}
+
+/// Clocks that a program cannot read without a system call.
+const SLOW_CLOCKS: [&str; 5] = ["acpi_pm", "hpet", "jiffies", "refined-jiffies", "xen"];
+/// Those that it can, the best one first.
+const FAST_CLOCKS: [&str; 3] = ["tsc", "kvm-clock", "hyperv_clocksource_tsc_page"];
+
+fn clock(machine: &Machine) -> Advice {
+    const CHECK: &str = "clock source";
+    let Some(clock) = &machine.clock else { return Advice::not_measured(CHECK, "the machine does not name its clock") };
+    if !SLOW_CLOCKS.contains(&clock.now.as_str()) {
+        return Advice::good(CHECK, &clock.now);
+    }
+    let why = "each look at the clock is a slow system call, and a shard looks at it all the time";
+    let remedy = match FAST_CLOCKS.iter().find_map(|fast| clock.to(fast)) {
+        Some(change) => {
+            let command = format!("echo {} | tee {}", change.value, change.path);
+            Remedy::new(&change.value, why, command).with(vec![change])
+        }
+        None => Remedy::new("tsc", why, "`dmesg | grep -i tsc` says why the kernel does not offer it"),
+    };
+    Advice::costly(CHECK, &clock.now, remedy)
+}
+
+fn swap(machine: &Machine) -> Advice {
+    const CHECK: &str = "swap";
+    const LEAST: &str = "1";
+    let Some(areas) = &machine.swaps else { return Advice::not_measured(CHECK, "/proc/swaps cannot be read") };
+    if areas.is_empty() {
+        return Advice::good(CHECK, "none");
+    }
+    let why = "a shard stalls while the kernel reads its memory back";
+    let now = format!("on {}", areas.join(", "));
+    match machine.swappiness {
+        Some(swappiness) if swappiness > 1 => {
+            let change = Change { path: SWAPPINESS.into(), before: swappiness.to_string(), value: LEAST.into() };
+            let command = "sysctl -w vm.swappiness=1; or `swapoff -a`, and take the swap areas out of /etc/fstab";
+            let remedy = Remedy::new("vm.swappiness = 1, or no swap", why, command).with(vec![change]);
+            Advice::costly(CHECK, format!("{now}, vm.swappiness = {swappiness}"), remedy)
+        }
+        swappiness => {
+            let how = swappiness.map_or("vm.swappiness is not measured here", |_| "used only when memory runs out");
+            let command = "swapoff -a, and take the swap areas out of /etc/fstab";
+            Advice::optional(CHECK, format!("{now}, {how}"), Remedy::new("none", why, command))
+        }
+    }
+}
+
+fn transparent_huge_pages(machine: &Machine) -> Advice {
+    const CHECK: &str = "transparent huge pages";
+    match &machine.transparent_huge_pages {
+        Some(mode) => Advice::good(CHECK, format!("{}; a node switches them off for itself", mode.now)),
+        None => Advice::not_measured(CHECK, "the kernel has no such setting"),
+    }
+}
+
+fn huge_pages(machine: &Machine) -> Advice {
+    const CHECK: &str = "huge pages";
+    match machine.huge_bytes_free {
+        None => Advice::not_measured(CHECK, "/proc/meminfo does not count them"),
+        Some(0) => Advice::good(CHECK, "none is reserved in vain"),
+        Some(bytes) => {
+            let why = "a node keeps its data in memory, and cannot use what is reserved for huge pages";
+            let command = "sysctl -w vm.nr_hugepages=0, if no other program needs them";
+            let now = format!("{} MiB are reserved and unused", bytes >> 20);
+            Advice::optional(CHECK, now, Remedy::new("none", why, command))
+        }
+    }
+}

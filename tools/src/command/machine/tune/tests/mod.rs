@@ -1,0 +1,312 @@
+//! Tests of the advice on machines that are made up.
+
+mod made_up;
+
+use std::fs;
+use std::path::PathBuf;
+
+use self::made_up::{CARD_INTERRUPTS, MadeUp, SATA_INTERRUPT};
+use super::advice::{Advice, Node, Remedy, Takes, Verdict};
+use super::apply::{apply, lines};
+use crate::command::machine::place::read;
+
+/// A node with a shard on each of these cores.
+fn node(folders: &[&str], cpus: &[u16]) -> Node {
+    let shards = u16::try_from(cpus.len().max(1)).expect("few");
+    Node { folders: folders.iter().map(PathBuf::from).collect(), shards, cpus: cpus.to_vec(), spin_us: 0 }
+}
+
+#[track_caller]
+fn on<'a>(check: &str, advice: &'a [Advice]) -> &'a Advice {
+    advice.iter().find(|one| one.check == check).unwrap_or_else(|| panic!("nothing on {check}"))
+}
+
+#[track_caller]
+fn remedy<'a>(check: &str, advice: &'a [Advice]) -> &'a Remedy {
+    on(check, advice).remedy.as_ref().unwrap_or_else(|| panic!("{:?}", on(check, advice)))
+}
+
+/// Its verdict and what is there.
+#[track_caller]
+fn now(check: &str, machine: &MadeUp, node: &Node) -> (Verdict, String) {
+    let advice = machine.advise(node);
+    let one = on(check, &advice);
+    (one.verdict, one.now.clone())
+}
+
+#[test]
+fn a_server_is_tuned_once_and_then_stays_as_it_is() {
+    let (machine, node) = (MadeUp::server(), node(&["/data", "/log/wal"], &[1, 2]));
+    let advice = machine.advise(&node);
+    let costly: Vec<_> = advice.iter().filter(|one| one.verdict == Verdict::Costly).map(|one| one.check).collect();
+    assert_eq!(costly, ["network interrupts", "disk interrupts", "governor", "I/O scheduler", "clock source", "swap"]);
+    let applied = apply(&machine.tree(), &advice);
+    let said = lines(&applied);
+    assert!(!applied.iter().any(super::apply::Applied::is_failure), "{said:?}");
+    assert!(
+        said.iter()
+            .any(|line| line.starts_with("changed governor: powersave -> performance") && line.contains("and 15 more"))
+    );
+    for (path, value) in [
+        ("/proc/irq/50/smp_affinity_list", "0,3-4,7"),
+        ("/proc/irq/70/smp_affinity_list", "0,3-4,7"),
+        ("/proc/irq/60/smp_affinity_list", "8-15"),
+        ("/sys/devices/system/cpu/cpu9/cpufreq/scaling_governor", "performance"),
+        ("/sys/block/sda/queue/scheduler", "none"),
+        ("/sys/devices/system/clocksource/clocksource0/current_clocksource", "tsc"),
+        ("/proc/sys/vm/swappiness", "1"),
+    ] {
+        assert_eq!(machine.read(path), value, "{path}");
+    }
+    // The kernel shows all schedulers again.
+    machine.file("/sys/block/sda/queue/scheduler", "[none] mq-deadline");
+    let advice = machine.advise(&node);
+    assert!(advice.iter().all(|one| one.verdict != Verdict::Costly), "{advice:#?}");
+    assert!(apply(&machine.tree(), &advice).is_empty());
+    assert_eq!(remedy("isolated cores", &advice).takes, Takes::Reboot);
+}
+
+#[test]
+fn what_is_applied_and_what_is_not_are_told_apart() {
+    let machine = MadeUp::server();
+    for advice in [machine.advise(&node(&["/data"], &[])), machine.advise(&node(&["/log"], &[1, 9]))] {
+        for one in &advice {
+            let has_remedy = matches!(one.verdict, Verdict::Costly | Verdict::Optional);
+            assert_eq!(one.remedy.is_some(), has_remedy, "{one:?}");
+            let Some(remedy) = &one.remedy else { continue };
+            assert_eq!(remedy.takes == Takes::Apply, !remedy.changes.is_empty(), "{one:?}");
+            assert!(remedy.changes.is_empty() || one.verdict == Verdict::Costly, "{one:?}");
+        }
+    }
+}
+
+#[test]
+fn nothing_is_guessed() {
+    for advice in [MadeUp::blank().advise(&node(&["/data"], &[])), MadeUp::blank().advise(&node(&["/data"], &[1]))] {
+        for one in &advice {
+            assert_eq!(one.verdict, Verdict::NotMeasured, "{one:?}");
+            assert!(one.now.starts_with("not measured here: "), "{one:?}");
+        }
+    }
+}
+
+/// Every file in turn holds something else, or is gone.
+#[test]
+fn odd_and_missing_files_do_no_harm() {
+    fn files(folder: PathBuf, found: &mut Vec<PathBuf>) {
+        for entry in fs::read_dir(folder).expect("a folder").flatten() {
+            match entry.file_type().expect("a type") {
+                kind if kind.is_dir() => files(entry.path(), found),
+                kind if kind.is_file() => found.push(entry.path()),
+                _ => {}
+            }
+        }
+    }
+    let (machine, node) = (MadeUp::server(), node(&["/data", "/log"], &[1, 9]));
+    let mut found = Vec::new();
+    files(machine.root(), &mut found);
+    assert!(found.len() > 60, "{}", found.len());
+    let known = machine.advise(&node).len();
+    for path in found {
+        let before = fs::read(&path).expect("a file");
+        let huge = "18446744073709551616 ".repeat(20);
+        for odd in
+            [&b""[..], b"\0\xff\xfe", b"[", b"[] []", b"-1", b"9-1,,", b"a\n: :\ncpu \nFilename", huge.as_bytes()]
+        {
+            fs::write(&path, odd).expect("a file");
+            assert_eq!(machine.advise(&node).len(), known, "{}", path.display());
+        }
+        fs::remove_file(&path).expect("a file");
+        assert_eq!(machine.advise(&node).len(), known, "{}", path.display());
+        fs::write(&path, before).expect("a file");
+    }
+}
+
+#[test]
+fn a_change_that_fails_keeps_no_other_from_being_made() {
+    let (machine, node) = (MadeUp::server(), node(&["/log"], &[1]));
+    let advice = machine.advise(&node);
+    machine.remove("/sys/block/sda/queue/scheduler");
+    let applied = apply(&machine.tree(), &advice);
+    assert_eq!(applied.iter().filter(|one| one.is_failure()).count(), 1);
+    let said = lines(&applied);
+    assert!(said.iter().any(|line| line.starts_with("NOT changed I/O scheduler: No such file")), "{said:?}");
+    assert_eq!(machine.read("/proc/sys/vm/swappiness"), "1");
+}
+
+#[test]
+fn each_kind_of_folder_leads_to_its_disks() {
+    let machine = MadeUp::server();
+    let schedulers = |folders: &[&str]| now("I/O scheduler", &machine, &node(folders, &[])).1;
+    assert_eq!(schedulers(&["/data"]), "nvme0n1: none", "a partition");
+    assert_eq!(schedulers(&["/log/not/there/yet"]), "sda: mq-deadline");
+    assert_eq!(schedulers(&["/data", "/log", "/data/wal"]), "nvme0n1: none, sda: mq-deadline");
+
+    machine.disk("8:16", "1/ata2/sdb", ("[mq-deadline] none", "write back", "1"));
+    machine.file("/sys/devices/virtual/block/dm-0/queue/scheduler", "none");
+    machine.link("/sys/devices/virtual/block/dm-0/slaves/nvme0n1p1", "/sys/dev/block/259:1");
+    machine.link("/sys/devices/virtual/block/dm-0/slaves/sdb", "/sys/devices/pci/1/ata2/sdb");
+    machine.link("/sys/dev/block/253:0", "/sys/devices/virtual/block/dm-0");
+    let mounts = "1 0 253:0 / / rw - ext4 /dev/dm-0 rw\n2 1 0:30 / /tmp rw - tmpfs tmpfs rw\n3 1 0:31 / /var rw - overlay o rw\n";
+    machine.file("/proc/self/mountinfo", mounts);
+    assert_eq!(schedulers(&["/data"]), "nvme0n1: none, sdb: mq-deadline", "a volume on two disks");
+    assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, Verdict::Good, "a disk with heads needs it");
+
+    for folder in ["/tmp/data", "/var/lib"] {
+        for check in ["I/O scheduler", "write cache", "power-loss protection"] {
+            let expected = format!("not measured here: the machine shows no disk below {folder}");
+            assert_eq!(now(check, &machine, &node(&[folder], &[])), (Verdict::NotMeasured, expected));
+        }
+    }
+    assert!(schedulers(&["/data", "/tmp/wal"]).ends_with("/tmp/wal: not measured here"));
+
+    // A volume that consists of itself.
+    machine.remove("/sys/devices/virtual/block/dm-0/slaves");
+    machine.link("/sys/devices/virtual/block/dm-0/slaves/dm-0", "/sys/devices/virtual/block/dm-0");
+    assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, Verdict::NotMeasured);
+}
+
+#[test]
+fn caches_are_named_and_a_host_is_not_trusted() {
+    let machine = MadeUp::server();
+    let (ssd, sata) = (node(&["/data"], &[]), node(&["/log"], &[]));
+    assert_eq!(now("power-loss protection", &machine, &ssd).0, Verdict::Good);
+    assert_eq!(now("power-loss protection", &machine, &sata).0, Verdict::NotMeasured);
+    assert_eq!(now("write cache", &machine, &ssd), (Verdict::Good, String::from("nvme0n1: write through")));
+    let advice = machine.advise(&sata);
+    let cache = remedy("write cache", &advice);
+    assert_eq!((cache.command.as_str(), cache.takes), ("hdparm -W 0 /dev/sda", Takes::Operator));
+    machine.file("/proc/cpuinfo", "processor : 0\nflags : fpu hypervisor sse\n");
+    let (verdict, said) = now("power-loss protection", &machine, &ssd);
+    assert!(verdict == Verdict::NotMeasured && said.contains("only the host"), "{said}");
+}
+
+#[test]
+fn interrupts_leave_the_cores_of_shards_if_they_can() {
+    let check = "network interrupts";
+    let (machine, node) = (MadeUp::server(), node(&["/data"], &[1, 2]));
+    let advice = machine.advise(&node);
+    // Not to the other threads of the shards' cores, and not to the other processor.
+    assert_eq!(
+        remedy(check, &advice).command,
+        "for i in 50 51; do echo 0,3-4,7 > /proc/irq/$i/smp_affinity_list; done"
+    );
+    assert_eq!(now(check, &machine, &Node { cpus: Vec::new(), ..node.clone() }).0, Verdict::Good);
+
+    machine.file("/proc/812/comm", "irqbalance\n");
+    let advice = machine.advise(&node);
+    assert!(remedy(check, &advice).command.contains("disable --now irqbalance"));
+    assert!(remedy(check, &advice).changes.is_empty(), "they would be moved back");
+    machine.remove("/proc/812");
+
+    let all: Vec<u16> = (0..16).collect();
+    let (verdict, said) = now(check, &machine, &self::node(&["/data"], &all));
+    assert!(verdict == Verdict::Good && said.ends_with("there are too few other cores for them"), "{said}");
+    CARD_INTERRUPTS.iter().for_each(|number| machine.fix(*number));
+    let (verdict, said) = now(check, &machine, &node);
+    assert!(
+        verdict == Verdict::Good && said.ends_with("the driver keeps some of them on the cores of shards"),
+        "{said}"
+    );
+    machine.file("/sys/devices/pci/0/net/eth0/operstate", "down");
+    assert_eq!(now(check, &machine, &node).0, Verdict::NotMeasured);
+}
+
+#[test]
+fn a_disk_with_a_queue_for_each_core_is_left_alone() {
+    let check = "disk interrupts";
+    let (machine, node) = (MadeUp::server(), node(&["/log"], &[8, 9]));
+    let advice = machine.advise(&node);
+    assert_eq!(remedy(check, &advice).changes[0].path, format!("/proc/irq/{SATA_INTERRUPT}/smp_affinity_list"));
+    assert_eq!(remedy(check, &advice).changes[0].value, "10-11,14-15");
+
+    machine.file("/proc/interrupts", " 70: 1\n 71: 1\n 72: 1\n");
+    machine.interrupt("2", 71, "8").interrupt("2", 72, "9");
+    let (verdict, said) = now(check, &machine, &Node { folders: vec!["/data".into()], ..node });
+    assert_eq!((verdict, said.as_str()), (Verdict::Good, "nvme0n1: 2 of 2 cores have a queue of their own"));
+}
+
+#[test]
+fn shards_get_cores_that_suit_them() {
+    let machine = MadeUp::server();
+    let cpus = |shards: u16, folder: &str| {
+        let advice = machine.advise(&Node { shards, ..node(&[folder], &[]) });
+        on("cpus", &advice).remedy.as_ref().map(|remedy| remedy.better.clone())
+    };
+    assert_eq!(cpus(3, "/data").as_deref(), Some("1,2,3"), "one thread of each core, and not the first core");
+    assert_eq!(cpus(3, "/log").as_deref(), Some("8,9,10"), "where the disk is");
+    assert_eq!(cpus(5, "/data").as_deref(), Some("1,2,3,8,9"));
+    assert_eq!(cpus(8, "/data"), None, "no core would be left for the kernel");
+
+    let far = machine.advise(&node(&["/data"], &[8, 9]));
+    assert_eq!(
+        (on("NUMA", &far).verdict, remedy("NUMA", &far).better.as_str()),
+        (Verdict::Costly, "shards on cores 1,2")
+    );
+
+    machine.file("/sys/devices/system/cpu/isolated", "2-3");
+    let advice = machine.advise(&Node { shards: 2, ..node(&["/data"], &[]) });
+    assert_eq!((on("cpus", &advice).verdict, remedy("cpus", &advice).better.as_str()), (Verdict::Costly, "2,3"));
+
+    machine.file("/proc/self/status", "Cpus_allowed_list:\t4-7\n");
+    let advice = machine.advise(&node(&["/data"], &[1, 4]));
+    assert!(remedy("cpus", &advice).why.ends_with("may not use core 1"), "a container with four cores");
+}
+
+#[test]
+fn only_shards_with_cores_of_their_own_should_spin() {
+    let (machine, quiet) = (MadeUp::server(), node(&["/data"], &[2, 3]));
+    let (check, spinning) = ("spin_before_park_us", Node { spin_us: 50, ..quiet.clone() });
+    assert_eq!(now(check, &machine, &quiet).0, Verdict::Good);
+    assert_eq!(now(check, &machine, &spinning).0, Verdict::Costly);
+    machine.file("/sys/devices/system/cpu/isolated", "2-3");
+    assert_eq!(now(check, &machine, &quiet).0, Verdict::Optional);
+    assert_eq!(now(check, &machine, &spinning).0, Verdict::Good);
+    machine.file("/proc/stat", "cpu  10 0 10 880 0 0 0 100 0 0\n");
+    assert_eq!(now(check, &machine, &spinning).0, Verdict::Costly, "the host takes a tenth of the time");
+}
+
+#[test]
+fn a_node_takes_the_proposed_settings() {
+    let machine = MadeUp::server();
+    machine.file("/sys/devices/system/cpu/isolated", "2-3");
+    let advice = machine.advise(&Node { shards: 2, ..node(&["/data"], &[]) });
+    let settings = ["cpus", "spin_before_park_us"].map(|check| {
+        let command = &remedy(check, &advice).command;
+        command.split(" in the node's configuration").next().unwrap_or_default().to_owned()
+    });
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("node.toml");
+    let text = format!(
+        "id = 1\ncluster_id = \"{}\"\npeers = \"1=127.0.0.1:7100\"\nshards = 2\ngroups = 2\ndata_dir = \"/data\"\n",
+        "07".repeat(16)
+    );
+    fs::write(&path, text + &settings.join("\n")).expect("a file");
+    let config = read(&path).unwrap_or_else(|error| panic!("{error:#}"));
+    assert_eq!((config.cpus.0.as_slice(), config.spin_before_park_us), (&[2, 3][..], 100));
+}
+
+#[test]
+fn clock_memory_and_governor() {
+    let (machine, node) = (MadeUp::server(), node(&["/data"], &[]));
+    let verdict = |check: &str| now(check, &machine, &node).0;
+    machine.file("/sys/devices/system/clocksource/clocksource0/available_clocksource", "hpet acpi_pm");
+    let advice = machine.advise(&node);
+    assert!(remedy("clock source", &advice).command.contains("dmesg"), "the kernel offers no better one");
+
+    assert_eq!(verdict("transparent huge pages"), Verdict::Good);
+    machine.remove("/proc/sys/vm/swappiness");
+    assert!(now("swap", &machine, &node).1.ends_with("vm.swappiness is not measured here"));
+    machine.file("/proc/swaps", "Filename\tType\tSize\n");
+    assert_eq!(now("swap", &machine, &node), (Verdict::Good, String::from("none")));
+    machine.file("/proc/meminfo", "HugePages_Free:   512\nHugepagesize: 2048 kB\n");
+    assert_eq!(
+        now("huge pages", &machine, &node),
+        (Verdict::Optional, String::from("1024 MiB are reserved and unused"))
+    );
+
+    for core in 0..16 {
+        machine.file(&format!("/sys/devices/system/cpu/cpu{core}/cpufreq/scaling_available_governors"), "powersave");
+    }
+    assert_eq!(verdict("governor"), Verdict::Optional, "the firmware decides");
+}

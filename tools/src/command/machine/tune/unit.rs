@@ -1,0 +1,118 @@
+//! `ringraft tune --boot-unit`: a systemd unit that tunes the machine at each boot.
+//!
+//! Invariant: a file that this command did not write is left alone.
+
+use std::fs;
+use std::io::{ErrorKind, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+
+use crate::command::machine::place::Place;
+
+/// The first line of every unit of ours.
+const MARK: &str = "# Written by `ringraft tune --boot-unit`, which also replaces it.";
+
+/// Writes the unit, or replaces an older one of ours.
+pub(super) fn write(path: &Path, program: &Path, place: &Place) -> Result<()> {
+    let shown = path.display();
+    let is_unit = path.extension().is_some_and(|extension| extension == "service");
+    ensure!(is_unit, "{shown} is no name of a unit: it must end with .service");
+    match fs::read(path) {
+        Ok(text) if text.starts_with(MARK.as_bytes()) => {}
+        Ok(_) => bail!("{shown} exists, and this command did not write it: remove it, or choose another name"),
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        Err(error) => return Err(error).with_context(|| format!("cannot read {shown}")),
+    }
+    let unit = unit(program, place)?;
+    let absolute = std::path::absolute(path)?;
+    let folder = absolute.parent().unwrap_or(Path::new("/"));
+    let replace = || {
+        let mut file = tempfile::NamedTempFile::new_in(folder)?;
+        file.write_all(unit.as_bytes())?;
+        file.as_file().set_permissions(fs::Permissions::from_mode(0o644))?;
+        file.persist(&absolute).map_err(|error| error.error)
+    };
+    replace().map(drop).with_context(|| format!("cannot write {shown}"))
+}
+
+/// The interrupts of a network card exist as soon as it is up; a node should find them in their place.
+fn unit(program: &Path, place: &Place) -> Result<String> {
+    let program = word(program)?;
+    let (arguments, folder) = match &place.config {
+        Some(config) => {
+            let config = word(&std::path::absolute(config)?)?;
+            (format!("--config {}", argument(&config)), config)
+        }
+        None => {
+            let folder = word(&std::path::absolute(&place.data_dir)?)?;
+            (format!("--data-dir {} --shards {}", argument(&folder), place.shards), folder)
+        }
+    };
+    Ok(format!(
+        "{MARK}
+[Unit]
+Description=Settings of this machine for ringraft
+After=network-online.target irqbalance.service
+Wants=network-online.target
+Before=ringraft.service
+RequiresMountsFor={folder}
+
+[Service]
+Type=oneshot
+ExecStart={program} tune --apply {arguments}
+
+[Install]
+WantedBy=multi-user.target
+"
+    ))
+}
+
+/// A path as one word of a unit.
+fn word(path: &Path) -> Result<String> {
+    let text = path.to_str().filter(|text| !text.contains(char::is_control));
+    let text = text.with_context(|| format!("{} cannot stand in a unit of systemd: rename it", path.display()))?;
+    Ok(format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('%', "%%")))
+}
+
+/// Variables are replaced in arguments, but not in the name of the program.
+fn argument(word: &str) -> String {
+    word.replace('$', "$$")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use super::*;
+
+    fn place(data_dir: &str) -> Place {
+        Place { data_dir: PathBuf::from(data_dir), shards: 3, config: None }
+    }
+
+    #[test]
+    fn odd_names_are_quoted() {
+        let unit = unit(Path::new("/opt/a b/ringraft"), &place("/data/50% \"$x\"")).expect("a unit");
+        let expected = r#"ExecStart="/opt/a b/ringraft" tune --apply --data-dir "/data/50%% \"$$x\"" --shards 3"#;
+        assert!(unit.lines().any(|line| line == expected), "{unit}");
+        assert!(unit.contains("RequiresMountsFor=\"/data/50%% \\\"$x\\\"\"\n"), "{unit}");
+        assert!(super::unit(Path::new("/ringraft"), &place("/a\nExecStart=/bin/sh")).is_err());
+    }
+
+    #[test]
+    fn only_own_units_are_replaced() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("tune.service");
+        for data_dir in ["/first", "/second"] {
+            write(&path, Path::new("/ringraft"), &place(data_dir)).expect("it is written");
+            assert!(fs::read_to_string(&path).expect("a unit").contains(data_dir));
+        }
+        assert_eq!(fs::read_dir(folder.path()).expect("the folder").count(), 1);
+        fs::write(&path, "[Unit]\n").expect("a foreign one");
+        let refused = write(&path, Path::new("/ringraft"), &place("/")).expect_err("it is not ours").to_string();
+        assert!(refused.contains("remove it, or choose another name"), "{refused}");
+        assert_eq!(fs::read_to_string(&path).expect("a unit"), "[Unit]\n");
+        assert!(write(&folder.path().join("tune.txt"), Path::new("/ringraft"), &place("/")).is_err());
+    }
+}

@@ -1,0 +1,439 @@
+//! `ringraft cluster`: a cluster of node processes on this machine.
+
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use clap::{Args, Subcommand};
+use ringraft_engine::host::restore;
+use ringraft_tools::admin::Watch;
+use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
+use ringraft_tools::status::{self, GroupStatus};
+use serde_json::{Value, json};
+
+use crate::command::admin::status as status_command;
+use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS, Usage};
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft cluster start --dir ./cluster
+  ringraft cluster start --dir ./cluster --nodes 5 --groups 4 --shards 2 --port 7100
+  ringraft cluster status --dir ./cluster
+  ringraft cluster leader --dir ./cluster
+  ringraft cluster add --dir ./cluster
+  ringraft cluster remove 4 --dir ./cluster
+  ringraft cluster stop --dir ./cluster";
+
+const START_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster start --dir ./cluster                      three nodes, or the stopped ones
+  ringraft cluster start --dir ./one --nodes 1
+  ringraft cluster start --dir ./safe --secure                all connections use TLS
+  ringraft cluster start --dir ./cluster --nodes 5 --json
+  ringraft cluster start --dir ./cluster --http-port 8081     HTTP of node K on port 8080 + K
+  ringraft cluster start --dir ./cluster -- --log-level debug   more arguments for every node";
+
+const STATUS_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster status --dir ./cluster
+  ringraft cluster status --dir ./cluster --json | jq '.shards[].groups[] | {group, role, term}'
+
+Exit code 1: a node does not answer, or a group has no leader that serves requests.";
+
+const LEADER_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster leader --dir ./cluster
+  ringraft cluster leader --dir ./cluster --json | jq -r '.[0] | .id, .native, .http, .grpc'
+
+Exit code 1: a group has no leader that serves requests.";
+
+const ADD_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster add --dir ./cluster               one more node, with a new id
+  ringraft cluster add --dir ./cluster --replace 3   a new node replaces node 3
+
+Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
+command.";
+
+const REMOVE_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster remove 4 --dir ./cluster   its groups move to other nodes first
+
+Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
+command.";
+
+const STOP_EXAMPLES: &str = "\
+Examples:
+  ringraft cluster stop --dir ./cluster
+  ringraft cluster stop --dir ./cluster --patience-seconds 30";
+
+/// Starts, stops and shows a cluster whose nodes all run on this machine.
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Cluster {
+    Start(Start),
+    Status(Show),
+    Leader(Leader),
+    Add(Add),
+    Remove(Remove),
+    Stop(Stop),
+}
+
+impl Cluster {
+    /// Whether nodes are started, stopped, added or removed by it.
+    pub(crate) fn makes_a_change(&self) -> bool {
+        match self {
+            Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
+            Self::Status(_) | Self::Leader(_) => false,
+        }
+    }
+}
+
+/// Creates a cluster, or starts its stopped nodes; returns when every group has a leader that serves requests.
+#[derive(Debug, Args)]
+#[command(after_help = START_EXAMPLES)]
+pub(crate) struct Start {
+    /// Folder of the cluster: holds cluster.json, and the data and log of every node.
+    #[arg(long)]
+    dir: PathBuf,
+    /// Number of nodes [default: 3, or as the cluster was created].
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
+    nodes: Option<u64>,
+    /// Number of Raft groups [default: one per shard, or as in the backup, or as the cluster was created].
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=16_384))]
+    groups: Option<u32>,
+    /// Shards of each node, one core each [default: 1, or as the cluster was created].
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
+    shards: Option<u16>,
+    /// Secure the cluster when it is created: all connections use TLS, with certificates in FOLDER/tls. Commands with
+    /// --dir use them; others need --credentials FOLDER/tls/admin.json.
+    #[arg(long)]
+    secure: bool,
+    /// Create the cluster with everything in a backup, from `ringraft backup`. Repeat the flag for each backup that `ringraft
+    /// recover backup` has made.
+    #[arg(long, value_name = "FILE")]
+    restore: Vec<PathBuf>,
+    /// Port of the first node; the other nodes use the next ports [default: free ports].
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
+    /// HTTP and gRPC port of the first node; the other nodes use the next ports [default: free ports].
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    http_port: Option<u16>,
+    /// How long to wait for leaders, in seconds.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(0..=86_400))]
+    patience_seconds: u64,
+    /// Print one JSON object instead of lines.
+    #[arg(long)]
+    json: bool,
+    /// More arguments for every node; `ringraft node --help` lists them.
+    #[arg(last = true)]
+    node_arguments: Vec<String>,
+}
+
+/// Shows every replica: role, term, progress, state hash.
+#[derive(Debug, Args)]
+#[command(after_help = STATUS_EXAMPLES)]
+pub(crate) struct Show {
+    /// Folder of the cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// Print one JSON object instead of a table.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Prints the leader of every group.
+#[derive(Debug, Args)]
+#[command(after_help = LEADER_EXAMPLES)]
+pub(crate) struct Leader {
+    /// Folder of the cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// Print one JSON array instead of lines.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Starts one more node, which joins the cluster; returns when it has caught up.
+#[derive(Debug, Args)]
+#[command(after_help = ADD_EXAMPLES)]
+pub(crate) struct Add {
+    /// Folder of the cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// Id of the node that the new one replaces; that node leaves the cluster.
+    #[arg(long, value_name = "NODE")]
+    replace: Option<u64>,
+    /// How long to wait until the change is complete, in seconds.
+    #[arg(long = "wait", alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    timeout: u64,
+    /// Print one JSON object instead of a line.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Removes a node from the cluster and stops its process; its folder stays.
+#[derive(Debug, Args)]
+#[command(after_help = REMOVE_EXAMPLES)]
+pub(crate) struct Remove {
+    /// Id of the node.
+    node: u64,
+    /// Folder of the cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// How long to wait until the change is complete, in seconds.
+    #[arg(long = "wait", alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    timeout: u64,
+    /// Print one JSON object instead of a line.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Stops all running nodes; their data stays.
+#[derive(Debug, Args)]
+#[command(after_help = STOP_EXAMPLES)]
+pub(crate) struct Stop {
+    /// Folder of the cluster.
+    #[arg(long)]
+    dir: PathBuf,
+    /// How long to wait for nodes to stop before killing them, in seconds.
+    #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=86_400))]
+    patience_seconds: u64,
+    /// Print one JSON object instead of a line.
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(arguments: Cluster) -> Result<Outcome> {
+    keep_files_private();
+    match arguments {
+        Cluster::Start(arguments) => start(arguments),
+        Cluster::Status(arguments) => {
+            let addresses = ClusterFile::read(&arguments.dir)?.addresses();
+            status_command::print(&status::cluster(&addresses), arguments.json)
+        }
+        Cluster::Leader(arguments) => leader(&arguments),
+        Cluster::Add(arguments) => add(&arguments),
+        Cluster::Remove(arguments) => remove(&arguments),
+        Cluster::Stop(arguments) => stop(&arguments),
+    }
+}
+
+const PAUSE: Duration = Duration::from_millis(100);
+/// A node that joins a restored cluster gets all of it.
+const JOIN_PATIENCE: Duration = Duration::from_secs(3_600);
+
+/// The number of groups of a new cluster.
+fn groups(arguments: &Start) -> u32 {
+    let restored = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
+    arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
+}
+
+fn start(arguments: Start) -> Result<Outcome> {
+    let mut cluster = if arguments.dir.join("cluster.json").exists() {
+        let mut cluster = open(&arguments.dir)?;
+        if !cluster.file().restoring {
+            check_same(&arguments, cluster.file())?;
+        } else if arguments.restore.is_empty() {
+            bail!(
+                "{} is not complete, because the restore was interrupted: run the command with --restore again, and it continues",
+                arguments.dir.display()
+            );
+        } else if cluster.is_restored() {
+            cluster.forget_unfinished()?;
+        } else {
+            cluster.restore(&arguments.restore)?;
+        }
+        cluster
+    } else {
+        let nodes = arguments.nodes.unwrap_or(3);
+        check_addresses(nodes, &arguments.node_arguments)?;
+        let nodes = if arguments.restore.is_empty() { nodes } else { 1 }; // the others join
+        let shape = Shape {
+            nodes,
+            groups: groups(&arguments),
+            shards: arguments.shards.unwrap_or(1),
+            base_port: arguments.port,
+            http: arguments.http_port.map_or(Http::Free, Http::From),
+            hosts: Vec::new(),
+            node_arguments: arguments.node_arguments,
+            secure: arguments.secure,
+        };
+        if arguments.restore.is_empty() {
+            LocalCluster::create(&arguments.dir, &own_binary()?, Lifetime::Detached, &shape)?
+        } else {
+            let mut cluster =
+                LocalCluster::create_for_restore(&arguments.dir, &own_binary()?, Lifetime::Detached, &shape)?;
+            cluster.restore(&arguments.restore)?;
+            cluster
+        }
+    };
+    cluster.start()?;
+    let patience = Duration::from_secs(arguments.patience_seconds);
+    let mut status = cluster.wait_until_serving(patience)?;
+    if !arguments.restore.is_empty() {
+        while (cluster.file().nodes.len() as u64) < arguments.nodes.unwrap_or(3) {
+            cluster.add_node(None, JOIN_PATIENCE, |line| eprintln!("ringraft: {line}"))?;
+        }
+        wait_for_replicas(&cluster)?;
+        cluster.finish_restore()?;
+        status = cluster.wait_until_serving(patience)?;
+    }
+    let ids = cluster.file().nodes.iter().map(|node| node.id);
+    let started: Vec<u64> = ids.filter(|id| cluster.has_started(*id)).collect();
+    let leaders = status.leaders();
+    if arguments.json {
+        let leaders: Vec<_> =
+            leaders.iter().map(|(group, (node, term))| json!({ "group": group, "node": node, "term": term })).collect();
+        let file = cluster.file();
+        let http: Vec<_> = file.nodes.iter().filter_map(|node| node.http.as_ref()).collect();
+        println!("{}", json!({ "started": started, "endpoints": file.endpoints(), "http": http, "leaders": leaders }));
+        return Ok(SUCCESS);
+    }
+    for node in &cluster.file().nodes {
+        let note = if started.contains(&node.id) { "started" } else { "ran already" };
+        let http = node.http.as_deref().unwrap_or("off");
+        println!("node {}  {}  http {http}  pid {}  {note}", node.id, node.addresses.join(","), node.pid.unwrap_or(0));
+    }
+    println!("serving: {} group(s) have leaders; endpoints: {}", leaders.len(), cluster.file().endpoints().join(","));
+    Ok(SUCCESS)
+}
+
+/// Waits until every group has as many replicas as it is to have: before that, a node that is lost may take data with it.
+fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
+    let (file, deadline) = (cluster.file(), Instant::now() + JOIN_PATIENCE);
+    let shared = Watch::new(&file.endpoints()).look()?.shared.clone();
+    let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
+    let wanted = factor.unwrap_or(1).min(file.nodes.len());
+    let voters = |group: &GroupStatus| group.rest.get("voters").and_then(Value::as_array).map_or(0, Vec::len);
+    loop {
+        let status = status::cluster(&file.addresses());
+        let groups = status.shards.iter().flat_map(|shard| &shard.groups);
+        let whole = groups.filter(|group| group.role == "leader" && voters(group) >= wanted).count();
+        if whole >= file.groups as usize {
+            return Ok(());
+        }
+        ensure!(
+            Instant::now() < deadline,
+            "{whole} of {} groups have {wanted} replicas; the others get them yet",
+            file.groups
+        );
+        thread::sleep(PAUSE);
+    }
+}
+
+/// Nodes on one machine cannot listen on the same address.
+fn check_addresses(nodes: u64, node_arguments: &[String]) -> Result<()> {
+    const ADDRESSES: [&str; 5] =
+        ["--listen", "--http-address", "--grpc-address", "--metrics-address", "--pprof-address"];
+    let name = |argument: &String| argument.split('=').next().unwrap_or_default().to_owned();
+    let shared = node_arguments.iter().map(name).find(|name| ADDRESSES.contains(&name.as_str()));
+    match shared.filter(|_| nodes > 1) {
+        Some(name) => Err(Usage::of(format!(
+            "all {nodes} nodes would get the same address from {name}, and only one can listen on it: use --nodes 1"
+        ))
+        .into()),
+        None => Ok(()),
+    }
+}
+
+/// A cluster keeps the shape it was made with.
+fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
+    let same = |name: &str, asked: Option<u64>, has: u64| {
+        ensure!(
+            asked.is_none_or(|asked| asked == has),
+            "{} was created with --{name} {has}: leave the flag out, or use another --dir (`ringraft cluster add` adds a node)",
+            arguments.dir.display()
+        );
+        Ok(())
+    };
+    same("nodes", arguments.nodes, file.nodes.len() as u64)?;
+    same("groups", arguments.groups.map(u64::from), u64::from(file.groups))?;
+    same("shards", arguments.shards.map(u64::from), u64::from(file.shards))?;
+    ensure!(arguments.restore.is_empty(), "a backup is restored to a new cluster: use another --dir");
+    ensure!(!arguments.secure || file.secure, "a cluster can only be secured when it is created: use another --dir");
+    ensure!(
+        arguments.node_arguments.is_empty() || arguments.node_arguments == file.node_arguments,
+        "arguments for the nodes can only be given when a cluster is created"
+    );
+    Ok(())
+}
+
+fn leader(arguments: &Leader) -> Result<Outcome> {
+    let file = ClusterFile::read(&arguments.dir)?;
+    let status = status::cluster(&file.addresses());
+    let leaders = status.leaders();
+    let shard = |group: u32| usize::try_from(group).unwrap_or(0) % usize::from(file.shards);
+    let node = |id: u64| file.nodes.iter().find(|node| node.id == id);
+    let address = |group: u32, id: u64| node(id).and_then(|node| node.addresses.get(shard(group)));
+    let http = |id: u64| node(id).and_then(|node| node.http.as_ref());
+    if arguments.json {
+        let row = |(group, (id, term)): (&u32, &(u64, u64))| {
+            let (native, http) = (address(*group, *id), http(*id));
+            json!({ "group": group, "id": id, "node": id, "term": term, "address": native, "native": native, "http": http, "grpc": http })
+        };
+        let rows: Vec<_> = leaders.iter().map(row).collect();
+        println!("{}", serde_json::to_string(&rows)?);
+    } else {
+        for (group, (node, term)) in &leaders {
+            println!(
+                "group {group}  node {node}  {}  http {}  term {term}",
+                address(*group, *node).map_or("?", |address| address),
+                http(*node).map_or("off", |address| address)
+            );
+        }
+    }
+    let unserved = status.groups_without_leader(file.groups);
+    if unserved.is_empty() {
+        return Ok(SUCCESS);
+    }
+    eprintln!("ringraft: {}", status.why_not_serving(&unserved));
+    Ok(FAILURE)
+}
+
+fn own_binary() -> Result<PathBuf> {
+    std::env::current_exe().context("cannot find the own binary")
+}
+
+fn open(directory: &Path) -> Result<LocalCluster> {
+    LocalCluster::open(directory, &own_binary()?, Lifetime::Detached)
+}
+
+fn add(arguments: &Add) -> Result<Outcome> {
+    let mut cluster = open(&arguments.dir)?;
+    let patience = Duration::from_secs(arguments.timeout);
+    let id = cluster.add_node(arguments.replace, patience, |line| eprintln!("{line}"))?;
+    let addresses = cluster.file().nodes.iter().find(|node| node.id == id).map(|node| node.addresses.clone());
+    if arguments.json {
+        println!("{}", json!({ "added": id, "addresses": addresses, "removed": arguments.replace }));
+    } else {
+        println!("node {id}  {}  active", addresses.unwrap_or_default().join(","));
+    }
+    Ok(SUCCESS)
+}
+
+fn remove(arguments: &Remove) -> Result<Outcome> {
+    let patience = Duration::from_secs(arguments.timeout);
+    open(&arguments.dir)?.remove_node(arguments.node, patience, |line| eprintln!("{line}"))?;
+    if arguments.json {
+        println!("{}", json!({ "removed": arguments.node }));
+    } else {
+        println!("node {} is removed", arguments.node);
+    }
+    Ok(SUCCESS)
+}
+
+fn stop(arguments: &Stop) -> Result<Outcome> {
+    let mut cluster = open(&arguments.dir)?;
+    let stopped = cluster.stop(Duration::from_secs(arguments.patience_seconds))?;
+    if arguments.json {
+        println!("{}", serde_json::to_string(&stopped)?);
+    } else if stopped.stopped.is_empty() {
+        println!("nothing runs");
+    } else {
+        println!("stopped {} node(s), {} of them had to be killed", stopped.stopped.len(), stopped.killed.len());
+    }
+    Ok(SUCCESS)
+}

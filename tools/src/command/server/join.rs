@@ -1,0 +1,247 @@
+//! `ringraft join`: makes the data directory of a new node, lets the cluster know of it, and runs it.
+//!
+//! Invariants: what all nodes share is asked of the cluster, never guessed; the cluster is asked to take the node in only
+//! after its data directory is durable, so that an id never belongs to a node without one; a configuration file is written
+//! last, so that a node that has one has joined.
+//!
+//! ```text
+//!   seeds ── topology, shared settings ──▶ id ──▶ data directory ──▶ leader of group 0: add or replace ──▶ runs the node
+//!                                          ▲                                        │                  └─▶ writes its file
+//!                                          └──────── another node got the id ───────┘
+//! ```
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use clap::Args;
+use ringraft_client::addresses;
+use ringraft_engine::config::{SETTINGS, ValidNodeConfig, complete_file};
+use ringraft_engine::host::{self, standard_error};
+use ringraft_engine::identity::Identity;
+use ringraft_engine::topology::{NodeRecord, Topology};
+use ringraft_net::tls::Mode;
+use ringraft_net::wire::{AdminReply, AdminRequest};
+use ringraft_tools::admin::{self, Changed, MayBeMade, View, Watch};
+use ringraft_tools::credentials;
+
+use super::node::{self, Configured};
+use super::prepared::NewFile;
+use crate::command::admin::change::{refused, shard_addresses};
+use crate::command::shared::outcome::Usage;
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100,10.0.0.2:7100
+  ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 --replace 3
+  ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 -- --log-level debug
+  ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 --prepare node.toml
+
+The command prints the flags for `ringraft node`. Use `ringraft node` with them to start the node from then on. With \
+--prepare, it writes them to a file instead and does not run the node: a service can start it.
+
+If the command was interrupted, run it again: it goes on with the node in the data directory.
+
+Exit code 1: the cluster did not accept the node; the message says why. 5: it is not known whether it did; run the command \
+again. Other exit codes are those of `ringraft node`.";
+
+/// Between two attempts.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// Joins a running cluster as a new node, and runs that node.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Join {
+    /// Data directory of the new node; must be empty or absent, or hold a node whose joining was interrupted.
+    #[arg(long, value_name = "FOLDER", aliases = ["raft-dir", "raft_dir"])]
+    data_dir: PathBuf,
+    /// Address at which the other nodes reach this one: `host:port` of its first shard; the other shards use the next
+    /// ports.
+    #[arg(long)]
+    address: String,
+    /// Address to listen on, if it differs from --address.
+    #[arg(long)]
+    listen: Option<String>,
+    /// Addresses of one or more nodes of the cluster.
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, aliases = ["join-addr", "join_addr"])]
+    seed: Vec<String>,
+    /// Id of the new node; must never have been used in this cluster [default: the highest id ever used, plus one].
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    id: Option<u64>,
+    /// Id of the node that this one replaces; that node leaves the cluster.
+    #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
+    replace: Option<u64>,
+    /// Do not run the node: write its configuration to this new file, and exit when the cluster has accepted it.
+    #[arg(long, value_name = "FILE")]
+    prepare: Option<PathBuf>,
+    /// How long to try until the cluster accepts the node, in seconds.
+    #[arg(long, value_name = "SECONDS", alias = "timeout", default_value_t = 30)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    wait: u64,
+    /// More arguments for the node; `ringraft node --help` lists them.
+    #[arg(last = true, value_name = "NODE ARGUMENTS")]
+    node_arguments: Vec<String>,
+}
+
+impl Join {
+    /// Whether it ends with a change that it tells of, and runs no node.
+    pub(crate) fn makes_a_change(&self) -> bool {
+        self.prepare.is_some()
+    }
+}
+
+/// A node that the cluster has accepted.
+struct Member {
+    node: Configured,
+    identity: Identity,
+    flags: Vec<String>,
+}
+
+pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
+    keep_files_private();
+    let file = arguments.prepare.as_deref().map(NewFile::plan).transpose()?;
+    standard_error::begin().context("cannot start a thread")?;
+    let seeds = addresses(&arguments.seed).map_err(|problem| Usage::of(format_args!("--seed: {problem}")))?;
+    let Member { node, identity, flags } = match join(arguments, &seeds)? {
+        Ok(member) => member,
+        Err(reply) => {
+            let outcome = refused(&reply, false);
+            eprintln!("ringraft: the node did not join; {} was created for it", arguments.data_dir.display());
+            return Ok(outcome.into());
+        }
+    };
+    let (id, instance) = (node.config.id, identity.instance());
+    if let Some(file) = file {
+        let path = file.write(&complete_file(&node.resolve()?)?);
+        let path = path.with_context(|| format!("node {id} has joined, but its configuration is missing"))?;
+        let path = path.display();
+        println!("node {id} has joined with instance {instance}; its configuration is in {path}");
+        println!(
+            "start it now: `systemctl start ringraft` if the service uses this file, else `ringraft node --config {path}`"
+        );
+        return Ok(ExitCode::SUCCESS);
+    }
+    eprintln!(
+        "node {id} joins with instance {instance}; from now on, start it with: ringraft node {}",
+        shlex::try_join(flags.iter().map(String::as_str)).unwrap_or_else(|_| flags.join(" "))
+    );
+    Ok(node::serve(node, |config, tls, reload, observer| host::run_as(config, identity, tls, reload, observer)))
+}
+
+/// Makes the data directory and asks the cluster to take the node in; the answer if it does not.
+///
+/// A node that was made before keeps its id, unless another one got it meanwhile: two that join at the same moment choose the
+/// same id, and the cluster gives it to one of them.
+fn join(arguments: &Join, seeds: &[String]) -> Result<Result<Member, AdminReply>> {
+    let deadline = Instant::now() + Duration::from_secs(arguments.wait);
+    let mut watch = Watch::new(seeds);
+    loop {
+        let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
+        let addresses = shard_addresses(std::slice::from_ref(&arguments.address), view.topology.shards())?;
+        let made = Identity::node_in(&arguments.data_dir)?;
+        let id = arguments.id.or(made).unwrap_or_else(|| view.unused_id());
+        let flags = node_flags(arguments, id, &view)?;
+        let node = node::configuration(&flags)?;
+        check_tls(&node.config, seeds)?;
+        let identity = Identity::join(&node.config, &view.shared, &view.topology)?;
+        let instance = identity.instance();
+        let request = match arguments.replace {
+            Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },
+            None => AdminRequest::AddNode { node: id, addresses, instance },
+        };
+        let reply = match until(deadline, || admin::change_nodes(&view.endpoints(), &request, deadline))? {
+            Changed::Accepted => return Ok(Ok(Member { node, identity, flags })),
+            Changed::Refused(reply) => reply,
+        };
+        let is_lost = watch.look().is_ok_and(|view| is_of_another(&view.topology, id, instance));
+        if arguments.id.is_some() || !is_lost || !identity.give_up(&node.config)? {
+            return Ok(Err(reply));
+        }
+        eprintln!("ringraft: another node got the id {id}: trying the next one");
+    }
+}
+
+/// Whether a node can never get this id.
+fn is_of_another(topology: &Topology, id: u64, instance: u64) -> bool {
+    let is_taken = |node: &NodeRecord| node.id.0 == id && node.instance != instance;
+    topology.removed().contains(&id) || topology.nodes().iter().any(is_taken)
+}
+
+/// Tries again while the cluster does not answer: it may be starting. Nothing is done twice by that.
+fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
+    let (mut is_told, mut unknown) = (false, None);
+    loop {
+        let error = match attempt() {
+            Ok(done) => return Ok(done),
+            Err(error) => error,
+        };
+        let rest = deadline.saturating_duration_since(Instant::now());
+        if rest.is_zero() {
+            return Err(unknown.unwrap_or(error));
+        }
+        if !is_told {
+            eprintln!("ringraft: trying again for {} s: {error:#}", rest.as_secs() + 1);
+            is_told = true;
+        }
+        if error.is::<MayBeMade>() {
+            unknown = Some(error);
+        }
+        thread::sleep(PAUSE.min(rest));
+    }
+}
+
+/// Whether the node could link to the others: the cluster is not to count on one that cannot.
+fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
+    config.tls_keys().map_err(Usage::of)?;
+    let is_secured = credentials::tls_of(seeds).mode() == Mode::Require;
+    // With `accept` it would connect to the others without TLS.
+    if is_secured && matches!(config.tls, Mode::Off | Mode::Accept) {
+        let id = config.id;
+        let problem = format!(
+            "the cluster uses TLS and this node would not: make a certificate with `ringraft tls node --id {id}`, and add \
+             `--id {id} -- --tls=require --tls-certificate=node-{id}.pem --tls-key=node-{id}.key \
+             --tls-authorities=authority.pem`"
+        );
+        return Err(Usage::of(problem).into());
+    }
+    Ok(())
+}
+
+/// What `ringraft node` is started with to run the node.
+fn node_flags(arguments: &Join, id: u64, view: &View) -> Result<Vec<String>> {
+    let data = std::path::absolute(&arguments.data_dir).context("no such directory")?;
+    let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
+    let peers = format!("{id}={}", arguments.address.trim());
+    let mut flags: Vec<String> =
+        [("--id", id.to_string()), ("--data-dir", data), ("--peers", peers)].into_iter().flat_map(flag).collect();
+    flags.extend(shared_flags(&view.shared));
+    flags.extend(arguments.listen.iter().flat_map(|listen| flag(("--listen", listen.clone()))));
+    flags.extend(arguments.node_arguments.iter().cloned());
+    Ok(flags)
+}
+
+fn flag((name, value): (&str, String)) -> [String; 2] {
+    [name.to_owned(), value]
+}
+
+/// Flags of what all nodes share, as far as these are settings.
+fn shared_flags(shared: &[(String, String)]) -> Vec<String> {
+    let is_setting = |key: &str| SETTINGS.iter().any(|setting| setting.shared && setting.key == key);
+    let given = shared.iter().filter(|(key, _)| is_setting(key));
+    given.flat_map(|(key, value)| [format!("--{}", key.replace('_', "-")), value.clone()]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shared_settings_become_flags_and_nothing_else_does() {
+        let told = [("groups", "4"), ("key_bytes_max", "64"), ("slots", "16384"), ("nodes", "1,2,3"), ("tick_ms", "9")];
+        let shared = told.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        assert_eq!(shared_flags(&shared), ["--groups", "4", "--key-bytes-max", "64"]);
+    }
+}

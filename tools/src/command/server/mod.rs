@@ -1,0 +1,12 @@
+//! Commands that run nodes or work directly on their data directories.
+
+pub(super) mod cluster;
+pub(super) mod format;
+pub(super) mod join;
+pub(super) mod node;
+mod own_addresses;
+mod prepared;
+pub(super) mod recover;
+pub(super) mod restore;
+mod services;
+pub(super) mod wal;

@@ -1,0 +1,206 @@
+//! `ringraft node`: one node of a cluster; with a subcommand, the nodes of a running one.
+//!
+//! It reads the configuration and hands over to the engine's host.
+
+use std::io::{self, IsTerminal, Read};
+use std::process::ExitCode;
+use std::thread;
+
+use anyhow::Result;
+use clap::{Args, FromArgMatches};
+use ringraft_engine::config::{ConfigError, NodeArgs, Resolved, ValidNodeConfig};
+use ringraft_engine::exit;
+use ringraft_engine::host::reload::Reload;
+use ringraft_engine::host::{self, HostError, Observer, standard_error};
+use ringraft_net::tls::Tls;
+use rustix::process::{Resource, Rlimit, Signal, getpid, getrlimit, kill_process, setrlimit};
+
+use super::{own_addresses, services};
+use crate::command::admin::members::Members;
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft node --init --id 1 --cluster-id 000102030405060708090a0b0c0d0e0f \\
+      --data-dir /var/lib/ringraft/data --peers 1=10.0.0.1:7100,2=10.0.0.2:7100,3=10.0.0.3:7100 --config tls.toml
+  ringraft node --config /etc/ringraft.toml
+  RINGRAFT_ID=1 ringraft node --config /etc/ringraft.toml --log-level debug
+  kill -HUP PID                                   the node reads its configuration again
+  ringraft node list --endpoints 10.0.0.1:7100    shows the nodes of a running cluster
+
+Exit codes (tools/RUNBOOK.md says what to do):
+   0 stopped gracefully
+  64 wrong usage or invalid configuration
+  65 the log is damaged
+  66 the data directory belongs to another node or cluster
+  70 the disk failed a write or a flush
+  71 a shard made no progress
+  72 this node's data differs from the leader's
+  73 this machine or container does not let the node start
+  74 another process uses the data directory
+  75 the node was removed from the cluster";
+
+/// Runs one node until SIGTERM or SIGINT; subcommands show and change the nodes of a running cluster.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
+pub(crate) struct Node {
+    #[command(subcommand)]
+    pub(crate) members: Option<Members>,
+    #[command(flatten)]
+    node: NodeArgs,
+    /// Stop when standard input ends: with a pipe from its parent, the node does not outlive it.
+    #[arg(long, hide = true)]
+    stop_on_stdin_end: bool,
+}
+
+/// A node's configuration and how its process ends.
+#[derive(Debug)]
+pub(crate) struct Configured {
+    pub(crate) config: ValidNodeConfig,
+    arguments: NodeArgs,
+    stop_on_stdin_end: bool,
+}
+
+impl Configured {
+    /// Where each value comes from.
+    pub(crate) fn resolve(&self) -> Result<Resolved, ConfigError> {
+        self.arguments.resolve()
+    }
+}
+
+/// Runs the node that flags, environment and configuration file describe.
+pub(crate) fn run(arguments: &Node) -> ExitCode {
+    keep_files_private();
+    if let Err(error) = standard_error::begin() {
+        eprintln!("ringraft: cannot start a thread: {error}");
+        return exit_code(exit::CANNOT_START);
+    }
+    match configured(arguments) {
+        Ok(node) => serve(node, host::run),
+        Err(error) => {
+            eprintln!("ringraft: {error}");
+            exit_code(error.exit_code())
+        }
+    }
+}
+
+/// The configuration that these arguments give; warnings go to standard error.
+pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, ConfigError> {
+    let (config, warnings) = arguments.load_within(open_files())?;
+    for warning in warnings {
+        eprintln!("ringraft: warning: {warning}");
+    }
+    Ok(config)
+}
+
+fn configured(arguments: &Node) -> Result<Configured, ConfigError> {
+    let config = load(&arguments.node)?;
+    Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
+}
+
+/// The files this process may have open: as many as it is allowed to ask for.
+fn open_files() -> u64 {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let is_raised = current != maximum && setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).is_ok();
+    if is_raised { maximum } else { current }.unwrap_or(u64::MAX)
+}
+
+/// Runs a node by `host`.
+pub(crate) fn serve(
+    node: Configured,
+    host: impl FnOnce(ValidNodeConfig, Tls, Reload, &Observer) -> Result<(), HostError>,
+) -> ExitCode {
+    let set_level = log_to_standard_error(&node.config.log_level.0);
+    let arguments = node.arguments;
+    let reload = Reload {
+        read: Box::new(move || {
+            arguments.load_within(open_files()).map(|(config, _)| config).map_err(|error| error.to_string())
+        }),
+        take: Box::new(move |config| set_level(&config.log_level.0)),
+    };
+    if node.stop_on_stdin_end {
+        stop_on_stdin_end();
+    }
+    let (observer, tls) = (Observer::new(&node.config), Tls::default());
+    match node.config.tls_keys() {
+        Ok(keys) => tls.set(node.config.tls, keys),
+        Err(problem) => {
+            eprintln!("ringraft: {problem}");
+            return exit_code(exit::USAGE);
+        }
+    }
+    own_addresses::wait(&node.config);
+    let services = match services::serve(&node.config, &tls, services::sources(&observer)) {
+        Ok(services) => services,
+        Err(error) => {
+            eprintln!("ringraft: {error:#}");
+            return exit_code(exit::CANNOT_START);
+        }
+    };
+    let ended = host(node.config, tls, reload, &observer);
+    let code = match ended {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("ringraft: {error}");
+            exit_code(error.exit_code())
+        }
+    };
+    // Requests under way are answered by other nodes.
+    drop(services);
+    code
+}
+
+/// The configuration that flags of `ringraft node` give, with environment and configuration file.
+pub(crate) fn configuration(flags: &[String]) -> Result<Configured> {
+    let command = Node::augment_args(clap::Command::new("node")).no_binary_name(true);
+    let arguments = Node::from_arg_matches(&command.try_get_matches_from(flags)?)?;
+    Ok(configured(&arguments)?)
+}
+
+pub(crate) fn exit_code(code: i32) -> ExitCode {
+    ExitCode::from(u8::try_from(code).unwrap_or(1))
+}
+
+/// Logs from now on; what is returned sets another level.
+fn log_to_standard_error(level: &str) -> impl Fn(&str) + Send + use<> {
+    let log = tracing_subscriber::fmt().with_env_filter(level).with_writer(|| standard_error::Line);
+    let log = log.with_ansi(io::stderr().is_terminal()).with_target(false).with_filter_reloading();
+    let handle = log.reload_handle();
+    log.init();
+    move |level| {
+        if let Err(error) = handle.reload(level) {
+            eprintln!("ringraft: the log level stays as it is: {error}");
+        }
+    }
+}
+
+/// A thread that only reads and raises a signal: nothing of the executors is touched from it.
+fn stop_on_stdin_end() {
+    thread::spawn(|| {
+        let mut bytes = [0; 64];
+        let mut stdin = io::stdin().lock();
+        while !matches!(stdin.read(&mut bytes), Ok(0) | Err(_)) {}
+        let _ = kill_process(getpid(), Signal::TERM);
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn flags_give_a_configuration() {
+        let flags = ["--id=4", "--cluster-id=000102030405060708090a0b0c0d0e0f", "--data-dir=d", "--peers=4=a:7100"];
+        let node = configuration(&flags.map(String::from)).unwrap();
+        assert_eq!((node.config.id, node.config.init, node.stop_on_stdin_end), (4, false, false));
+        assert!(configuration(&[String::from("--groups=0")]).is_err());
+        assert!(configuration(&[String::from("--no-such-flag")]).is_err());
+    }
+
+    #[test]
+    fn the_help_names_every_exit_code() {
+        for (code, _, text) in exit::TABLE {
+            assert!(EXAMPLES.contains(&format!("{code:>4} {text}")), "{code} {text}");
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! `ringraft recover`: a backup out of the disks of surviving machines, when a majority of the nodes is lost for good.
+//!
+//! Invariants: nothing is decided here but whether a lost node answers; a backup has its name only when all of it can be read.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io;
+use std::net::{TcpStream, ToSocketAddrs};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use clap::{Args, Subcommand};
+use ringraft_engine::recover::{Plan, Report, Survivor};
+
+use crate::command::admin::backup::{Out, tell};
+use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::shared::permissions::keep_files_private;
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft recover inspect /var/lib/ringraft/data --to node-1.report
+  ringraft recover plan node-1.report node-3.report --lost 2,4,5 --to recovery.plan
+  ringraft recover backup /var/lib/ringraft/data --plan recovery.plan --to node-1.backup
+  ringraft restore node-1.backup node-3.backup --config /etc/ringraft/node.toml
+
+Here a cluster of five nodes has lost nodes 2, 4 and 5. First try to start one of them: as soon as a majority runs, nothing is lost. tools/RUNBOOK.md describes each step.";
+
+const INSPECT_EXAMPLES: &str = "\
+Examples:
+  ringraft recover inspect /var/lib/ringraft/data --to node-1.report
+  ringraft recover inspect /var/lib/ringraft/data --wal-dir /fast/ringraft --to node-1.report
+
+Stop the node first. The command changes nothing. It takes as long as a start of the node, and as much memory.";
+
+const PLAN_EXAMPLES: &str = "\
+Examples:
+  ringraft recover plan node-1.report node-3.report --lost 2,4,5 --to recovery.plan
+  ringraft recover plan node-1.report --lost 2,3,4,5 --without-group 7 --to recovery.plan
+
+The command changes nothing but the file that it writes.";
+
+const BACKUP_EXAMPLES: &str = "\
+Examples:
+  ringraft recover backup /var/lib/ringraft/data --plan recovery.plan --to node-1.backup
+  ringraft backup verify node-1.backup
+
+The node in this directory never starts again.";
+
+/// How long a lost node may take to answer.
+const ANSWER_PATIENCE: Duration = Duration::from_secs(1);
+/// With more groups, only the sums are printed.
+const LINES_MAX: usize = 32;
+
+/// Recovers what is left when a majority of the nodes is lost for good.
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Recover {
+    Inspect(Inspect),
+    Plan(MakePlan),
+    Backup(Give),
+}
+
+/// The folders of a node.
+#[derive(Debug, Args)]
+struct Folders {
+    /// Data directory of the node.
+    data_dir: PathBuf,
+    /// Directory of its write-ahead log, if the node had a wal_dir.
+    #[arg(long, value_name = "FOLDER")]
+    wal_dir: Option<PathBuf>,
+}
+
+/// Writes a report of what the disk of a surviving node holds.
+#[derive(Debug, Args)]
+#[command(after_help = INSPECT_EXAMPLES)]
+pub(crate) struct Inspect {
+    #[command(flatten)]
+    folders: Folders,
+    /// File to write the report to. The file must not exist.
+    #[arg(long, value_name = "FILE")]
+    to: PathBuf,
+}
+
+/// Decides from the reports which node gives which group.
+#[derive(Debug, Args)]
+#[command(after_help = PLAN_EXAMPLES)]
+pub(crate) struct MakePlan {
+    /// The reports of all surviving nodes.
+    #[arg(required = true, value_name = "REPORT")]
+    reports: Vec<PathBuf>,
+    /// Ids of the nodes whose data is lost.
+    #[arg(long, value_name = "NODES", value_delimiter = ',', required = true)]
+    lost: Vec<u64>,
+    /// Groups that no surviving node has. All their keys are lost.
+    #[arg(long, value_name = "GROUPS", value_delimiter = ',')]
+    without_group: Vec<u32>,
+    /// Do not check whether the lost nodes still answer: other programs have their addresses now.
+    #[arg(long)]
+    addresses_reused: bool,
+    /// File to write the plan to. The file must not exist.
+    #[arg(long, value_name = "FILE")]
+    to: PathBuf,
+    /// Print the plan as one JSON object instead of lines.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Writes a backup with the groups that a surviving node gives.
+#[derive(Debug, Args)]
+#[command(after_help = BACKUP_EXAMPLES)]
+pub(crate) struct Give {
+    #[command(flatten)]
+    folders: Folders,
+    /// The plan, from `ringraft recover plan`.
+    #[arg(long, value_name = "FILE")]
+    plan: PathBuf,
+    /// File to write the backup to. The file must not exist.
+    #[arg(long, value_name = "FILE")]
+    to: PathBuf,
+}
+
+pub(crate) fn run(arguments: &Recover) -> Result<Outcome> {
+    keep_files_private();
+    match arguments {
+        Recover::Inspect(arguments) => inspect(arguments),
+        Recover::Plan(arguments) => plan(arguments),
+        Recover::Backup(arguments) => backup(arguments),
+    }
+}
+
+fn open(folders: &Folders) -> Result<Survivor> {
+    eprintln!("ringraft: reading {}", folders.data_dir.display());
+    let survivor = Survivor::open(&folders.data_dir, folders.wal_dir.as_deref())?;
+    for problem in &survivor.report.damage {
+        eprintln!("ringraft: damaged, and taken for lost: {problem}");
+    }
+    Ok(survivor)
+}
+
+fn inspect(arguments: &Inspect) -> Result<Outcome> {
+    let report = open(&arguments.folders)?.report;
+    write_new(&arguments.to, &report.encode())?;
+    let keys: u64 = report.replicas.iter().map(|replica| replica.keys).sum();
+    let (node, held, groups) = (report.node, report.replicas.len(), report.groups);
+    println!("node {node} holds {held} of {groups} groups, {keys} keys: the report is in {}", arguments.to.display());
+    Ok(SUCCESS)
+}
+
+fn plan(arguments: &MakePlan) -> Result<Outcome> {
+    let reports = arguments.reports.iter().map(|path| read(path, Report::decode)).collect::<Result<Vec<_>>>()?;
+    let lost: BTreeSet<u64> = arguments.lost.iter().copied().collect();
+    let plan = Plan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?;
+    for member in reports.iter().flat_map(|report| &report.members).filter(|member| lost.contains(&member.node)) {
+        let is_answering = |address: &&String| !arguments.addresses_reused && answers(address);
+        let (node, answering) = (member.node, member.addresses.iter().find(is_answering));
+        if let Some(address) = answering {
+            bail!(
+                "something answers at {address}, the address of node {node}: this node may not be lost. Switch it off, or remove \
+                 it from --lost. If another program uses this address now, add --addresses-reused"
+            );
+        }
+    }
+    write_new(&arguments.to, &plan.encode())?;
+    if arguments.json {
+        println!("{}", plan.encode());
+    } else {
+        print(&plan, &reports, &arguments.to);
+    }
+    Ok(SUCCESS)
+}
+
+fn answers(address: &str) -> bool {
+    let found = address.to_socket_addrs().into_iter().flatten();
+    found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_PATIENCE).is_ok())
+}
+
+fn print(plan: &Plan, reports: &[Report], file: &Path) {
+    for (group, source) in plan.groups.iter().enumerate().take_while(|_| plan.groups.len() <= LINES_MAX) {
+        let (node, keys, index) = (source.node, source.keys, source.index);
+        match (source.is_lost(), source.is_complete) {
+            (true, _) => println!("group {group}: lost"),
+            (_, true) => println!("group {group}: {keys} keys from node {node}, complete"),
+            _ => println!(
+                "group {group}: {keys} keys from node {node}, up to entry {index}; later writes may be missing"
+            ),
+        }
+    }
+    let lost = plan.groups.iter().filter(|source| source.is_lost()).count();
+    let complete = plan.groups.iter().filter(|source| source.is_complete).count();
+    println!(
+        "{} groups: {complete} complete, {lost} lost, {} that may lack acknowledged writes. These may also hold writes that \
+         were reported as failed.",
+        plan.groups.len(),
+        plan.groups.len() - complete - lost
+    );
+    for report in reports.iter().filter(|report| !report.damage.is_empty()) {
+        println!(
+            "node {}: some replicas are damaged, and are taken for lost: {}",
+            report.node,
+            report.damage.join("; ")
+        );
+    }
+    println!("Next, on the machine of each surviving node (DATA is its data directory):");
+    for node in plan.survivors.keys() {
+        println!("  ringraft recover backup DATA --plan {} --to node-{node}.backup", file.display());
+    }
+    println!("Make sure that the lost nodes cannot start again: together they could go on as the old cluster.");
+}
+
+fn backup(arguments: &Give) -> Result<Outcome> {
+    let plan = read(&arguments.plan, Plan::decode)?;
+    ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked when all of it is there");
+    let mut out = Out::create(&arguments.to)?;
+    let survivor = open(&arguments.folders)?;
+    let begun = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?;
+    let mut failed = None;
+    let given = survivor.give(&plan, begun.as_secs(), |bytes| {
+        out.write(bytes).map_err(|error| {
+            failed = Some(error);
+            io::Error::other("it cannot be written")
+        })
+    });
+    if let Some(error) = failed {
+        return Err(
+            error.context("the backup was not written: run the command again. The node does not start any more")
+        );
+    }
+    given?;
+    if let Some((head, groups)) = out.finish()? {
+        tell(&head, &groups, false);
+    }
+    Ok(SUCCESS)
+}
+
+fn read<T>(path: &Path, decode: impl Fn(&str) -> Result<T, String>) -> Result<T> {
+    let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    decode(&text).map_err(|problem| anyhow!("{}: {problem}", path.display()))
+}
+
+/// Writes a file that was not there.
+fn write_new(path: &Path, text: &str) -> Result<()> {
+    let file = fs::OpenOptions::new().write(true).create_new(true).open(path);
+    let mut file = file.map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists => {
+            Usage::of(format!("{} exists already: choose another name", path.display())).into()
+        }
+        _ => anyhow::Error::new(error).context(format!("cannot write {}", path.display())),
+    })?;
+    let written = io::Write::write_all(&mut file, text.as_bytes()).and_then(|()| file.sync_all());
+    if written.is_err() {
+        let _ = fs::remove_file(path); // so that the same command can be repeated
+    }
+    written.with_context(|| format!("cannot write {}", path.display()))
+}

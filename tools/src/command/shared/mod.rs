@@ -1,0 +1,7 @@
+//! Helpers that commands in several folders use. This folder contains no command.
+
+pub(super) mod bytes;
+pub(super) mod client;
+pub(super) mod outcome;
+pub(super) mod permissions;
+pub(super) mod removal;

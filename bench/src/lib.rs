@@ -42,5 +42,7 @@ pub mod workload;
 
 pub use arguments::{BenchArgs, Protocol, TargetName};
 pub use report::{Floor, Report};
-pub use run::{BenchError, Cluster, Ended, Sampled, check_rights, prepare_output, run, run_sampled, run_until};
+pub use run::{
+    BenchError, Cluster, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled, run_until,
+};
 pub use system::ServerProcess;

@@ -72,8 +72,8 @@ pub type CountFlushes<'a> = dyn Fn() -> BTreeMap<u64, u64> + Sync + 'a;
 /// What one round's thread saw.
 #[derive(Clone, Debug, Default)]
 pub struct Watched {
-    /// When in ns, and the steal until then in µs.
-    pub(crate) steal: Vec<(u64, u64)>,
+    /// Readings of the steal counter, oldest first.
+    pub(crate) steal: Vec<StealReading>,
     /// When in ns, and how long the disk took in µs.
     pub(crate) flushes: Vec<(u64, u64)>,
     /// Flushes of the nodes' logs at the window's edges.
@@ -144,7 +144,7 @@ pub fn watch(
 impl Watched {
     fn look(&mut self, clock: &MonotonicClock, scratch: Option<&Scratch>) {
         let at_ns = clock.now();
-        self.steal.extend(steal_us().map(|us| (at_ns, us)));
+        self.steal.extend(steal_us().map(|total_us| StealReading { at_ns, total_us }));
         // A disk that fails ends the nodes, which say why.
         let flushed = scratch.and_then(|scratch| flush_us(scratch, at_ns / STEP.as_nanos() as u64).ok());
         self.flushes.extend(flushed.map(|took_us| (at_ns, took_us)));
@@ -154,7 +154,7 @@ impl Watched {
     #[must_use]
     pub fn within(mut self, start_ns: u64, window_ns: u64) -> Self {
         let window = start_ns..start_ns.saturating_add(window_ns);
-        self.steal.retain(|(at_ns, _)| window.contains(at_ns));
+        self.steal.retain(|reading| window.contains(&reading.at_ns));
         self.flushes.retain(|(at_ns, _)| window.contains(at_ns));
         self
     }
@@ -162,7 +162,7 @@ impl Watched {
     /// Steal of each second, one beginning at nearly each look.
     fn seconds(&self) -> impl Iterator<Item = Stretch> {
         self.steal.iter().enumerate().filter_map(|(to, end)| {
-            let begin = self.steal[..to].iter().rfind(|begin| end.0 - begin.0 >= 1_000_000_000)?;
+            let begin = self.steal[..to].iter().rfind(|begin| end.at_ns - begin.at_ns >= 1_000_000_000)?;
             Some(Stretch::between(*begin, *end))
         })
     }
@@ -173,6 +173,13 @@ impl Watched {
     }
 }
 
+/// The total steal time that the kernel reported at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct StealReading {
+    at_ns: u64,
+    total_us: u64,
+}
+
 /// Some time, and what was stolen of it.
 struct Stretch {
     length_us: u64,
@@ -180,8 +187,8 @@ struct Stretch {
 }
 
 impl Stretch {
-    fn between((begin_ns, before_us): (u64, u64), (end_ns, after_us): (u64, u64)) -> Self {
-        Self { length_us: (end_ns - begin_ns) / 1_000, stolen_us: after_us.saturating_sub(before_us) }
+    fn between(begin: StealReading, end: StealReading) -> Self {
+        Self { length_us: (end.at_ns - begin.at_ns) / 1_000, stolen_us: end.total_us.saturating_sub(begin.total_us) }
     }
 
     fn stolen_percent(&self, processors: f64) -> f64 {
@@ -237,7 +244,8 @@ mod tests {
     fn steal_is_told_by_its_worst_second_and_by_how_often_it_was_felt() {
         // Two processors over 4 s: from 1 s to 1.5 s half of their time is taken, from 3 s on a hundredth.
         let stolen_us = |at_ms: u64| at_ms.clamp(1_000, 1_500) * 1_000 + at_ms.max(3_000) * 20;
-        let steal = (0..=40).map(|look| (look * 100 * MS, stolen_us(look * 100))).collect();
+        let steal =
+            (0..=40).map(|look| StealReading { at_ns: look * 100 * MS, total_us: stolen_us(look * 100) }).collect();
         let report = report_of(&[&Watched { steal, ..Watched::default() }], None, 2.0);
         assert_eq!(report.steal_worst_second_percent, Some(25.0));
         assert_eq!(report.steal_felt_percent, Some(12.5));
@@ -271,8 +279,9 @@ mod tests {
     #[test]
     fn only_the_window_counts() {
         let looks = vec![(1, 10), (5, 20), (9, 30)];
-        let seen = Watched { steal: looks.clone(), flushes: looks, ..Watched::default() }.within(2, 7);
-        assert_eq!((seen.steal, seen.flushes), (vec![(5, 20)], vec![(5, 20)]));
+        let steal = looks.iter().map(|&(at_ns, total_us)| StealReading { at_ns, total_us }).collect();
+        let seen = Watched { steal, flushes: looks, ..Watched::default() }.within(2, 7);
+        assert_eq!((seen.steal, seen.flushes), (vec![StealReading { at_ns: 5, total_us: 20 }], vec![(5, 20)]));
     }
 
     #[test]

@@ -4,6 +4,8 @@
 //! Over time y is logarithmic or begins at zero, and moments (a kill, a restart) are vertical lines with an entry of their
 //! own in the legend, which stands above the chart and hides none of it.
 
+use std::ops::Range;
+
 use hdrhistogram::Histogram;
 use plotters::coord::ranged1d::ValueFormatter;
 use plotters::coord::types::RangedCoordf64;
@@ -101,7 +103,7 @@ pub fn over_time(plot: &OverTime<'_>) -> Result<String, PlotError> {
 /// Draws something over the operations per second; both axes are logarithmic.
 pub fn over_rate(title: &str, y: &str, lines: &[Line<'_>]) -> Result<String, PlotError> {
     let mut text = String::new();
-    draw_over_rate(&mut text, (title, y), lines).map_err(|error| PlotError(error.to_string()))?;
+    draw_over_rate(&mut text, title, y, lines).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
 }
 
@@ -133,14 +135,14 @@ fn draw_percentiles(text: &mut String, title: &str, lines: &[Line<'_>]) -> Resul
     let area = SVGBackend::with_string(text, SIZE).into_drawing_area();
     let rest = headed(&area, title, lines, &[])?;
     let mut chart = builder(&rest).build_cartesian_2d((1.0..x_max).log_scale(), (y_min..y_max).log_scale())?;
-    let y = ("latency from intended start, ms", &logarithmic as &Formatter);
-    mesh(&mut chart, ("percentile", &|inverse: &f64| percentile(*inverse)), y)?;
+    let y = "latency from intended start, ms";
+    mesh(&mut chart, "percentile", &|inverse: &f64| percentile(*inverse), y, &logarithmic)?;
     draw_lines(&mut chart, lines)?;
     area.present()?;
     Ok(())
 }
 
-fn draw_over_rate(text: &mut String, (title, y): (&str, &str), lines: &[Line<'_>]) -> Result<(), Failure> {
+fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[Line<'_>]) -> Result<(), Failure> {
     let rates = || lines.iter().flat_map(|line| &line.points).map(|(rate, _)| *rate);
     let (x_min, x_max) = (rates().fold(f64::INFINITY, f64::min).clamp(1.0, 1e6), rates().fold(10.0, f64::max));
     let (y_min, y_max) = bounds(lines);
@@ -148,7 +150,7 @@ fn draw_over_rate(text: &mut String, (title, y): (&str, &str), lines: &[Line<'_>
     let rest = headed(&area, title, lines, &[])?;
     let x = (x_min.min(x_max / 10.0)..x_max).log_scale();
     let mut chart = builder(&rest).build_cartesian_2d(x, (y_min..y_max).log_scale())?;
-    mesh(&mut chart, ("operations per second", &logarithmic), (y, &logarithmic))?;
+    mesh(&mut chart, "operations per second", &logarithmic, y, &logarithmic)?;
     draw_lines(&mut chart, lines)?;
     area.present()?;
     Ok(())
@@ -162,10 +164,10 @@ fn draw_over_time(text: &mut String, plot: &OverTime<'_>) -> Result<(), Failure>
     let rest = headed(&area, plot.title, &plot.lines, &plot.moments)?;
     if plot.logarithmic {
         let chart = builder(&rest).build_cartesian_2d(0.0..x_max, (y_min..y_max).log_scale())?;
-        fill_over_time(chart, plot, (y_min, y_max), &logarithmic)?;
+        fill_over_time(chart, plot, y_min..y_max, &logarithmic)?;
     } else {
         let chart = builder(&rest).build_cartesian_2d(0.0..x_max, 0.0..y_max)?;
-        fill_over_time(chart, plot, (0.0, y_max), &|value: &f64| number(*value))?;
+        fill_over_time(chart, plot, 0.0..y_max, &|value: &f64| number(*value))?;
     }
     area.present()?;
     Ok(())
@@ -203,8 +205,10 @@ fn builder<'a, 'b>(area: &'a Area<'b>) -> ChartBuilder<'a, 'b, SVGBackend<'b>> {
 
 fn mesh<X, Y>(
     chart: &mut Chart<'_, '_, X, Y>,
-    (x, x_label): (&str, &Formatter),
-    (y, y_label): (&str, &Formatter),
+    x: &str,
+    x_label: &Formatter,
+    y: &str,
+    y_label: &Formatter,
 ) -> Result<(), Failure>
 where
     X: Ranged<ValueType = f64> + ValueFormatter<f64>,
@@ -220,14 +224,14 @@ where
 fn fill_over_time<Y>(
     mut chart: Chart<'_, '_, RangedCoordf64, Y>,
     plot: &OverTime<'_>,
-    bounds: (f64, f64),
+    y_range: Range<f64>,
     y_label: &Formatter,
 ) -> Result<(), Failure>
 where
     Y: Ranged<ValueType = f64> + ValueFormatter<f64>,
 {
-    mesh(&mut chart, ("seconds since the window began", &|seconds: &f64| number(*seconds)), (plot.y, y_label))?;
-    draw_moments(&mut chart, &plot.moments, bounds)?;
+    mesh(&mut chart, "seconds since the window began", &|seconds: &f64| number(*seconds), plot.y, y_label)?;
+    draw_moments(&mut chart, &plot.moments, y_range)?;
     draw_lines(&mut chart, &plot.lines)
 }
 
@@ -246,7 +250,7 @@ where
 fn draw_moments<X, Y>(
     chart: &mut Chart<'_, '_, X, Y>,
     moments: &[Moments<'_>],
-    (bottom, top): (f64, f64),
+    y_range: Range<f64>,
 ) -> Result<(), Failure>
 where
     X: Ranged<ValueType = f64>,
@@ -254,7 +258,9 @@ where
 {
     for (moments, color) in moments.iter().zip(MOMENTS.iter().cycle()) {
         let style = color.mix(0.75).stroke_width(1);
-        chart.draw_series(moments.at_s.iter().map(|x| PathElement::new([(*x, bottom), (*x, top)], style)))?;
+        chart.draw_series(
+            moments.at_s.iter().map(|x| PathElement::new([(*x, y_range.start), (*x, y_range.end)], style)),
+        )?;
     }
     Ok(())
 }

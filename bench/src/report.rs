@@ -346,7 +346,8 @@ pub fn system_report(
     args: &BenchArgs,
     facts: TargetFacts,
     place: Place<'_>,
-    (rounds, total): (&[Round], &Recorder),
+    rounds: &[Round],
+    total: &Recorder,
 ) -> SystemReport {
     let costs = Costs(rounds);
     let load: Load = args.load();

@@ -51,7 +51,7 @@ fn system(target: TargetName, rounds: &[Round]) -> SystemReport {
     let facts = TargetFacts { nodes: 3, groups: Some(1), connections: 8, ..TargetFacts::default() };
     let servers = [1, 2].map(|node| ServerProcess { pid: 0, node });
     let place = Place { servers: &servers, before_load: None };
-    system_report(target, &args(&["--closed"]), facts, place, (rounds, &total))
+    system_report(target, &args(&["--closed"]), facts, place, rounds, &total)
 }
 
 fn report() -> Report {

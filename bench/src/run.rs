@@ -115,6 +115,15 @@ pub struct Cluster<'a> {
     pub ask_times: Option<&'a AskTimes<'a>>,
 }
 
+/// The flags through which another thread follows and ends a run.
+#[derive(Clone, Copy, Debug)]
+pub struct RunSignals<'a> {
+    /// The run sets this flag when its first measurement window begins.
+    pub begun: &'a AtomicBool,
+    /// The caller sets this flag to end the run early.
+    pub stop: &'a AtomicBool,
+}
+
 /// One system over all rounds.
 struct System<'a> {
     name: TargetName,
@@ -184,17 +193,13 @@ pub fn run(args: &BenchArgs, servers: &[ServerProcess], endpoints: &[String]) ->
     run_until(
         args,
         &Cluster { servers, endpoints, ..Cluster::default() },
-        (&AtomicBool::new(false), &AtomicBool::new(false)),
+        RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) },
     )
 }
 
 /// As [`run`], and raises `begun` when the first window begins, and ends early, with a report of what was measured until
 /// then, when `stop` becomes true.
-pub fn run_until(
-    args: &BenchArgs,
-    cluster: &Cluster<'_>,
-    (begun, stop): (&AtomicBool, &AtomicBool),
-) -> Result<Ended, BenchError> {
+pub fn run_until(args: &BenchArgs, cluster: &Cluster<'_>, signals: RunSignals<'_>) -> Result<Ended, BenchError> {
     args.validate()?;
     check_rights(args)?;
     // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
@@ -215,13 +220,13 @@ pub fn run_until(
     }
     for round in 0..args.repeat {
         for system in &mut systems {
-            if !stop.load(Ordering::Relaxed) {
-                let measured = system.round(args, args.load(), round, MonotonicClock::start(), (begun, stop));
+            if !signals.stop.load(Ordering::Relaxed) {
+                let measured = system.round(args, args.load(), round, MonotonicClock::start(), signals);
                 measured.map_err(|error| error.of(system.name))?;
             }
         }
     }
-    let interrupted = stop.load(Ordering::Relaxed);
+    let interrupted = signals.stop.load(Ordering::Relaxed);
     if interrupted && systems.iter().all(|system| system.total.operations() == 0) {
         return Err(BenchError::Interrupted);
     }
@@ -257,13 +262,13 @@ pub fn run_sampled(
     servers: &[ServerProcess],
     endpoints: &[String],
     clock: MonotonicClock,
-    (begun, stop): (&AtomicBool, &AtomicBool),
+    signals: RunSignals<'_>,
 ) -> Result<Sampled, BenchError> {
     args.validate()?;
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
     let mut system = System::new(args.target, args, &Cluster { servers, endpoints, ..Cluster::default() })?;
     let load = Load { samples_max: samples::SAMPLES_MAX, ..args.load() };
-    system.round(args, load, 0, clock, (begun, stop)).map_err(|error| error.of(system.name))?;
+    system.round(args, load, 0, clock, signals).map_err(|error| error.of(system.name))?;
     let report = system.report(args);
     let outcome = system.rounds.pop().ok_or(BenchError::Interrupted)?.outcome;
     let (samples, window_start_ns) = (outcome.samples, outcome.window_start_ns);
@@ -344,7 +349,7 @@ impl<'a> System<'a> {
         load: Load,
         round: u32,
         clock: MonotonicClock,
-        (begun, stop): (&AtomicBool, &AtomicBool),
+        signals: RunSignals<'_>,
     ) -> Result<(), RoundError> {
         let mut target = self.connect(args, clock)?;
         if self.is_guessed
@@ -358,15 +363,15 @@ impl<'a> System<'a> {
         let label = self.name.name();
         // Another round must find the keys that the last one deleted.
         if args.preloads() && (args.deletes || !self.preloaded) {
-            self.preload(args, target.as_mut(), &mut workload, &clock, stop)?;
+            self.preload(args, target.as_mut(), &mut workload, &clock, signals.stop)?;
         }
         let mut observer = self.observer(args, label.to_owned());
-        observer.begun = Some(begun);
+        observer.begun = Some(signals.begun);
         let load = Load { writes_max: self.ask_times.map_or(0, |_| steps::WRITES_MAX), ..load };
         let thieves = args.steal.map(|percent| Thieves::start(percent, args.steal_seed)).transpose();
         let thieves = thieves.map_err(RoundError::Steal)?;
         let (outcome, watched) = self.watched(&clock, &mut observer, |observer| {
-            Driver::new(target.as_mut(), &clock, &mut workload, load).run(observer, stop)
+            Driver::new(target.as_mut(), &clock, &mut workload, load).run(observer, signals.stop)
         });
         drop(thieves);
         let outcome = outcome?;
@@ -428,7 +433,7 @@ impl<'a> System<'a> {
 
     fn report(&self, args: &BenchArgs) -> SystemReport {
         let place = Place { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
-        report::system_report(self.name, args, self.facts.clone(), place, (&self.rounds, &self.total))
+        report::system_report(self.name, args, self.facts.clone(), place, &self.rounds, &self.total)
     }
 }
 
@@ -449,7 +454,7 @@ fn connect_ringraft(
     let (connections, consistency) = (args.connections as usize, args.read_consistency);
     Ok(match args.protocol {
         Protocol::Native => {
-            Box::new(RingraftTarget::connect(endpoints, connections, consistency, (args.timeout, &args.tls), clock)?)
+            Box::new(RingraftTarget::connect(endpoints, connections, consistency, args.timeout, &args.tls, clock)?)
         }
         Protocol::Http => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
         Protocol::Grpc => {

@@ -116,7 +116,7 @@ pub struct NodeEntry {
 
 impl NodeEntry {
     fn for_certificate(&self) -> local_certificates::Node<'_> {
-        (self.id, self.addresses.iter().chain(&self.http).collect())
+        local_certificates::Node { id: self.id, addresses: self.addresses.iter().chain(&self.http).collect() }
     }
 
     /// Id and first address, as `--peers` takes them.

@@ -104,7 +104,8 @@ pub fn is_node(pid: u32) -> bool {
 /// # Errors
 /// When `perf` may not look at the processes, when one of them ends, or when `stop` is raised.
 pub fn record(
-    (processes, looks): (Vec<Process>, Looks),
+    processes: Vec<Process>,
+    looks: Looks,
     duration: Duration,
     data: &Path,
     stop: &AtomicBool,

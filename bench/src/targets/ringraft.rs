@@ -58,7 +58,8 @@ impl RingraftTarget {
         endpoints: &[String],
         connections: usize,
         consistency: Consistency,
-        (timeout, tls): (Duration, &Tls),
+        timeout: Duration,
+        tls: &Tls,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
         let addresses = endpoints.iter().map(|endpoint| resolve(endpoint)).collect::<Result<Vec<_>, _>>()?;

@@ -135,7 +135,8 @@ pub(crate) struct Node {
 impl Node {
     pub(crate) fn new(
         media: Vec<Medium>,
-        (tick_us, nominal_tick_us): (u64, u64),
+        tick_us: u64,
+        nominal_tick_us: u64,
         founder: bool,
         kept: Arc<Topology>,
     ) -> Self {

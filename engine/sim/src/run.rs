@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use ringraft_engine::shard::Shard;
-use ringraft_net::wire::{Consistency, Operation, OperationResult};
+use ringraft_net::wire::{Operation, OperationResult};
 
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
@@ -23,7 +23,8 @@ use crate::node::{Lost, Process};
 use crate::plan::Plan;
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
-use crate::world::{World, load};
+use crate::world::World;
+use crate::world::load::{self, Freshness};
 
 /// What a run found.
 #[derive(Clone, Debug)]
@@ -232,7 +233,7 @@ fn probe_once(world: &mut World, asked: Vec<Vec<Operation>>) -> Result<Vec<Vec<O
     let deadline_us = world.now_us() + PROBE_US;
     let first = world.history.calls.len();
     for operations in asked {
-        world.submit(client, operations, (Consistency::Linearizable, 0), Some(deadline_us))?;
+        world.submit(client, operations, Freshness::LINEARIZABLE, Some(deadline_us))?;
     }
     while !world.clients[client].open.is_empty() && world.now_us() < deadline_us + 1_000_000 {
         let step_us = world.now_us() + STEP_US;

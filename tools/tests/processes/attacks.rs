@@ -43,7 +43,7 @@ impl Stranger {
         let (_, welcome) = Connection::open(address).expect("a client is welcome");
         let somebody = Self { cluster: welcome.cluster, digest: 0 };
         let other = welcome.topology.nodes.iter().find(|node| node.node != welcome.node).expect("another node").node;
-        let refused = somebody.speak_as((other, 1), welcome.node, address).expect_err("the digest is wrong");
+        let refused = somebody.speak_as(other, 1, welcome.node, address).expect_err("the digest is wrong");
         let digest = refused.split_once("(digest ").and_then(|(_, rest)| rest.split_once(' ')).expect("a digest").0;
         Self { digest: u64::from_str_radix(digest, 16).expect("a number"), ..somebody }
     }
@@ -58,7 +58,7 @@ impl Stranger {
     }
 
     /// A link that claims to come from node `from`.
-    fn speak_as(&self, (from, instance): (u64, u64), to: u64, address: &str) -> Result<Connection, String> {
+    fn speak_as(&self, from: u64, instance: u64, to: u64, address: &str) -> Result<Connection, String> {
         self.introduce(from, to, address, Introduction { instance, newcomer: false, expects: 0 })
     }
 
@@ -124,8 +124,8 @@ fn forged_topology() {
             // A node that has stopped is found below.
             let link = TcpStream::connect(cluster.address(*to)).ok()?;
             drop(link);
-            let from = (*from, instances[*from as usize - 1]);
-            stranger.speak_as(from, *to, &cluster.address(*to)).ok()?.send(&bytes).ok()?;
+            let instance = instances[*from as usize - 1];
+            stranger.speak_as(*from, instance, *to, &cluster.address(*to)).ok()?.send(&bytes).ok()?;
         }
         let dialed = dialed.lock().expect("a lock");
         (1..=3).all(|node| dialed.get(&node).is_some_and(|times| *times > 1)).then_some(())
@@ -264,8 +264,8 @@ fn hoarder_of_links() {
     let cluster = TestCluster::start(&shape(3));
     let address = cluster.address(1);
     let stranger = Stranger::learn(&address);
-    let second = (2, stranger.instance_of(2, &cluster.address(2)));
-    let links = (0..40).map(|_| stranger.speak_as(second, 1, &address).expect("nothing tells it from node 2"));
+    let instance = stranger.instance_of(2, &cluster.address(2));
+    let links = (0..40).map(|_| stranger.speak_as(2, instance, 1, &address).expect("nothing tells it from node 2"));
     let mut links: Vec<Connection> = links.collect();
     let few = eventually(PATIENCE, || (count_open(&mut links) <= 2).then_some(()));
     few.unwrap_or_else(|| panic!("{} links of one member are open", count_open(&mut links)));

@@ -123,7 +123,14 @@ impl<'a> Calls<'a> {
     pub(super) fn with_observed_only(&self) -> Self {
         let mut seen: HashSet<(&[u8], &[u8]), FixedState> = HashSet::default();
         for known in &self.known {
-            seen.extend(known.call.operations.iter().zip(known.results).filter_map(observation));
+            seen.extend(
+                known
+                    .call
+                    .operations
+                    .iter()
+                    .zip(known.results)
+                    .filter_map(|(operation, result)| observation(operation, result)),
+            );
         }
         let mut calls = self.clone();
         calls.unknown.retain(|unknown| {
@@ -134,9 +141,7 @@ impl<'a> Calls<'a> {
 }
 
 /// The key and the value that an operation saw.
-pub(super) fn observation<'a>(
-    (operation, result): (&'a Operation, &'a OperationResult),
-) -> Option<(&'a [u8], &'a [u8])> {
+pub(super) fn observation<'a>(operation: &'a Operation, result: &'a OperationResult) -> Option<(&'a [u8], &'a [u8])> {
     match (operation, result) {
         (Operation::Get { key }, OperationResult::Value(Some(value))) => Some((key, value)),
         (Operation::CompareAndSet { key, .. }, OperationResult::Compared { swapped: false, current: Some(value) })

@@ -224,5 +224,5 @@ fn observations_of(call: &Call) -> impl Iterator<Item = (&[u8], &[u8])> {
         Some(Ended { outcome: CallOutcome::Done { results, .. }, .. }) => results.as_slice(),
         _ => &[],
     };
-    call.operations.iter().zip(results).filter_map(observation)
+    call.operations.iter().zip(results).filter_map(|(operation, result)| observation(operation, result))
 }

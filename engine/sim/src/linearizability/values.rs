@@ -39,7 +39,7 @@ fn writers<'a>(calls: &Calls<'a>) -> HashMap<Pair<'a>, Writers, FixedState> {
 }
 
 fn observations<'a>(known: &Known<'a>) -> impl Iterator<Item = Pair<'a>> {
-    known.call.operations.iter().zip(known.results).filter_map(observation)
+    known.call.operations.iter().zip(known.results).filter_map(|(operation, result)| observation(operation, result))
 }
 
 /// Every value that was seen had been begun to be written before the call that saw it returned.
@@ -72,7 +72,7 @@ pub(super) fn find_return_of_overwritten(calls: &Calls<'_>) -> Option<usize> {
     let mut first_seen: HashMap<Pair<'_>, Option<usize>, FixedState> = HashMap::default();
     for (place, known) in calls.known.iter().enumerate() {
         for (operation, result) in known.call.operations.iter().zip(known.results) {
-            if let Some(pair) = observation((operation, result))
+            if let Some(pair) = observation(operation, result)
                 && !known.call.operations.iter().filter_map(written).any(|own| own == pair)
                 && let Some(Writers { count: 1, known: writer, .. }) = writers.get(&pair)
             {

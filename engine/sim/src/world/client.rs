@@ -9,11 +9,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
-use ringraft_net::wire::{Consistency, Operation, OperationRef};
+use ringraft_net::wire::{Operation, OperationRef};
 
 use super::World;
 use super::commands::COMMAND;
-use super::load::Asking;
+use super::load::{Asking, Freshness};
 use super::users::GUEST;
 use crate::checkers::Checked;
 use crate::checkers::Violation;
@@ -186,11 +186,11 @@ impl World {
         &mut self,
         client: usize,
         operations: Vec<Operation>,
-        (consistency, max_staleness_ms): (Consistency, u32),
+        freshness: Freshness,
         deadline_us: Option<u64>,
     ) -> Checked {
         let tag = self.history.calls.len() as u64;
-        self.hand_over(client, tag, operations, (consistency, max_staleness_ms), deadline_us)
+        self.hand_over(client, tag, operations, freshness, deadline_us)
     }
 
     /// The same for a call that stands in the history, or among the commands.
@@ -199,10 +199,11 @@ impl World {
         client: usize,
         tag: u64,
         operations: Vec<Operation>,
-        (consistency, max_staleness_ms): (Consistency, u32),
+        freshness: Freshness,
         deadline_us: Option<u64>,
     ) -> Checked {
         let now_us = self.now_us();
+        let Freshness { consistency, max_staleness_ms } = freshness;
         let borrowed: Vec<OperationRef<'_>> = operations.iter().map(Operation::as_operation_ref).collect();
         let submission = Submission { tag, operations: &borrowed, consistency, max_staleness_ms, deadline_us };
         match self.clients[client].core.submit(&submission, now_us) {

@@ -4,9 +4,10 @@
 //! Some have a name, and are sent again: by a client that heard no answer, or by another at the same time.
 //! Invariant: no other command that writes is sent twice by two calls, so whoever finds it in a log knows whose it is.
 
-use ringraft_net::wire::{Consistency, Operation};
+use ringraft_net::wire::Operation;
 
 use super::World;
+use super::load::Freshness;
 use crate::checkers::Checked;
 use crate::history::Call;
 use crate::plan::Plan;
@@ -70,6 +71,6 @@ impl World {
         }
         let operations = self.commands.next();
         let tag = COMMAND | self.commands.calls.len() as u64;
-        self.hand_over(client, tag, operations, (Consistency::Linearizable, 0), None)
+        self.hand_over(client, tag, operations, Freshness::LINEARIZABLE, None)
     }
 }

@@ -21,6 +21,18 @@ const KNOWN_MAX: usize = 64;
 /// During overload a client asks so many times as often, and lets so many times as much be outstanding.
 const OVERLOAD: u64 = 12;
 
+/// How recent the state that a read sees must be.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Freshness {
+    pub(crate) consistency: Consistency,
+    /// The bound of a stale read; 0 means no bound.
+    pub(crate) max_staleness_ms: u32,
+}
+
+impl Freshness {
+    pub(crate) const LINEARIZABLE: Self = Self { consistency: Consistency::Linearizable, max_staleness_ms: 0 };
+}
+
 /// The part of a client that thinks of requests.
 pub(crate) struct Asking {
     random: Random,
@@ -75,16 +87,16 @@ impl Asking {
     }
 
     /// How fresh the next request must be, with the bound of a stale read in milliseconds.
-    fn freshness(&mut self, load: &Load, stale: bool) -> (Consistency, u32) {
+    fn freshness(&mut self, load: &Load, stale: bool) -> Freshness {
         const FRESH: [Consistency; 3] = [Consistency::Linearizable, Consistency::Lease, Consistency::Follower];
         if stale {
-            return (Consistency::Stale, *self.kinds.pick(&load.bounds_ms));
+            return Freshness { consistency: Consistency::Stale, max_staleness_ms: *self.kinds.pick(&load.bounds_ms) };
         }
-        (FRESH[self.kinds.weighted(&load.reads).unwrap_or(0)], 0)
+        Freshness { consistency: FRESH[self.kinds.weighted(&load.reads).unwrap_or(0)], max_staleness_ms: 0 }
     }
 
     /// The next request.
-    fn next(&mut self, load: &Load) -> (Vec<Operation>, (Consistency, u32)) {
+    fn next(&mut self, load: &Load) -> (Vec<Operation>, Freshness) {
         let what = self.random.weighted(&load.mix).unwrap_or(0);
         let freshness = self.freshness(load, what == 1);
         let operations = match what {

@@ -98,8 +98,9 @@ impl World {
         let topology = Arc::new(plan.initial_topology());
         let nodes = (0..plan.nodes).map(|node| {
             let media = (0..usize::from(plan.shards)).map(|shard| Medium::new(plan.wal_of(node, shard)));
-            let ticks = (plan.node_tick_us[node], plan.tick_us);
-            let mut made = Node::new(media.collect(), ticks, node < plan.founders, Arc::clone(&topology));
+            let tick_us = plan.node_tick_us[node];
+            let mut made =
+                Node::new(media.collect(), tick_us, plan.tick_us, node < plan.founders, Arc::clone(&topology));
             made.first_us = 1 + node as u64 * HOUR_US;
             made.newcomer = made.founder && plan.founders > 1;
             made
@@ -285,7 +286,7 @@ impl World {
             }
             Party::Shard { node, incarnation, shard } => match side {
                 Side::Acceptor => self.accepted_part(node, shard, link, part),
-                Side::Dialer => self.dialed_part((node, incarnation, shard), link, part),
+                Side::Dialer => self.dialed_part(node, incarnation, shard, link, part),
             },
         }
     }

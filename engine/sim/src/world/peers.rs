@@ -53,7 +53,9 @@ impl World {
     /// Something came for the dialing side of a link between nodes.
     pub(crate) fn dialed_part(
         &mut self,
-        (node, incarnation, shard): (usize, u32, usize),
+        node: usize,
+        incarnation: u32,
+        shard: usize,
         link: LinkId,
         part: Part,
     ) -> Checked {

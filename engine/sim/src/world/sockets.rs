@@ -289,7 +289,7 @@ impl World {
         if let Some(peer) = peer.filter(|_| parcel.is_whole() && start == 0) {
             self.checkers.sends(node, peer, bytes, host.server.shard())?;
             if self.trace.prints() {
-                print_messages(&mut self.trace, now_us, (node, peer), bytes);
+                print_messages(&mut self.trace, now_us, node, peer, bytes);
             }
             if let Some(hazard) = self.weather.hazard {
                 self.send_loose(node, shard, peer, bytes, hazard);
@@ -390,7 +390,7 @@ impl World {
 }
 
 /// A line for every message of some frames between two nodes.
-fn print_messages(trace: &mut Trace, now_us: u64, (from, to): (usize, usize), bytes: &[u8]) {
+fn print_messages(trace: &mut Trace, now_us: u64, from: usize, to: usize, bytes: &[u8]) {
     let mut start = 0;
     while let Ok(Some(parsed)) = frame::parse(&bytes[start..], &Limits::PEER) {
         start += parsed.total_bytes;

@@ -21,7 +21,8 @@ impl Specification for Store {
         State::new()
     }
 
-    fn apply((operations, results): &Self::Operation, state: &State) -> (bool, State) {
+    fn apply(call: &Self::Operation, state: &State) -> (bool, State) {
+        let (operations, results) = call;
         let mut after = state.clone();
         let fits = execute(&mut after, operations) == *results;
         (fits, after)

@@ -1,6 +1,7 @@
 //! Writing histories by hand, and what operations mean, said in the plainest way.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 use ringraft_sim::history::{Call, CallOutcome, Ended, History};
@@ -49,18 +50,19 @@ impl Script {
     /// A write, answered with its place `(index, position)`.
     pub(crate) fn write(
         &mut self,
-        (invoked, returned): (u64, u64),
-        (index, position): (u64, u32),
+        span: Range<u64>,
+        index: u64,
+        position: u32,
         operations: Vec<Operation>,
         results: Vec<OperationResult>,
     ) -> &mut Self {
         let outcome = CallOutcome::Done { position: Position { group: 0, index, position }, results };
-        self.call(invoked, operations, Some(Ended { returned, outcome }))
+        self.call(span.start, operations, Some(Ended { returned: span.end, outcome }))
     }
 
     /// A read, answered with the index it saw.
-    pub(crate) fn read(&mut self, span: (u64, u64), index: u64, key: &str, result: OperationResult) -> &mut Self {
-        self.write(span, (index, u32::MAX), vec![get(key)], vec![result])
+    pub(crate) fn read(&mut self, span: Range<u64>, index: u64, key: &str, result: OperationResult) -> &mut Self {
+        self.write(span, index, u32::MAX, vec![get(key)], vec![result])
     }
 
     /// The last call was a stale read.
@@ -75,8 +77,8 @@ impl Script {
     }
 
     /// A write that certainly failed.
-    pub(crate) fn failed(&mut self, (invoked, returned): (u64, u64), operations: Vec<Operation>) -> &mut Self {
-        self.call(invoked, operations, Some(Ended { returned, outcome: CallOutcome::Failed }))
+    pub(crate) fn failed(&mut self, span: Range<u64>, operations: Vec<Operation>) -> &mut Self {
+        self.call(span.start, operations, Some(Ended { returned: span.end, outcome: CallOutcome::Failed }))
     }
 }
 

@@ -166,7 +166,7 @@ fn write(target: &Target, to: &Path) -> Result<Outcome> {
         out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
         let mut failed = BTreeSet::new();
         for group in 0..topology.groups {
-            copy_group(&client, &topology, group, (&mut out, &mut failed)).await?;
+            copy_group(&client, &topology, group, &mut out, &mut failed).await?;
         }
         Ok(())
     })?;
@@ -181,7 +181,8 @@ async fn copy_group(
     client: &Client,
     topology: &Topology,
     group: u32,
-    (out, failed): (&mut Out, &mut BTreeSet<u64>),
+    out: &mut Out,
+    failed: &mut BTreeSet<u64>,
 ) -> Result<()> {
     // Whatever was acknowledged so far is at this place in the log, or before it.
     // Any key of the group tells; the first range of a group would hold it up, since keys are sorted for it.
@@ -193,20 +194,21 @@ async fn copy_group(
     let shard = usize::from(slots::shard_of_group(group, topology.shards));
     let mut nodes: Vec<_> = topology.nodes.iter().collect();
     nodes.sort_by_key(|node| (failed.contains(&node.node), Some(node.node) == leader)); // followers have more time
-    let (begin, mut problems) = ((out.bytes, out.reader.clone()), Vec::new());
+    let (bytes_before, reader_before) = (out.bytes, out.reader.clone());
+    let mut problems = Vec::new();
     for node in nodes.iter().cycle().take(ATTEMPTS.max(nodes.len())) {
         let Some(address) = node.addresses.get(shard) else { continue };
-        match copy_from(address, (group, needed), out) {
+        match copy_from(address, group, needed, out) {
             Ok(()) => return Ok(()),
             Err(error) => problems.push(format!("{address}: {error:#}")),
         }
         failed.insert(node.node);
-        out.go_back(&begin).with_context(|| problems.join("; "))?;
+        out.go_back(bytes_before, &reader_before).with_context(|| problems.join("; "))?;
     }
     bail!("no node gives all of group {group}: {}", problems.join("; "))
 }
 
-fn copy_from(address: &str, (group, needed): (u32, u64), out: &mut Out) -> Result<()> {
+fn copy_from(address: &str, group: u32, needed: u64, out: &mut Out) -> Result<()> {
     let connect = || -> Result<Connection> {
         let (mut connection, _) = Connection::open(address)?;
         connection.set_patience(SILENCE)?;
@@ -293,16 +295,16 @@ impl Out {
     }
 
     /// Forgets what was written since.
-    fn go_back(&mut self, (bytes, reader): &(u64, BackupReader)) -> Result<()> {
+    fn go_back(&mut self, bytes: u64, reader: &BackupReader) -> Result<()> {
         self.reader = reader.clone();
-        if self.bytes == *bytes {
+        if self.bytes == bytes {
             return Ok(());
         }
         let lost = "a node failed, and what was written to standard output cannot be taken back";
         let file = self.file.as_mut().context(lost)?;
-        file.set_len(*bytes)?;
-        file.seek(SeekFrom::Start(*bytes))?;
-        self.bytes = *bytes;
+        file.set_len(bytes)?;
+        file.seek(SeekFrom::Start(bytes))?;
+        self.bytes = bytes;
         Ok(())
     }
 

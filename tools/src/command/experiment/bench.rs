@@ -12,7 +12,7 @@ use anyhow::{Context, Error, Result, ensure};
 use clap::{Args, Subcommand};
 use ringraft_bench::machine::CountFlushes;
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
-use ringraft_bench::{BenchArgs, Cluster, Ended, Floor, Protocol, TargetName};
+use ringraft_bench::{BenchArgs, Cluster, Ended, Floor, Protocol, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
 use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes};
@@ -174,7 +174,7 @@ fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, 
     let first_key = if is_cleaned { rand::random_range(0..=KEYS_MAX - bench.keys) } else { 0 };
     let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
     let cluster = Cluster { endpoints: &bench.endpoints, ..Cluster::default() };
-    let ended = ringraft_bench::run_until(bench, &cluster, (&AtomicBool::new(false), stop));
+    let ended = ringraft_bench::run_until(bench, &cluster, RunSignals { begun: &AtomicBool::new(false), stop });
     let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + bench.keys) } else { Ok(()) };
     let trouble =
         cleaned.context(format!("some keys of the load, which begin with {KEY_PREFIX}, are still there")).err();
@@ -206,7 +206,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
     let file = local.cluster.file();
     let endpoints = arguments.endpoints(file);
     let bench = BenchArgs { tls: credentials::tls_of(&endpoints), ..arguments.bench.clone() };
-    let flags = (&AtomicBool::new(false), stop);
+    let signals = RunSignals { begun: &AtomicBool::new(false), stop };
     let addresses = file.addresses();
     let count_flushes = || flushes_by_node(&addresses);
     let count_flushes = Some(&count_flushes as &CountFlushes<'_>);
@@ -218,7 +218,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
         count_flushes,
         ask_times: Some(&ask_times),
     };
-    let mut ended = ringraft_bench::run_until(&bench, &cluster, flags);
+    let mut ended = ringraft_bench::run_until(&bench, &cluster, signals);
     let nodes_ended = report_ended(&mut local.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {

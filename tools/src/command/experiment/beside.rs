@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
+use ringraft_bench::RunSignals;
 
 /// Between two looks at a load that begins.
 const BEGIN_LOOK: Duration = Duration::from_millis(5);
@@ -25,14 +26,14 @@ impl Drop for Ends<'_> {
 /// Takes a step beside a load, `before` after the load's window has begun, and ends the load behind it. The load is given
 /// the flags that it raises when its window begins and that end it. `None`: stopped before the step was taken.
 pub(super) fn beside<L: Send, S>(
-    load: impl FnOnce((&AtomicBool, &AtomicBool)) -> Result<L> + Send,
+    load: impl FnOnce(RunSignals<'_>) -> Result<L> + Send,
     before: Duration,
     stop: &AtomicBool,
     step: impl FnOnce() -> Result<S>,
 ) -> Result<Option<(L, S)>> {
     let (begun, done) = (AtomicBool::new(false), AtomicBool::new(false));
     let (loaded, stepped) = thread::scope(|scope| {
-        let loading = scope.spawn(|| load((&begun, &done)));
+        let loading = scope.spawn(|| load(RunSignals { begun: &begun, stop: &done }));
         while !(begun.load(Ordering::Acquire) || loading.is_finished() || stop.load(Ordering::Relaxed)) {
             thread::sleep(BEGIN_LOOK);
         }
@@ -66,11 +67,11 @@ mod tests {
     #[test]
     fn a_step_waits_for_a_load_that_is_slow_to_begin() {
         let (measuring, never) = (AtomicBool::new(false), AtomicBool::new(false));
-        let load = |(begun, done): (&AtomicBool, &AtomicBool)| {
+        let load = |signals: RunSignals<'_>| {
             thread::sleep(Duration::from_millis(300));
             measuring.store(true, Ordering::SeqCst);
-            begun.store(true, Ordering::Release);
-            while !done.load(Ordering::Relaxed) {
+            signals.begun.store(true, Ordering::Release);
+            while !signals.stop.load(Ordering::Relaxed) {
                 thread::sleep(BEGIN_LOOK);
             }
             Ok("figures")
@@ -83,11 +84,11 @@ mod tests {
     #[test]
     fn no_step_without_a_load() {
         let never = AtomicBool::new(false);
-        let load = |_: (&AtomicBool, &AtomicBool)| -> Result<()> { bail!("nobody is there") };
+        let load = |_: RunSignals<'_>| -> Result<()> { bail!("nobody is there") };
         let error = beside(load, BEGIN_LOOK, &never, || -> Result<()> { panic!("it was taken") }).expect_err("no load");
         assert_eq!(error.to_string(), "nobody is there");
-        let load = |(_, done): (&AtomicBool, &AtomicBool)| {
-            while !done.load(Ordering::Relaxed) {
+        let load = |signals: RunSignals<'_>| {
+            while !signals.stop.load(Ordering::Relaxed) {
                 thread::sleep(BEGIN_LOOK);
             }
             Ok(())

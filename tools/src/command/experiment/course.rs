@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use comfy_table::{Table, presets};
-use ringraft_bench::{BenchArgs, Cluster, Ended};
+use ringraft_bench::{BenchArgs, Cluster, Ended, RunSignals};
 use ringraft_tools::local_cluster::LocalCluster;
 use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
@@ -161,7 +161,7 @@ fn measured(
 ) -> Result<Option<(Phase, Ended)>> {
     let endpoints = cluster.file().endpoints();
     let all = Cluster { endpoints: &endpoints, ..Cluster::default() };
-    let run = |flags: (&AtomicBool, &AtomicBool)| Ok(ringraft_bench::run_until(load, &all, flags)?);
+    let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_until(load, &all, signals)?);
     let taken = beside(run, BEFORE, stop, || {
         let start = Instant::now();
         take(cluster, step).map(|name| (name, start.elapsed()))

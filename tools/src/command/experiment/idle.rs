@@ -46,20 +46,21 @@ struct Phase {
 pub(super) fn run(bench: &BenchArgs, cluster: &mut LocalCluster, started: Instant, stop: &AtomicBool) -> Result<bool> {
     let mut phases = Vec::new();
     let status = cluster.wait_until_serving(START_PATIENCE)?;
-    phases.push(counted(bench, cluster, ("first start", started.elapsed()), &status, stop)?);
+    phases.push(counted(bench, cluster, "first start", started.elapsed(), &status, stop)?);
     cluster.stop(STOP_PATIENCE)?;
     let started = Instant::now();
     cluster.start()?;
     let status = cluster.wait_until_serving(START_PATIENCE)?;
-    phases.push(counted(bench, cluster, ("restart", started.elapsed()), &status, stop)?);
-    print(&phases, (cluster.file().groups, cluster.file().nodes.len()), bench)?;
+    phases.push(counted(bench, cluster, "restart", started.elapsed(), &status, stop)?);
+    print(&phases, cluster.file().groups, cluster.file().nodes.len(), bench)?;
     Ok(true)
 }
 
 fn counted(
     bench: &BenchArgs,
     cluster: &mut LocalCluster,
-    (phase, elected): (&'static str, Duration),
+    phase: &'static str,
+    elected: Duration,
     status: &ClusterStatus,
     stop: &AtomicBool,
 ) -> Result<Phase> {
@@ -101,7 +102,7 @@ fn sleep(duration: Duration, stop: &AtomicBool) -> Result<()> {
     Ok(())
 }
 
-fn print(phases: &[Phase], (groups, nodes): (u32, usize), bench: &BenchArgs) -> Result<()> {
+fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) -> Result<()> {
     if bench.json {
         let (seconds, version) = (bench.duration.as_secs_f64(), env!("CARGO_PKG_VERSION"));
         let host = ringraft_bench::host::facts(&BTreeSet::new());

@@ -216,14 +216,14 @@ fn node_flags(arguments: &Join, id: u64, view: &View) -> Result<Vec<String>> {
     let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
     let peers = format!("{id}={}", arguments.address.trim());
     let mut flags: Vec<String> =
-        [("--id", id.to_string()), ("--data-dir", data), ("--peers", peers)].into_iter().flat_map(flag).collect();
+        [flag("--id", id.to_string()), flag("--data-dir", data), flag("--peers", peers)].concat();
     flags.extend(shared_flags(&view.shared));
-    flags.extend(arguments.listen.iter().flat_map(|listen| flag(("--listen", listen.clone()))));
+    flags.extend(arguments.listen.iter().flat_map(|listen| flag("--listen", listen.clone())));
     flags.extend(arguments.node_arguments.iter().cloned());
     Ok(flags)
 }
 
-fn flag((name, value): (&str, String)) -> [String; 2] {
+fn flag(name: &str, value: String) -> [String; 2] {
     [name.to_owned(), value]
 }
 

@@ -60,7 +60,7 @@ fn profile(duration: Duration, stop: &AtomicBool) -> Result<CpuProfile> {
     let file = tempfile::tempfile().context("cannot make a file for the recording")?;
     let data = PathBuf::from(format!("/proc/{pid}/fd/{}", file.as_raw_fd()));
     let own = vec![Process { pid, name: String::from("ringraft") }];
-    let stacks = perf::read(&data, perf::record((own, Looks::OnCpu), duration, &data, stop)?, stop)?;
+    let stacks = perf::read(&data, perf::record(own, Looks::OnCpu, duration, &data, stop)?, stop)?;
     let period_ns = 1_000_000_000 / i64::from(perf::FREQUENCY);
     Ok(CpuProfile { stacks: stacks.on_cpu.into_iter().collect(), period_ns, duration: stacks.duration })
 }

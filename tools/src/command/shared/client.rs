@@ -116,7 +116,7 @@ pub(crate) fn run(
         let deadline = Instant::now() + target.timeout();
         let client = connect(target).await?;
         let rest = deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1));
-        request(&client, operation, (consistency, max_staleness_ms), rest).await
+        request(&client, operation, consistency, max_staleness_ms, rest).await
     })
 }
 
@@ -141,7 +141,8 @@ pub(crate) async fn connect(target: &Target) -> Result<Client> {
 pub(crate) async fn request(
     client: &Client,
     operation: Operation,
-    (consistency, max_staleness_ms): (Consistency, u32),
+    consistency: Consistency,
+    max_staleness_ms: u32,
     timeout: Duration,
 ) -> Result<Answer> {
     let answer = client.request_with(vec![operation], consistency, max_staleness_ms, Some(timeout)).await;

@@ -103,8 +103,13 @@ impl<'a> Session<'a> {
     }
 
     fn ask(&self, operation: Operation) -> Result<Answer> {
-        let freshness = (Consistency::Linearizable, 0);
-        self.runtime.block_on(client::request(&self.client, operation, freshness, self.target.timeout()))
+        self.runtime.block_on(client::request(
+            &self.client,
+            operation,
+            Consistency::Linearizable,
+            0,
+            self.target.timeout(),
+        ))
     }
 
     /// The client, for whatever takes more than one request.

@@ -18,7 +18,7 @@ use clap::{Args, Command, FromArgMatches};
 use comfy_table::{Table, presets};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
-use ringraft_bench::{BenchArgs, Cluster, duration};
+use ringraft_bench::{BenchArgs, Cluster, RunSignals, duration};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::perf::{self, FREQUENCY, Looks, Process, Recording, Stacks};
 use ringraft_tools::status;
@@ -161,7 +161,7 @@ pub(crate) fn run(arguments: &Profile) -> Result<Outcome> {
     let data = folder.path().join(DATA);
     let record = |processes: Vec<Process>| {
         eprintln!("recording {} process(es) for {duration:?} ...", processes.len());
-        perf::record((processes, Looks::OnAndOffCpu), duration, &data, &stop)
+        perf::record(processes, Looks::OnAndOffCpu, duration, &data, &stop)
     };
     let (recording, seen) = if let Some(folder) = &arguments.dir {
         let mut cluster = LocalCluster::open(folder, &std::env::current_exe()?, Lifetime::Detached)?;
@@ -230,8 +230,8 @@ fn under_load(
     let endpoints = bench.endpoints(local.cluster.file());
     let cluster = Cluster { servers: &servers, endpoints: &endpoints, ..Cluster::default() };
     let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
-    let load = |flags: (&AtomicBool, &AtomicBool)| {
-        let ended = ringraft_bench::run_until(&endless, &cluster, flags)?;
+    let load = |signals: RunSignals<'_>| {
+        let ended = ringraft_bench::run_until(&endless, &cluster, signals)?;
         Ok(serde_json::from_value::<reports::Report>(serde_json::to_value(&ended.report)?)?.system)
     };
     let recorded = beside(load, BEFORE, stop, || record(processes));

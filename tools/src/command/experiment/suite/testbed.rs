@@ -12,7 +12,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Command, FromArgMatches};
 use ringraft_bench::clock::{Clock, MonotonicClock};
 use ringraft_bench::system::DeviceNumber;
-use ringraft_bench::{BenchArgs, Sampled};
+use ringraft_bench::{BenchArgs, RunSignals, Sampled};
 use ringraft_tools::local_cluster::{Http, LocalCluster, Shape};
 use ringraft_tools::status;
 
@@ -82,7 +82,13 @@ impl<'a> Testbed<'a> {
         let begun = AtomicBool::new(false);
         let (processes, endpoints) = (servers(&mut self.local.cluster), self.endpoints());
         let clock = MonotonicClock::start();
-        let sampled = ringraft_bench::run_sampled(load, &processes, &endpoints, clock, (&begun, self.stop))?;
+        let sampled = ringraft_bench::run_sampled(
+            load,
+            &processes,
+            &endpoints,
+            clock,
+            RunSignals { begun: &begun, stop: self.stop },
+        )?;
         ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
         self.devices.extend(&sampled.devices);
         Ok(sampled)
@@ -99,8 +105,15 @@ impl<'a> Testbed<'a> {
         let (begun, done) = (AtomicBool::new(false), AtomicBool::new(false));
         let clock = MonotonicClock::start();
         let (sampled, worked) = thread::scope(|scope| {
-            let loading =
-                scope.spawn(|| ringraft_bench::run_sampled(&load, &processes, &endpoints, clock, (&begun, &done)));
+            let loading = scope.spawn(|| {
+                ringraft_bench::run_sampled(
+                    &load,
+                    &processes,
+                    &endpoints,
+                    clock,
+                    RunSignals { begun: &begun, stop: &done },
+                )
+            });
             let mut meanwhile = Meanwhile { cluster: &mut self.local.cluster, clock, stop: self.stop };
             let worked = meanwhile
                 .wait("the window of the load", || {

@@ -54,7 +54,7 @@ impl MadeUp {
         }
         machine.card();
         machine.ssd();
-        machine.disk("8:0", "1/ata1/sda", ("[mq-deadline] none", "write back", "0"));
+        machine.disk("8:0", "1/ata1/sda", "[mq-deadline] none", "write back", "0");
         machine.file("/sys/devices/pci/1/numa_node", "1").interrupt("1", SATA_INTERRUPT, "8-15");
         machine
     }
@@ -73,14 +73,14 @@ impl MadeUp {
 
     /// It has a partition, which has no queue of its own.
     fn ssd(&self) {
-        self.disk("259:0", "2/nvme/nvme0/nvme0n1", ("[none] mq-deadline", "write through", "0"));
+        self.disk("259:0", "2/nvme/nvme0/nvme0n1", "[none] mq-deadline", "write through", "0");
         self.file("/sys/devices/pci/2/numa_node", "0").interrupt("2", 70, "0-7");
         self.file("/sys/devices/pci/2/nvme/nvme0/nvme0n1/nvme0n1p1/partition", "1");
         self.link("/sys/dev/block/259:1", "/sys/devices/pci/2/nvme/nvme0/nvme0n1/nvme0n1p1");
     }
 
     /// A disk with its scheduler, its write cache, and whether it rotates.
-    pub(super) fn disk(&self, number: &str, place: &str, (scheduler, cache, rotates): (&str, &str, &str)) {
+    pub(super) fn disk(&self, number: &str, place: &str, scheduler: &str, cache: &str, rotates: &str) {
         let folder = format!("/sys/devices/pci/{place}");
         let name = place.rsplit('/').next().expect("its name");
         self.file(&format!("{folder}/queue/scheduler"), scheduler);

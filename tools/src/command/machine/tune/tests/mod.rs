@@ -142,7 +142,7 @@ fn each_kind_of_folder_leads_to_its_disks() {
     assert_eq!(schedulers(&["/log/not/there/yet"]), "sda: mq-deadline");
     assert_eq!(schedulers(&["/data", "/log", "/data/wal"]), "nvme0n1: none, sda: mq-deadline");
 
-    machine.disk("8:16", "1/ata2/sdb", ("[mq-deadline] none", "write back", "1"));
+    machine.disk("8:16", "1/ata2/sdb", "[mq-deadline] none", "write back", "1");
     machine.file("/sys/devices/virtual/block/dm-0/queue/scheduler", "none");
     machine.link("/sys/devices/virtual/block/dm-0/slaves/nvme0n1p1", "/sys/dev/block/259:1");
     machine.link("/sys/devices/virtual/block/dm-0/slaves/sdb", "/sys/devices/pci/1/ata2/sdb");

@@ -17,7 +17,7 @@ use ringraft_net::wire::{
 };
 use ringraft_raft::{Config, NodeId};
 use ringraft_wal::mem::MemDisk;
-use ringraft_wal::{Config as WalConfig, Identity, ValidConfig};
+use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 
 fn wal_config() -> ValidConfig {
     let config = WalConfig {
@@ -27,7 +27,7 @@ fn wal_config() -> ValidConfig {
         cache_bytes_max: 4 << 10,
         ..WalConfig::default()
     };
-    config.validate(Identity { cluster: [1; 16], node: 1, shard: 0 }).unwrap()
+    config.validate(WalIdentity { cluster: [1; 16], node: 1, shard: 0 }).unwrap()
 }
 
 fn shard(peers: &[u64]) -> Shard<MemDisk> {

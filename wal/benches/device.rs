@@ -16,8 +16,8 @@ use std::time::{Duration, Instant};
 
 use glommio::io::{DmaFile, OpenOptions};
 use glommio::{LocalExecutorBuilder, Placement, allocate_dma_buffer_global};
-use ringraft_wal::glommio::{Completions, DmaBuffer, FlushMethod, GlommioDisk, open};
-use ringraft_wal::{Config, Durable, Identity, SnapshotMark, Wal};
+use ringraft_wal::glommio::{DiskCompletions, DmaBuffer, FlushMethod, GlommioDisk, open};
+use ringraft_wal::{Durable, SnapshotMark, Wal, WalConfig, WalIdentity};
 
 const FILE_BYTES: usize = 64 << 20;
 /// Batch header and record header.
@@ -141,7 +141,7 @@ struct Contender {
     name: &'static str,
     wal: Wal<GlommioDisk>,
     disk: GlommioDisk,
-    completions: Completions,
+    completions: DiskCompletions,
     signal: Rc<Signal>,
     durables: Vec<Durable>,
     index: u64,
@@ -150,12 +150,16 @@ struct Contender {
 
 impl Contender {
     async fn new(name: &'static str, directory: &Path, bytes: usize, flushes: usize, method: FlushMethod) -> Self {
-        let config =
-            Config { flushes_in_flight_max: flushes, segments_ready: 1, cache_bytes_max: 8 << 20, ..Config::default() };
-        let config = config.validate(Identity::default()).expect("valid");
+        let config = WalConfig {
+            flushes_in_flight_max: flushes,
+            segments_ready: 1,
+            cache_bytes_max: 8 << 20,
+            ..WalConfig::default()
+        };
+        let config = config.validate(WalIdentity::default()).expect("valid");
         let signal = Rc::new(Signal::default());
         let raised = Rc::clone(&signal);
-        let completions = Completions::new(move || raised.raise());
+        let completions = DiskCompletions::new(move || raised.raise());
         let opened = open(directory, &config, method, completions.clone(), &|_| {}).await.expect("the WAL opens");
         let mut disk = opened.disk;
         let index = opened.recovered.groups.get(&1).and_then(|group| group.entries.back()).map_or(0, |last| last.index);

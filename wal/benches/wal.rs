@@ -6,8 +6,8 @@ use std::rc::Rc;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{
-    Config, Disk, DiskCompletion, DiskOperation, Done, Identity, Recovery, SnapshotMark, Ticket, ValidConfig, Wal,
-    record,
+    Disk, DiskCompletion, DiskOperation, Done, Recovery, SnapshotMark, Ticket, ValidConfig, Wal, WalConfig,
+    WalIdentity, record,
 };
 
 /// A disk that ends every write at once and keeps nothing.
@@ -40,7 +40,9 @@ impl Disk for NoDisk {
 }
 
 fn config(cache_bytes_max: usize) -> ValidConfig {
-    Config { cache_bytes_max, ..Config::default() }.validate(Identity::default()).expect("the defaults are valid")
+    WalConfig { cache_bytes_max, ..WalConfig::default() }
+        .validate(WalIdentity::default())
+        .expect("the defaults are valid")
 }
 
 struct Log {

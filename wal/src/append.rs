@@ -10,12 +10,12 @@ use crate::batch::{FLAG_SEAL, HEADER_BYTES};
 use crate::disk::Disk;
 use crate::error::WalError;
 use crate::locations::Location;
-use crate::open_batch::{Durable, OpenBatch, Place, Purpose, hard_state_bytes};
+use crate::open_batch::{BatchPlacement, Durable, OpenBatch, Purpose, hard_state_bytes};
 use crate::record::{
-    self, BEGINNING_BYTES, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, Kind, RecordError, RecordHeader,
+    self, BEGINNING_BYTES, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordError, RecordHeader, RecordKind,
     SNAPSHOT_MARK_BYTES,
 };
-use crate::wal::{Accepted, Batch, Wal};
+use crate::wal::{Appended, QueuedBatch, Wal};
 
 /// What is to be added.
 #[derive(Clone, Copy)]
@@ -38,7 +38,7 @@ impl<D: Disk> Wal<D> {
         payload_bytes: usize,
         disk: &mut D,
     ) -> Result<(), WalError> {
-        let kind = Kind::Entry as u8;
+        let kind = RecordKind::Entry as u8;
         let header = RecordHeader { crc32c: 0, length: 0, kind, flags: 0, count: 0, group, term, index };
         self.begin(header, payload_bytes, disk)
     }
@@ -61,8 +61,8 @@ impl<D: Disk> Wal<D> {
         index: u64,
         payload: &[u8],
         disk: &mut D,
-    ) -> Result<Accepted, WalError> {
-        let (kind, flags) = (Kind::Entry as u8, FLAG_MEMBERSHIP);
+    ) -> Result<Appended, WalError> {
+        let (kind, flags) = (RecordKind::Entry as u8, FLAG_MEMBERSHIP);
         let header = RecordHeader { crc32c: 0, length: 0, kind, flags, count: 0, group, term, index };
         self.begin(header, payload.len(), disk)?;
         self.put(payload);
@@ -82,7 +82,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Panics
     /// If none was begun.
-    pub fn finish_entry(&mut self, count: u16) -> Accepted {
+    pub fn finish_entry(&mut self, count: u16) -> Appended {
         let open = self.open.as_mut().expect("no entry was begun");
         let (header, location) = open.finish_entry(count);
         self.install(header.group, header.term, header.index, location)
@@ -92,9 +92,9 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Not a whole, intact entry record; full, out of order, or poisoned.
-    pub fn append_record(&mut self, bytes: &[u8], disk: &mut D) -> Result<Accepted, WalError> {
+    pub fn append_record(&mut self, bytes: &[u8], disk: &mut D) -> Result<Appended, WalError> {
         let (view, consumed) = record::parse(bytes)?.ok_or(RecordError::Unexpected)?;
-        if consumed != bytes.len() || view.kind != Kind::Entry || view.index == 0 {
+        if consumed != bytes.len() || view.kind != RecordKind::Entry || view.index == 0 {
             return Err(WalError::Record(RecordError::Unexpected));
         }
         let (group, term, index) = (view.group, view.term, view.index);
@@ -114,7 +114,7 @@ impl<D: Disk> Wal<D> {
         current_term: u64,
         voted_for: Option<u64>,
         disk: &mut D,
-    ) -> Result<Accepted, WalError> {
+    ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let state = HardState { current_term, voted_for };
         self.make_room(Wanted { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
@@ -124,7 +124,7 @@ impl<D: Disk> Wal<D> {
         self.groups.entry(group).or_default().hard_state = Some(state);
         self.summary(group).hard_state = Some((current_term, voted_for));
         self.stats.record_bytes += HARD_STATE_BYTES as u64;
-        Ok(Accepted { sequence, length: HARD_STATE_BYTES as u32 })
+        Ok(Appended { sequence, length: HARD_STATE_BYTES as u32 })
     }
 
     /// Appends an empty batch whose header calls everything before it durable. Damage of a batch that nothing calls durable
@@ -132,13 +132,13 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Full or poisoned.
-    pub fn append_mark(&mut self, disk: &mut D) -> Result<Accepted, WalError> {
+    pub fn append_mark(&mut self, disk: &mut D) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = record::HEADER_BYTES;
         self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
         let open = self.open.as_mut().expect("room was made");
         open.push_mark();
-        Ok(Accepted { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
+        Ok(Appended { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
     }
 
     /// Whether entry records of `bytes` in all (padding included) would be taken now.
@@ -264,7 +264,7 @@ impl<D: Disk> Wal<D> {
             return Err(WalError::Full);
         };
         if let Some(cursor) = cursor {
-            let seal = Place {
+            let seal = BatchPlacement {
                 sequence: self.next_sequence,
                 segment_id: cursor.segment_id,
                 file: cursor.file,
@@ -298,7 +298,7 @@ impl<D: Disk> Wal<D> {
         let grown = blocks.max((self.config.batch_bytes_max / self.config.block_bytes) as u64);
         let without = |purpose| left.saturating_sub(self.kept_blocks(purpose));
         let blocks_max = grown.min(left);
-        let place = Place {
+        let place = BatchPlacement {
             sequence: self.next_sequence,
             segment_id: cursor.segment_id,
             file: cursor.file,
@@ -351,7 +351,7 @@ impl<D: Disk> Wal<D> {
         self.buffers.note_length(closed.length);
         self.cache_bytes += closed.length;
         self.waiting_bytes += closed.length;
-        self.batches.push_back(Batch { closed, ticket: None, done: false });
+        self.batches.push_back(QueuedBatch { closed, ticket: None, done: false });
     }
 
     /// What the open batch reports about a group.
@@ -368,7 +368,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Enters an entry into the index, in place of whatever its group has from its index on.
-    fn install(&mut self, group: u32, term: u64, index: u64, location: Location) -> Accepted {
+    fn install(&mut self, group: u32, term: u64, index: u64, location: Location) -> Appended {
         let newest = self.segments.newest_id();
         let known = self.groups.entry(group).or_default();
         while known.next() > index {
@@ -382,6 +382,6 @@ impl<D: Disk> Wal<D> {
         let length = location.padded();
         self.stats.record_bytes += length as u64;
         let sequence = self.open.as_ref().map_or(0, |open| open.place.sequence);
-        Accepted { sequence, length: length as u32 }
+        Appended { sequence, length: length as u32 }
     }
 }

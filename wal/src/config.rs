@@ -1,6 +1,6 @@
 //! The WAL's section of the configuration: every field with its unit, default and bounds, declared once.
 //!
-//! Invariant: everything that takes a [`ValidConfig`] may rely on the bounds checked in [`Config::validate`].
+//! Invariant: code that takes a [`ValidConfig`] may rely on the bounds that [`WalConfig::validate`] checks.
 
 use crate::batch;
 use crate::open_batch::hard_state_bytes;
@@ -12,7 +12,7 @@ const RESERVED_BLOCKS_MAX: u64 = 64;
 
 /// Whose WAL this is. A directory of another identity is refused, and so is every batch of another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Identity {
+pub struct WalIdentity {
     /// The cluster.
     pub cluster: [u8; 16],
     /// The node.
@@ -21,7 +21,7 @@ pub struct Identity {
     pub shard: u32,
 }
 
-impl Identity {
+impl WalIdentity {
     /// The identity as it stands in every batch header.
     #[must_use]
     pub fn checksum(&self) -> u32 {
@@ -31,7 +31,7 @@ impl Identity {
     }
 }
 
-impl std::fmt::Display for Identity {
+impl std::fmt::Display for WalIdentity {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "cluster ")?;
         for byte in self.cluster {
@@ -44,7 +44,7 @@ impl std::fmt::Display for Identity {
 /// The WAL's configuration. `block_bytes` and `segment_bytes` are fixed when a WAL is created; the rest may change with
 /// a restart and may differ between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Config {
+pub struct WalConfig {
     /// Unit of direct I/O; batches are whole numbers of it. Default 4096; a power of two, 512 to 65,536.
     pub block_bytes: usize,
     /// Size of a segment file. Default 64 MiB; a multiple of `block_bytes`, at least 16 blocks, at most 16 GiB.
@@ -66,7 +66,7 @@ pub struct Config {
     pub cache_bytes_max: usize,
 }
 
-impl Default for Config {
+impl Default for WalConfig {
     fn default() -> Self {
         Self {
             block_bytes: 4096,
@@ -85,7 +85,7 @@ impl Default for Config {
 /// A configuration value out of its bounds.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("wal.{field} = {value} is out of bounds: {bounds}")]
-pub struct ConfigError {
+pub struct WalConfigError {
     /// The field's name.
     pub field: &'static str,
     /// Its value.
@@ -97,14 +97,14 @@ pub struct ConfigError {
 /// A configuration whose bounds were checked, with the identity of the WAL it is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidConfig {
-    config: Config,
-    identity: Identity,
+    config: WalConfig,
+    identity: WalIdentity,
 }
 
 impl std::ops::Deref for ValidConfig {
-    type Target = Config;
+    type Target = WalConfig;
 
-    fn deref(&self) -> &Config {
+    fn deref(&self) -> &WalConfig {
         &self.config
     }
 }
@@ -112,7 +112,7 @@ impl std::ops::Deref for ValidConfig {
 impl ValidConfig {
     /// Whose WAL this is.
     #[must_use]
-    pub fn identity(&self) -> &Identity {
+    pub fn identity(&self) -> &WalIdentity {
         &self.identity
     }
 
@@ -151,12 +151,12 @@ impl ValidConfig {
     }
 }
 
-impl Config {
+impl WalConfig {
     /// Checks every bound.
     ///
     /// # Errors
     /// The first field that is out of its bounds.
-    pub fn validate(self, identity: Identity) -> Result<ValidConfig, ConfigError> {
+    pub fn validate(self, identity: WalIdentity) -> Result<ValidConfig, WalConfigError> {
         let block = self.block_bytes;
         let sizes_fit = block.is_power_of_two() && (512..=65_536).contains(&block);
         check(sizes_fit, "block_bytes", block as u64, "a power of two from 512 to 65,536")?;
@@ -184,6 +184,6 @@ impl Config {
     }
 }
 
-fn check(fits: bool, field: &'static str, value: u64, bounds: &'static str) -> Result<(), ConfigError> {
-    if fits { Ok(()) } else { Err(ConfigError { field, value, bounds }) }
+fn check(fits: bool, field: &'static str, value: u64, bounds: &'static str) -> Result<(), WalConfigError> {
+    if fits { Ok(()) } else { Err(WalConfigError { field, value, bounds }) }
 }

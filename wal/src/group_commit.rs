@@ -8,7 +8,7 @@
 
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
-use crate::open_batch::{Durable, Held};
+use crate::open_batch::{BatchBytes, Durable};
 use crate::reader::ReadDone;
 use crate::rules;
 use crate::snapshots::files::SnapshotDone;
@@ -177,7 +177,7 @@ impl<D: Disk> Wal<D> {
             && let Some(batch) = self.batches.pop_front()
         {
             self.cache_bytes -= batch.closed.held_bytes();
-            if let Held::Packed(packed) = batch.closed.held {
+            if let BatchBytes::Packed(packed) = batch.closed.held {
                 self.packs.forget(&packed);
             }
         }

@@ -10,12 +10,12 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use crate::config::{Config, Identity, ValidConfig};
+use crate::config::{ValidConfig, WalConfig, WalIdentity};
 use crate::disk::FileNumber;
 use crate::folder;
 use crate::lock::try_lock;
 use crate::meta::{self, Meta};
-use crate::record::{Beginning, FLAG_MEMBERSHIP, HardState, Kind, RecordView, SnapshotMark};
+use crate::record::{Beginning, FLAG_MEMBERSHIP, HardState, RecordKind, RecordView, SnapshotMark};
 use crate::recovery::scan::{self, SegmentScan};
 use crate::recovery::{Note, Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
@@ -92,9 +92,9 @@ pub struct GroupReport {
 
 /// What [`verify`] found.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub struct VerifyReport {
     /// Whose WAL it is.
-    pub identity: Identity,
+    pub identity: WalIdentity,
     /// Unit of direct I/O.
     pub block_bytes: u64,
     /// Size of the segment files.
@@ -115,7 +115,7 @@ pub struct Report {
     pub error: Option<RecoveryError>,
 }
 
-impl Report {
+impl VerifyReport {
     /// Whether a node would start from this folder.
     #[must_use]
     pub fn is_sound(&self) -> bool {
@@ -140,10 +140,10 @@ fn read_meta(directory: &Path) -> Result<(Meta, ValidConfig), InspectError> {
         }
         Err(error) => return Err(failed(&path)(error)),
     };
-    let defaults = Config::default();
+    let defaults = WalConfig::default();
     let block_bytes = meta.block_bytes as usize;
     let room = usize::try_from(meta.segment_bytes).unwrap_or(usize::MAX);
-    let config = Config {
+    let config = WalConfig {
         block_bytes,
         segment_bytes: meta.segment_bytes,
         batch_bytes_max: defaults.batch_bytes_max.min(room / 2),
@@ -170,9 +170,9 @@ fn read_segment(directory: &Path, meta: &Meta, file: FileNumber) -> Result<Vec<u
 ///
 /// # Errors
 /// The folder cannot be read, or `wal.meta` is damaged. Damage in the log is in the report.
-pub fn verify(directory: &Path) -> Result<Report, InspectError> {
+pub fn verify(directory: &Path) -> Result<VerifyReport, InspectError> {
     let (meta, config) = read_meta(directory)?;
-    let mut report = Report {
+    let mut report = VerifyReport {
         identity: meta.identity,
         block_bytes: u64::from(meta.block_bytes),
         segment_bytes: meta.segment_bytes,
@@ -259,7 +259,7 @@ impl Log {
 
     /// Whose log it is.
     #[must_use]
-    pub fn identity(&self) -> Identity {
+    pub fn identity(&self) -> WalIdentity {
         self.meta.identity
     }
 
@@ -387,25 +387,28 @@ fn dump_records(options: &DumpOptions, body: &[u8], start: usize, out: &mut dyn 
             Err(error) => return writeln!(out, "  {at:>12}    {error}"),
         };
         offset += consumed;
-        let tagged = matches!(view.kind, Kind::Entry | Kind::HardState | Kind::SnapshotMark | Kind::Beginning);
+        let tagged = matches!(
+            view.kind,
+            RecordKind::Entry | RecordKind::HardState | RecordKind::SnapshotMark | RecordKind::Beginning
+        );
         if options.group.is_some_and(|group| !tagged || group != view.group) {
             continue;
         }
         match view.kind {
-            Kind::Entry => dump_entry(&view, at, out)?,
-            Kind::HardState => {
+            RecordKind::Entry => dump_entry(&view, at, out)?,
+            RecordKind::HardState => {
                 let voted_for = crate::record::hard_state(&view).ok().and_then(|state| state.voted_for);
                 let vote = voted_for.map_or_else(|| String::from("none"), |node| node.to_string());
                 let copy = if view.flags & crate::record::FLAG_COPY == 0 { "" } else { " (copy)" };
                 writeln!(out, "  {at:>12}    hard state group {} term {} vote {vote}{copy}", view.group, view.term)?;
             }
-            Kind::Seal => {
+            RecordKind::Seal => {
                 let (file, segment) = crate::record::seal(&view).unwrap_or_default();
                 writeln!(out, "  {at:>12}    seal: {} continues as segment {segment}", FileNumber(file))?;
             }
-            Kind::Pad => writeln!(out, "  {at:>12}    filler of {consumed} bytes")?,
-            Kind::SnapshotMark => dump_snapshot_mark(&view, at, out)?,
-            Kind::Beginning => dump_beginning(&view, at, out)?,
+            RecordKind::Pad => writeln!(out, "  {at:>12}    filler of {consumed} bytes")?,
+            RecordKind::SnapshotMark => dump_snapshot_mark(&view, at, out)?,
+            RecordKind::Beginning => dump_beginning(&view, at, out)?,
         }
     }
     Ok(())

@@ -53,7 +53,7 @@ pub mod snapshots;
 mod wal;
 mod zeros;
 
-pub use config::{Config, ConfigError, Identity, ValidConfig};
+pub use config::{ValidConfig, WalConfig, WalConfigError, WalIdentity};
 pub use disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 pub use error::{ReadError, SnapshotError, WalError};
 pub use group_commit::Completed;
@@ -63,4 +63,4 @@ pub use record::{Beginning, HardState, SnapshotMark};
 pub use recovery::{Recovered, RecoveredEntry, RecoveredGroup, Recovery, RecoveryError};
 pub use snapshots::files::SnapshotDone;
 pub use snapshots::{SnapshotFile, SnapshotName};
-pub use wal::{Accepted, BatchSize, EntryBytes, RecordPlace, Stats, Wal};
+pub use wal::{Appended, BatchSize, EntryBytes, RecordPlace, Stats, Wal};

@@ -8,7 +8,7 @@
 //! Two such copies, at 0 and at 4096, in a file of 8192 bytes that is replaced whole (written aside, flushed, renamed,
 //! directory flushed) before a new segment file is used: a missing segment file is always noticed.
 
-use crate::config::{Identity, ValidConfig};
+use crate::config::{ValidConfig, WalIdentity};
 use crate::record::{read_u32, read_u64};
 use crate::recovery::RecoveryError;
 
@@ -26,7 +26,7 @@ const CRC_AT: usize = 60;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Meta {
     /// Whose WAL.
-    pub identity: Identity,
+    pub identity: WalIdentity,
     /// Unit of direct I/O.
     pub block_bytes: u32,
     /// Size of each segment file.
@@ -85,7 +85,7 @@ impl Meta {
         let mut cluster = [0; 16];
         cluster.copy_from_slice(&copy[32..48]);
         Ok(Self {
-            identity: Identity { cluster, node: read_u64(copy, 48), shard: read_u32(copy, 56) },
+            identity: WalIdentity { cluster, node: read_u64(copy, 48), shard: read_u32(copy, 56) },
             block_bytes: read_u32(copy, 12),
             segment_bytes: read_u64(copy, 16),
             file_count: read_u32(copy, 24),

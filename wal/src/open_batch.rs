@@ -44,7 +44,7 @@ pub(crate) enum Purpose {
 
 /// Where a new batch stands and how far it may grow.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place {
+pub(crate) struct BatchPlacement {
     pub(crate) sequence: u64,
     pub(crate) segment_id: u64,
     pub(crate) file: FileNumber,
@@ -58,7 +58,7 @@ pub(crate) struct Place {
     pub(crate) submit_after: u64,
 }
 
-impl Place {
+impl BatchPlacement {
     pub(crate) fn blocks_max_for(&self, purpose: Purpose) -> u64 {
         match purpose {
             Purpose::Entry => self.entry_blocks_max,
@@ -79,7 +79,7 @@ struct Building {
 /// The open batch.
 #[derive(Debug)]
 pub(crate) struct OpenBatch<D: Disk> {
-    pub(crate) place: Place,
+    pub(crate) place: BatchPlacement,
     block_bytes: usize,
     buffer: Rc<D::Buffer>,
     used: usize,
@@ -92,7 +92,7 @@ pub(crate) struct OpenBatch<D: Disk> {
 
 /// Where the bytes of a closed batch are.
 #[derive(Debug)]
-pub(crate) enum Held<D: Disk> {
+pub(crate) enum BatchBytes<D: Disk> {
     /// Where they were gathered.
     Buffer(Rc<D::Buffer>),
     /// Durable, and copied out of its buffer.
@@ -102,15 +102,20 @@ pub(crate) enum Held<D: Disk> {
 /// A batch that is complete but for its header.
 #[derive(Debug)]
 pub(crate) struct ClosedBatch<D: Disk> {
-    pub(crate) place: Place,
+    pub(crate) place: BatchPlacement,
     pub(crate) header: BatchHeader,
-    pub(crate) held: Held<D>,
+    pub(crate) held: BatchBytes<D>,
     pub(crate) length: usize,
     pub(crate) durables: Vec<Durable>,
 }
 
 impl<D: Disk> OpenBatch<D> {
-    pub(crate) fn new(place: Place, block_bytes: usize, buffer: Rc<D::Buffer>, durables: Vec<Durable>) -> Self {
+    pub(crate) fn new(
+        place: BatchPlacement,
+        block_bytes: usize,
+        buffer: Rc<D::Buffer>,
+        durables: Vec<Durable>,
+    ) -> Self {
         assert!(durables.is_empty(), "what an earlier batch reported was taken");
         let for_marks = place.blocks_max_for(Purpose::SnapshotMark);
         let for_hard_states = place.blocks_max_for(Purpose::HardState);
@@ -303,7 +308,13 @@ impl<D: Disk> OpenBatch<D> {
             live_segments: u32::try_from(self.place.segment_id - live_segment).expect("a log has fewer segments"),
             header_crc: 0,
         };
-        ClosedBatch { place: self.place, header, held: Held::Buffer(self.buffer), length, durables: self.durables }
+        ClosedBatch {
+            place: self.place,
+            header,
+            held: BatchBytes::Buffer(self.buffer),
+            length,
+            durables: self.durables,
+        }
     }
 }
 
@@ -313,7 +324,7 @@ impl<D: Disk> ClosedBatch<D> {
         assert!(durable_sequence < self.header.sequence, "a batch calls itself durable");
         self.header.durable_sequence = durable_sequence;
         self.header.previous_crc = previous_crc;
-        let Held::Buffer(buffer) = &mut self.held else { unreachable!("what is packed was submitted") };
+        let BatchBytes::Buffer(buffer) = &mut self.held else { unreachable!("what is packed was submitted") };
         let buffer = Rc::get_mut(buffer).expect("an unsubmitted batch's buffer is not shared");
         self.header.header_crc = self.header.encode(D::bytes_mut(buffer));
         self.header.header_crc
@@ -323,8 +334,8 @@ impl<D: Disk> ClosedBatch<D> {
     pub(crate) fn record<'a>(&'a self, location: &Location, block_bytes: usize, packs: &'a Packs) -> Option<&'a [u8]> {
         let start = location.offset().checked_sub(self.place.block * block_bytes as u64)? as usize;
         let bytes = match &self.held {
-            Held::Buffer(buffer) => (**buffer).as_ref(),
-            Held::Packed(packed) => packs.get(packed),
+            BatchBytes::Buffer(buffer) => (**buffer).as_ref(),
+            BatchBytes::Packed(packed) => packs.get(packed),
         };
         bytes.get(start..start + location.padded())
     }
@@ -332,30 +343,30 @@ impl<D: Disk> ClosedBatch<D> {
     /// The buffer, to be written.
     pub(crate) fn buffer(&self) -> Rc<D::Buffer> {
         match &self.held {
-            Held::Buffer(buffer) => Rc::clone(buffer),
-            Held::Packed(_) => unreachable!("what is packed was submitted"),
+            BatchBytes::Buffer(buffer) => Rc::clone(buffer),
+            BatchBytes::Packed(_) => unreachable!("what is packed was submitted"),
         }
     }
 
     /// Copies what is used out of the buffer, and hands that out.
     pub(crate) fn pack(&mut self, packs: &mut Packs) -> Option<Rc<D::Buffer>> {
         let used = HEADER_BYTES + self.header.body_length as usize;
-        let Held::Buffer(buffer) = &self.held else { return None };
+        let BatchBytes::Buffer(buffer) = &self.held else { return None };
         if !Packs::pays(used) {
             return None;
         }
         let packed = packs.push(&(**buffer).as_ref()[..used]);
-        match std::mem::replace(&mut self.held, Held::Packed(packed)) {
-            Held::Buffer(buffer) => Some(buffer),
-            Held::Packed(_) => None,
+        match std::mem::replace(&mut self.held, BatchBytes::Packed(packed)) {
+            BatchBytes::Buffer(buffer) => Some(buffer),
+            BatchBytes::Packed(_) => None,
         }
     }
 
     /// What it counts in the cache.
     pub(crate) fn held_bytes(&self) -> usize {
         match &self.held {
-            Held::Buffer(_) => self.length,
-            Held::Packed(packed) => packed.cost(),
+            BatchBytes::Buffer(_) => self.length,
+            BatchBytes::Packed(packed) => packed.cost(),
         }
     }
 }

@@ -9,17 +9,17 @@
 
 mod step;
 
-pub use self::step::Step;
+pub use self::step::OpenStep;
 use crate::rules;
 
 /// The steps for a log of `file_count` segment files.
-pub fn steps(file_count: u32) -> impl Iterator<Item = Step> {
+pub fn steps(file_count: u32) -> impl Iterator<Item = OpenStep> {
     rules::locks_before_reading(file_count).chain(rules::flushes_before_reading(file_count))
 }
 
 /// What the opening of a folder has just done. A watchdog takes each for a sign of life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Progress<'a> {
+pub enum OpenProgress<'a> {
     /// A file was opened or flushed, a piece of one read or written.
     Step,
     /// This file still gets writes of a process that has ended. The lock was tried so many times, every 10 ms.
@@ -31,8 +31,8 @@ pub enum Progress<'a> {
     },
 }
 
-/// Who is told of each [`Progress`].
-pub type Told<'a> = &'a dyn Fn(Progress<'_>);
+/// A callback that receives each [`OpenProgress`].
+pub type OnProgress<'a> = &'a dyn Fn(OpenProgress<'_>);
 
 #[cfg(test)]
 mod tests {
@@ -42,8 +42,13 @@ mod tests {
     #[test]
     fn every_file_is_locked_before_any_is_flushed() {
         let (first, second) = (FileNumber(0), FileNumber(1));
-        let expected =
-            [Step::Lock(first), Step::Lock(second), Step::Flush(first), Step::Flush(second), Step::FlushFolder];
+        let expected = [
+            OpenStep::Lock(first),
+            OpenStep::Lock(second),
+            OpenStep::Flush(first),
+            OpenStep::Flush(second),
+            OpenStep::FlushFolder,
+        ];
         assert!(steps(2).eq(expected));
     }
 }

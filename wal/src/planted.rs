@@ -7,7 +7,7 @@ use ringraft_mutants::{Mutant, is_active};
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done};
-use crate::opening::Step;
+use crate::opening::OpenStep;
 use crate::record::SnapshotMark;
 use crate::recovery::scanned_record::ScannedRecord;
 
@@ -19,11 +19,11 @@ pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool
     if is_active(Mutant::DurableOutOfOrder) { flushed.any(|done| done) } else { sound::oldest_is_durable(flushed) }
 }
 
-pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
     sound::locks_before_reading(file_count).filter(|_| !is_active(Mutant::LateWritesIgnored))
 }
 
-pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
+pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
     sound::flushes_before_reading(file_count).filter(|_| !is_active(Mutant::ReadTakenForFlushed))
 }
 

@@ -63,12 +63,12 @@ struct PendingRead {
 
 /// Reads under way.
 #[derive(Debug, Default)]
-pub(crate) struct Reader {
+pub(crate) struct EntryReader {
     pending: Vec<PendingRead>,
     next: u64,
 }
 
-impl Reader {
+impl EntryReader {
     pub(crate) fn under_way(&self) -> usize {
         self.pending.len()
     }
@@ -159,7 +159,8 @@ impl Range {
 /// The locations to read: flushed ones only.
 pub(crate) fn plan(
     known: &GroupIndex,
-    (group, first_index): (u32, u64),
+    group: u32,
+    first_index: u64,
     bytes_max: usize,
     durable_sequence: u64,
 ) -> Result<Vec<Location>, WalError> {
@@ -216,7 +217,7 @@ pub(crate) fn ranges(
 /// Verifies one record and copies it.
 fn take_record(found: &[u8], group: u32, index: u64, target: &mut [u8]) -> Result<(), record::RecordError> {
     let (view, _) = record::parse(found)?.ok_or(record::RecordError::Unexpected)?;
-    if view.kind != record::Kind::Entry
+    if view.kind != record::RecordKind::Entry
         || view.group != group
         || view.index != index
         || view.bytes.len() != target.len()

@@ -39,7 +39,7 @@ const _: () = assert!(SNAPSHOT_MARK_BYTES.is_multiple_of(ALIGNMENT) && BEGINNING
 /// What a record is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Kind {
+pub enum RecordKind {
     /// One log entry of a group: a batch of client requests.
     Entry = 1,
     /// A group's current term and vote.
@@ -54,7 +54,7 @@ pub enum Kind {
     Beginning = 6,
 }
 
-impl Kind {
+impl RecordKind {
     fn from_byte(byte: u8) -> Option<Self> {
         match byte {
             1 => Some(Self::Entry),
@@ -103,7 +103,7 @@ pub struct RecordHeader {
     pub crc32c: u32,
     /// Header and payload, without padding.
     pub length: u32,
-    /// [`Kind`] as a byte.
+    /// [`RecordKind`] as a byte.
     pub kind: u8,
     /// Bit 0: second copy of a hard state. Bit 1: carried snapshot mark or beginning. Bit 2: entry with a configuration.
     pub flags: u8,
@@ -134,7 +134,7 @@ impl RecordHeader {
 #[derive(Clone, Copy, Debug)]
 pub struct RecordView<'a> {
     /// What it is.
-    pub kind: Kind,
+    pub kind: RecordKind,
     /// Bit 0: second copy of a hard state. Bit 1: carried snapshot mark or beginning. Bit 2: entry with a configuration.
     pub flags: u8,
     /// Requests in an entry.
@@ -224,8 +224,8 @@ pub fn parse(bytes: &[u8]) -> Result<Option<(RecordView<'_>, usize)>, RecordErro
     if computed != header.crc32c {
         return Err(RecordError::Checksum { found: header.crc32c, computed });
     }
-    let kind = Kind::from_byte(header.kind).ok_or(RecordError::Kind(header.kind))?;
-    if kind == Kind::Entry && !matches!((header.flags, header.count), (0, _) | (FLAG_MEMBERSHIP, 0)) {
+    let kind = RecordKind::from_byte(header.kind).ok_or(RecordError::Kind(header.kind))?;
+    if kind == RecordKind::Entry && !matches!((header.flags, header.count), (0, _) | (FLAG_MEMBERSHIP, 0)) {
         return Err(RecordError::Flags(header.flags));
     }
     if bytes[length..padded].iter().any(|byte| *byte != 0) {
@@ -251,7 +251,7 @@ pub fn parse(bytes: &[u8]) -> Result<Option<(RecordView<'_>, usize)>, RecordErro
 pub fn encode_entry(out: &mut Vec<u8>, group: u32, term: u64, index: u64, count: u16, payload: &[u8]) {
     encode(
         out,
-        RecordHeader { crc32c: 0, length: 0, kind: Kind::Entry as u8, flags: 0, count, group, term, index },
+        RecordHeader { crc32c: 0, length: 0, kind: RecordKind::Entry as u8, flags: 0, count, group, term, index },
         payload,
     );
 }
@@ -261,7 +261,7 @@ pub fn encode_entry(out: &mut Vec<u8>, group: u32, term: u64, index: u64, count:
 /// # Panics
 /// If the record would be longer than [`LENGTH_MAX`].
 pub fn encode_membership(out: &mut Vec<u8>, group: u32, term: u64, index: u64, payload: &[u8]) {
-    let (kind, flags) = (Kind::Entry as u8, FLAG_MEMBERSHIP);
+    let (kind, flags) = (RecordKind::Entry as u8, FLAG_MEMBERSHIP);
     encode(out, RecordHeader { crc32c: 0, length: 0, kind, flags, count: 0, group, term, index }, payload);
 }
 
@@ -293,8 +293,16 @@ pub(crate) fn write_hard_state(out: &mut [u8], group: u32, state: HardState, cop
     }
     let flags = if copy { FLAG_COPY } else { 0 };
     let term = state.current_term;
-    let header =
-        RecordHeader { crc32c: 0, length: 0, kind: Kind::HardState as u8, flags, count: 0, group, term, index: 0 };
+    let header = RecordHeader {
+        crc32c: 0,
+        length: 0,
+        kind: RecordKind::HardState as u8,
+        flags,
+        count: 0,
+        group,
+        term,
+        index: 0,
+    };
     finish(out, HARD_STATE_BYTES, header);
 }
 
@@ -304,16 +312,32 @@ pub(crate) fn write_seal(out: &mut [u8], next_file: u32, next_segment: u64) {
     body.fill(0);
     body[0..4].copy_from_slice(&next_file.to_le_bytes());
     body[8..16].copy_from_slice(&next_segment.to_le_bytes());
-    let header =
-        RecordHeader { crc32c: 0, length: 0, kind: Kind::Seal as u8, flags: 0, count: 0, group: 0, term: 0, index: 0 };
+    let header = RecordHeader {
+        crc32c: 0,
+        length: 0,
+        kind: RecordKind::Seal as u8,
+        flags: 0,
+        count: 0,
+        group: 0,
+        term: 0,
+        index: 0,
+    };
     finish(out, SEAL_BYTES, header);
 }
 
 /// Writes a pad record that takes exactly `bytes`, a multiple of eight of at least [`HEADER_BYTES`].
 pub(crate) fn write_pad(out: &mut [u8], bytes: usize) {
     out[HEADER_BYTES..bytes].fill(0);
-    let header =
-        RecordHeader { crc32c: 0, length: 0, kind: Kind::Pad as u8, flags: 0, count: 0, group: 0, term: 0, index: 0 };
+    let header = RecordHeader {
+        crc32c: 0,
+        length: 0,
+        kind: RecordKind::Pad as u8,
+        flags: 0,
+        count: 0,
+        group: 0,
+        term: 0,
+        index: 0,
+    };
     finish(out, bytes, header);
 }
 
@@ -328,7 +352,7 @@ pub struct HardState {
 
 /// Reads a hard state record.
 pub(crate) fn hard_state(view: &RecordView<'_>) -> Result<HardState, RecordError> {
-    if view.kind != Kind::HardState || view.payload.len() != 16 {
+    if view.kind != RecordKind::HardState || view.payload.len() != 16 {
         return Err(RecordError::Unexpected);
     }
     let voted_for = (view.payload[8] != 0).then(|| read_u64(view.payload, 0));
@@ -359,7 +383,7 @@ pub(crate) fn write_snapshot_mark(out: &mut [u8], group: u32, mark: &SnapshotMar
     body[8..16].copy_from_slice(&mark.state_hash.to_le_bytes());
     body[16] = u8::from(mark.replaces_log);
     let flags = if carried { FLAG_CARRIED } else { 0 };
-    let (kind, term, index) = (Kind::SnapshotMark as u8, mark.term, mark.index);
+    let (kind, term, index) = (RecordKind::SnapshotMark as u8, mark.term, mark.index);
     finish(out, SNAPSHOT_MARK_BYTES, RecordHeader { crc32c: 0, length: 0, kind, flags, count: 0, group, term, index });
 }
 
@@ -370,7 +394,8 @@ pub(crate) fn is_entry_index(index: u64) -> bool {
 
 /// Reads a snapshot mark record.
 pub(crate) fn snapshot_mark(view: &RecordView<'_>) -> Result<SnapshotMark, RecordError> {
-    let sound = view.kind == Kind::SnapshotMark && view.payload.len() == 24 && view.index > 0 && view.payload[16] <= 1;
+    let sound =
+        view.kind == RecordKind::SnapshotMark && view.payload.len() == 24 && view.index > 0 && view.payload[16] <= 1;
     if !sound || (view.payload[16] == 1 && !is_entry_index(view.index)) {
         return Err(RecordError::Unexpected);
     }
@@ -404,14 +429,14 @@ pub(crate) fn write_beginning(out: &mut [u8], group: u32, beginning: &Beginning,
     body[0] = u8::from(beginning.held);
     body[1] = u8::from(beginning.is_first);
     let flags = if carried { FLAG_CARRIED } else { 0 };
-    let (kind, term, index) = (Kind::Beginning as u8, beginning.term, beginning.index);
+    let (kind, term, index) = (RecordKind::Beginning as u8, beginning.term, beginning.index);
     finish(out, BEGINNING_BYTES, RecordHeader { crc32c: 0, length: 0, kind, flags, count: 0, group, term, index });
 }
 
 /// Reads a beginning record.
 pub(crate) fn beginning(view: &RecordView<'_>) -> Result<Beginning, RecordError> {
     match (view.kind, view.payload) {
-        (Kind::Beginning, [held @ (0 | 1), is_first @ (0 | 1), 0, 0, 0, 0, 0, 0]) => {
+        (RecordKind::Beginning, [held @ (0 | 1), is_first @ (0 | 1), 0, 0, 0, 0, 0, 0]) => {
             Ok(Beginning { held: *held == 1, term: view.term, index: view.index, is_first: *is_first == 1 })
         }
         _ => Err(RecordError::Unexpected),
@@ -420,7 +445,7 @@ pub(crate) fn beginning(view: &RecordView<'_>) -> Result<Beginning, RecordError>
 
 /// Reads a seal record: the next file and segment.
 pub(crate) fn seal(view: &RecordView<'_>) -> Result<(u32, u64), RecordError> {
-    if view.kind != Kind::Seal || view.payload.len() != 16 {
+    if view.kind != RecordKind::Seal || view.payload.len() != 16 {
         return Err(RecordError::Unexpected);
     }
     Ok((read_u32(view.payload, 0), read_u64(view.payload, 8)))

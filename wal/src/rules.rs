@@ -2,7 +2,7 @@
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, FileNumber};
-use crate::opening::Step;
+use crate::opening::OpenStep;
 use crate::record::SnapshotMark;
 use crate::recovery::scanned_record::ScannedRecord;
 
@@ -22,14 +22,14 @@ pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool
 
 /// Every segment file is locked before it is read: a write of a killed process may still be in flight (tigerbeetle #2578).
 #[inline]
-pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
-    (0..file_count).map(FileNumber).map(Step::Lock)
+pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
+    (0..file_count).map(FileNumber).map(OpenStep::Lock)
 }
 
 /// Every segment file and the folder are flushed before they are read, because recovery treats what it reads as durable.
 #[inline]
-pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = Step> {
-    (0..file_count).map(FileNumber).map(Step::Flush).chain([Step::FlushFolder])
+pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
+    (0..file_count).map(FileNumber).map(OpenStep::Flush).chain([OpenStep::FlushFolder])
 }
 
 /// All batches of a segment carry its id. A batch with another id is left over from an earlier use of the file.

@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 
 use crate::config::ValidConfig;
 use crate::disk::{FileNumber, Ticket};
-use crate::recovery::{Cursor, Recovered};
+use crate::recovery::{Recovered, WriteCursor};
 
 /// A segment of the log.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +53,7 @@ pub(crate) struct Segments {
     next_id: u64,
     file_count: u32,
     segment_blocks: u64,
-    pub(crate) cursor: Option<Cursor>,
+    pub(crate) cursor: Option<WriteCursor>,
     pub(crate) creating: Option<(Ticket, FileNumber)>,
     /// The last attempt to create a file met a full disk.
     no_space: bool,
@@ -221,7 +221,7 @@ impl Segments {
         assert!(taken == Some(next.file) && next.id == self.next_id, "another segment was picked");
         self.next_id += 1;
         self.log.push_back(Segment { id: next.id, file: next.file, live_entries: 0 });
-        self.cursor = Some(Cursor { segment_id: next.id, file: next.file, next_block: 0 });
+        self.cursor = Some(WriteCursor { segment_id: next.id, file: next.file, next_block: 0 });
         self.check();
     }
 

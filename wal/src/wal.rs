@@ -21,7 +21,7 @@ use crate::error::WalError;
 use crate::index::{GroupIndex, Groups};
 use crate::open_batch::{ClosedBatch, Durable, OpenBatch};
 use crate::packed::Packs;
-use crate::reader::{self, ReadTicket, Reader};
+use crate::reader::{self, EntryReader, ReadTicket};
 use crate::record::{Beginning, HardState, SnapshotMark};
 use crate::recovery::Recovered;
 use crate::segments::Segments;
@@ -29,7 +29,7 @@ use crate::snapshots::files::SnapshotFiles;
 
 /// What an append returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Accepted {
+pub struct Appended {
     /// The batch that holds the record: it is durable when [`Wal::durable_sequence`] has reached this.
     pub sequence: u64,
     /// Bytes of the record, padding included.
@@ -98,7 +98,7 @@ pub struct Stats {
 
 /// A closed batch, waiting, in flight, or kept as cache.
 #[derive(Debug)]
-pub(crate) struct Batch<D: Disk> {
+pub(crate) struct QueuedBatch<D: Disk> {
     pub(crate) closed: ClosedBatch<D>,
     pub(crate) ticket: Option<Ticket>,
     pub(crate) done: bool,
@@ -119,7 +119,7 @@ pub struct Wal<D: Disk> {
     pub(crate) buffers: Buffers<D>,
     pub(crate) open: Option<OpenBatch<D>>,
     /// Closed batches, contiguous by sequence: cached ones first, then those in flight, then those waiting.
-    pub(crate) batches: VecDeque<Batch<D>>,
+    pub(crate) batches: VecDeque<QueuedBatch<D>>,
     pub(crate) next_sequence: u64,
     pub(crate) submitted_sequence: u64,
     pub(crate) durable_sequence: u64,
@@ -136,7 +136,7 @@ pub struct Wal<D: Disk> {
     /// The newest batch at the last tick, and for how many ticks it has been durable and the newest.
     pub(crate) idle: (u64, u32),
     pub(crate) poison: Option<DiskError>,
-    pub(crate) reader: Reader,
+    pub(crate) reader: EntryReader,
     pub(crate) snapshot_files: SnapshotFiles,
     pub(crate) spare_durables: Vec<Vec<Durable>>,
     pub(crate) stats: Stats,
@@ -182,7 +182,7 @@ impl<D: Disk> Wal<D> {
             marks: 0,
             idle: (0, 0),
             poison: None,
-            reader: Reader::default(),
+            reader: EntryReader::default(),
             snapshot_files: SnapshotFiles::default(),
             spare_durables: Vec::new(),
             stats: Stats::default(),
@@ -315,7 +315,7 @@ impl<D: Disk> Wal<D> {
         disk: &mut D,
     ) -> Result<ReadTicket, WalError> {
         let known = self.groups.get(&group).ok_or(WalError::Missing { group, index: first_index })?;
-        let locations = reader::plan(known, (group, first_index), bytes_max, self.durable_sequence)?;
+        let locations = reader::plan(known, group, first_index, bytes_max, self.durable_sequence)?;
         let ranges = reader::ranges(&locations, &self.segments, self.config.block_bytes, &mut self.tickets);
         self.stats.reads += ranges.len() as u64;
         ranges.iter().for_each(|range| disk.submit(range.operation()));

@@ -9,14 +9,14 @@ const BYTES_PER_SECOND: u64 = 16 << 20;
 
 /// The pace of one segment.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pace {
+pub(crate) struct ZeroingPace {
     /// The size of the segment.
     pub(crate) bytes: u64,
     /// What the log had room for without it when it was asked for.
     pub(crate) room: u64,
 }
 
-impl Pace {
+impl ZeroingPace {
     /// Zeros that should be written `elapsed_us` after it was asked for, when the log has written `logged` bytes since.
     pub(crate) fn due(&self, elapsed_us: u64, logged: u64) -> u64 {
         let by_time = elapsed_us.saturating_mul(BYTES_PER_SECOND) / 1_000_000;
@@ -32,8 +32,8 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    fn pace(room: u64) -> Pace {
-        Pace { bytes: 64 * MIB, room }
+    fn pace(room: u64) -> ZeroingPace {
+        ZeroingPace { bytes: 64 * MIB, room }
     }
 
     #[test]

@@ -11,7 +11,7 @@ use common::{BLOCK, Tracked, identity, small};
 use proptest::prelude::*;
 use ringraft_wal::FileNumber;
 use ringraft_wal::batch::{BatchHeader, FLAG_FIRST, FLAG_SEAL};
-use ringraft_wal::record::Kind;
+use ringraft_wal::record::RecordKind;
 
 const LAST_BLOCK: u64 = 31;
 
@@ -158,7 +158,7 @@ proptest! {
                 }
                 let records = written.records();
                 let [(_, seal)] = records[..] else { panic!("a seal stands alone") };
-                prop_assert_eq!((seal.kind, header.blocks(BLOCK)), (Kind::Seal, 1));
+                prop_assert_eq!((seal.kind, header.blocks(BLOCK)), (RecordKind::Seal, 1));
                 let file = u32::from_le_bytes(seal.payload[..4].try_into().unwrap());
                 named = Some((file, u64::from_le_bytes(seal.payload[8..].try_into().unwrap()), 0));
             }
@@ -186,12 +186,12 @@ proptest! {
         for life in live(&steps) {
             for (written, _) in life.written() {
                 let records = written.records();
-                let states: Vec<_> = records.iter().filter(|(_, view)| view.kind == Kind::HardState).collect();
+                let states: Vec<_> = records.iter().filter(|(_, view)| view.kind == RecordKind::HardState).collect();
                 let (firsts, copies) = states.split_at(states.len() / 2);
                 prop_assert_eq!(firsts.len(), copies.len());
                 prop_assert!(copies.iter().all(|(_, view)| view.flags == 1));
                 let behind = records.len() - copies.len();
-                prop_assert!(records[behind..].iter().all(|(_, view)| view.kind == Kind::HardState));
+                prop_assert!(records[behind..].iter().all(|(_, view)| view.kind == RecordKind::HardState));
                 let groups: BTreeSet<u32> = firsts.iter().map(|(_, view)| view.group).collect();
                 prop_assert_eq!(groups.len(), firsts.len());
                 for ((_, first), (_, copy)) in firsts.iter().zip(copies) {
@@ -209,7 +209,7 @@ proptest! {
         let mut segments = BTreeMap::new();
         for life in live(&steps) {
             for (written, header) in life.written() {
-                for (_, view) in written.records().iter().filter(|(_, view)| view.kind == Kind::Entry) {
+                for (_, view) in written.records().iter().filter(|(_, view)| view.kind == RecordKind::Entry) {
                     segments.insert((view.group, view.index, view.term), header.segment_id);
                 }
                 let (expected, first) = life.ended.state(header.sequence);

@@ -38,7 +38,7 @@ fn batches(image: &[u8]) -> Vec<(usize, usize)> {
 }
 
 /// The places of the records between two bytes.
-fn records(image: &[u8], (start, end): (usize, usize)) -> Vec<(usize, usize)> {
+fn records(image: &[u8], start: usize, end: usize) -> Vec<(usize, usize)> {
     let (mut places, mut at) = (Vec::new(), start + 64);
     while at + 32 <= end {
         let length = number(&image[at + 4..at + 8]) as usize;
@@ -60,7 +60,7 @@ fn sign(disk: &mut MemDisk) {
         let image = disk.files_mut().get_mut(&file).unwrap();
         for (start, end) in batches(image) {
             let mut digest = 0;
-            for (at, behind) in records(image, (start, end)) {
+            for (at, behind) in records(image, start, end) {
                 let crc = crc32c::crc32c(&image[at + 4..behind]);
                 image[at..at + 4].copy_from_slice(&crc.to_le_bytes());
                 digest = crc32c::crc32c_append(digest, &image[at..at + 8]);
@@ -119,7 +119,7 @@ impl Forgery {
                 self.change.apply(image, batch.0 + at, width);
                 continue;
             }
-            for record in records(image, batch) {
+            for record in records(image, batch.0, batch.1) {
                 let (at, width) = RECORD_FIELDS[self.field % RECORD_FIELDS.len()];
                 self.change.apply(&mut image[record.0..record.1], at, width);
             }
@@ -205,7 +205,7 @@ fn with_snapshots(disk: &mut MemDisk) {
         .files()
         .values()
         .flat_map(|image| {
-            let records = batches(image).into_iter().flat_map(|batch| records(image, batch));
+            let records = batches(image).into_iter().flat_map(|(start, end)| records(image, start, end));
             let marks = records.filter(|(at, behind)| image[at + 8] == 5 && behind - at == 56);
             marks
                 .map(|(at, _)| {

@@ -14,10 +14,11 @@ use std::time::Duration;
 
 use common::{identity, payload};
 use glommio::{LocalExecutorBuilder, Placement};
-use ringraft_wal::glommio::{Buffer, Completions, FlushMethod, GlommioDisk, OpenError, open};
-use ringraft_wal::opening::Progress;
+use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
+use ringraft_wal::opening::OpenProgress;
 use ringraft_wal::{
-    Completed, Config, Durable, EntryBytes, Identity, ReadDone, RecoveryError, SnapshotDone, ValidConfig, Wal, inspect,
+    Completed, Durable, EntryBytes, ReadDone, RecoveryError, SnapshotDone, ValidConfig, Wal, WalConfig, WalIdentity,
+    inspect,
 };
 
 fn run<T: 'static>(future: impl Future<Output = T> + 'static) -> T {
@@ -33,14 +34,14 @@ fn config() -> ValidConfig {
     config_of(identity())
 }
 
-fn config_of(identity: Identity) -> ValidConfig {
-    let config = Config {
+fn config_of(identity: WalIdentity) -> ValidConfig {
+    let config = WalConfig {
         segment_bytes: 1 << 20,
         segments_ready: 1,
         batch_bytes_max: 64 << 10,
         record_bytes_max: 128 << 10,
         cache_bytes_max: 256 << 10,
-        ..Config::default()
+        ..WalConfig::default()
     };
     config.validate(identity).unwrap()
 }
@@ -49,7 +50,7 @@ fn config_of(identity: Identity) -> ValidConfig {
 struct Host {
     disk: GlommioDisk,
     wal: Wal<GlommioDisk>,
-    completions: Completions,
+    completions: DiskCompletions,
     woken: Rc<Cell<u64>>,
     durables: Vec<Durable>,
     reads: Vec<ReadDone>,
@@ -60,7 +61,7 @@ impl Host {
     async fn open(directory: &Path, method: FlushMethod) -> Result<Self, OpenError> {
         let woken = Rc::new(Cell::new(0));
         let counter = Rc::clone(&woken);
-        let completions = Completions::new(move || counter.set(counter.get() + 1));
+        let completions = DiskCompletions::new(move || counter.set(counter.get() + 1));
         let opened = open(directory, &config(), method, completions.clone(), &|_| {}).await?;
         let mut disk = opened.disk;
         let wal = Wal::new(config(), opened.recovered, &mut disk);
@@ -179,7 +180,7 @@ fn replay_streams_every_live_entry_in_order() {
         host.entry(150, 10); // replaces the rest
         host.flush().await;
         host.disk.close().await;
-        let completions = Completions::new(|| {});
+        let completions = DiskCompletions::new(|| {});
         let opened = open(&directory, &config(), FlushMethod::Fdatasync, completions, &|_| {}).await.unwrap();
         let mut seen = Vec::new();
         let visit = &mut |view: ringraft_wal::record::RecordView<'_>| {
@@ -195,7 +196,7 @@ fn replay_streams_every_live_entry_in_order() {
 fn refused(directory: &Path, config: ValidConfig) -> (OpenError, String) {
     let directory = directory.to_owned();
     run(async move {
-        match open(&directory, &config, FlushMethod::Fdatasync, Completions::new(|| {}), &|_| {}).await {
+        match open(&directory, &config, FlushMethod::Fdatasync, DiskCompletions::new(|| {}), &|_| {}).await {
             Ok(_) => panic!("it must be refused"),
             Err(error) => {
                 let text = error.to_string();
@@ -225,9 +226,9 @@ fn append(directory: &Path, indexes: std::ops::RangeInclusive<u64>) {
 fn a_folder_of_another_identity_or_other_sizes_is_refused() {
     let folder = folder();
     fill(folder.path());
-    let (_, text) = refused(folder.path(), config_of(Identity { node: 8, ..identity() }));
+    let (_, text) = refused(folder.path(), config_of(WalIdentity { node: 8, ..identity() }));
     assert!(text.contains("node 7") && text.contains("node 8"), "{text}");
-    let other = Config { segment_bytes: 2 << 20, ..(*config()).clone() }.validate(identity()).unwrap();
+    let other = WalConfig { segment_bytes: 2 << 20, ..(*config()).clone() }.validate(identity()).unwrap();
     let (_, text) = refused(folder.path(), other);
     assert!(text.contains("wal.segment_bytes"), "{text}");
 }
@@ -304,8 +305,8 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
     run(async move {
         let waited = Rc::new(Cell::new(0));
         let (tries_seen, late) = (Rc::clone(&waited), std::cell::RefCell::new(late.take()));
-        let told = move |progress: Progress<'_>| {
-            let Progress::Waiting { file, tries } = progress else { return };
+        let on_progress = move |progress: OpenProgress<'_>| {
+            let OpenProgress::Waiting { file, tries } = progress else { return };
             assert_eq!(file, "0000.segment");
             tries_seen.set(tries);
             if tries == 5 {
@@ -313,8 +314,8 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
                 file.write_all_at(&after, 0).unwrap();
             }
         };
-        let completions = Completions::new(|| {});
-        let opened = open(&directory, &config(), FlushMethod::Fdatasync, completions, &told).await.unwrap();
+        let completions = DiskCompletions::new(|| {});
+        let opened = open(&directory, &config(), FlushMethod::Fdatasync, completions, &on_progress).await.unwrap();
         assert_eq!(waited.get(), 5, "the lock is tried until it is free");
         assert_eq!(opened.recovered.groups[&1].entries.len(), 25, "what landed late is part of the log");
         opened.disk.close().await;

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use common::identity;
 use glommio::{LocalExecutorBuilder, Placement};
-use ringraft_wal::glommio::{Buffer, Completions, FlushMethod, GlommioDisk, OpenError, open};
+use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::{
-    Completed, Config, DiskError, Done, Durable, FileName, Recovered, SnapshotDone, SnapshotError, SnapshotMark,
-    SnapshotName, Ticket, ValidConfig, Wal, inspect,
+    Completed, DiskError, Done, Durable, FileName, Recovered, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName,
+    Ticket, ValidConfig, Wal, WalConfig, inspect,
 };
 
 const BLOCK: usize = 4096;
@@ -29,12 +29,12 @@ fn folder() -> tempfile::TempDir {
 }
 
 fn config() -> ValidConfig {
-    let config = Config {
+    let config = WalConfig {
         segment_bytes: 1 << 20,
         segments_ready: 1,
         batch_bytes_max: 64 << 10,
         record_bytes_max: 128 << 10,
-        ..Config::default()
+        ..WalConfig::default()
     };
     config.validate(identity()).unwrap()
 }
@@ -43,14 +43,14 @@ fn config() -> ValidConfig {
 struct Host {
     disk: GlommioDisk,
     wal: Wal<GlommioDisk>,
-    completions: Completions,
+    completions: DiskCompletions,
     durables: Vec<Durable>,
     recovered: Recovered,
 }
 
 impl Host {
     async fn open(directory: &Path) -> Result<Self, OpenError> {
-        let completions = Completions::new(|| {});
+        let completions = DiskCompletions::new(|| {});
         let opened = open(directory, &config(), FlushMethod::Fdatasync, completions.clone(), &|_| {}).await?;
         let (mut disk, recovered) = (opened.disk, opened.recovered);
         let wal = Wal::new(config(), recovered.clone(), &mut disk);

@@ -6,11 +6,11 @@ mod common;
 use common::steps::{Step, apply, step};
 use common::{Log, Tracked, identity, payload, reads_of, small};
 use proptest::prelude::*;
-use ringraft_wal::{Config, DiskOperation, record};
+use ringraft_wal::{DiskOperation, WalConfig, record};
 
 /// Blocks of 4 KiB, batches up to 2 MiB.
 fn wide() -> Log {
-    let config = Config {
+    let config = WalConfig {
         block_bytes: 4_096,
         segment_bytes: 8 << 20,
         batch_bytes_max: 2 << 20,
@@ -86,7 +86,7 @@ proptest! {
         asked in prop::collection::vec((0..4_u32, 0..30_u64, 0..6_000_usize), 1..6),
         meanwhile in prop::collection::vec(step(), 0..20),
     ) {
-        let config = Config { cache_bytes_max: 0, ..small() };
+        let config = WalConfig { cache_bytes_max: 0, ..small() };
         let mut tracked = Tracked::new(config.validate(identity()).unwrap());
         before.iter().enumerate().for_each(|(number, step)| apply(&mut tracked, step, number as u64 + 1));
         let mut tickets = Vec::new();

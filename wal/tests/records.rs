@@ -7,8 +7,8 @@ use common::{Log, config, identity};
 use proptest::prelude::*;
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
 use ringraft_wal::meta::Meta;
-use ringraft_wal::record::{self, Kind};
-use ringraft_wal::{Config, FileNumber, Identity};
+use ringraft_wal::record::{self, RecordKind};
+use ringraft_wal::{FileNumber, WalConfig, WalIdentity};
 
 fn encoded(group: u32, term: u64, index: u64, count: u16, payload: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
@@ -27,7 +27,7 @@ proptest! {
         prop_assert_eq!(bytes.len(), record::padded_length(payload.len()));
         let more = [&bytes[..], &behind].concat();
         let (view, consumed) = record::parse(&more).unwrap().unwrap();
-        prop_assert_eq!((view.kind, view.group, view.term), (Kind::Entry, group, term));
+        prop_assert_eq!((view.kind, view.group, view.term), (RecordKind::Entry, group, term));
         prop_assert_eq!((view.index, view.count, view.flags), (index, count, 0));
         prop_assert_eq!((view.payload, view.bytes, consumed), (&payload[..], &bytes[..], bytes.len()));
         prop_assert_eq!((record::payload(&bytes), record::requests(&bytes)), (&payload[..], &payload[..]));
@@ -71,8 +71,8 @@ proptest! {
         (cluster, node, shard, file_count) in any::<([u8; 16], u64, u32, u32)>(), power in 9..17_u32, damaged in 0..64_usize,
     ) {
         let block_bytes = 1 << power;
-        let defaults = Config { batch_bytes_max: 1 << 18, record_bytes_max: 1 << 18, ..Config::default() };
-        let config = Config { block_bytes, ..defaults }.validate(Identity { cluster, node, shard }).unwrap();
+        let defaults = WalConfig { batch_bytes_max: 1 << 18, record_bytes_max: 1 << 18, ..WalConfig::default() };
+        let config = WalConfig { block_bytes, ..defaults }.validate(WalIdentity { cluster, node, shard }).unwrap();
         let meta = Meta::new(&config, file_count);
         let mut bytes = meta.encode();
         for copy in [0, 4_096] {
@@ -89,7 +89,7 @@ fn identities_that_differ_in_anything_have_other_checksums() {
     let own = identity();
     let mut cluster = own.cluster;
     cluster[15] ^= 1;
-    for other in [Identity { cluster, ..own }, Identity { node: 8, ..own }, Identity { shard: 2, ..own }] {
+    for other in [WalIdentity { cluster, ..own }, WalIdentity { node: 8, ..own }, WalIdentity { shard: 2, ..own }] {
         assert_ne!(other.checksum(), own.checksum());
     }
 }

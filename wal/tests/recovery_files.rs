@@ -5,7 +5,7 @@ mod common;
 
 use common::{BLOCK, Log, config, identity, patch, refused, small, ten, three_segments};
 use ringraft_wal::meta::Meta;
-use ringraft_wal::{Config, FileNumber, Identity, Recovery, RecoveryError};
+use ringraft_wal::{FileNumber, Recovery, RecoveryError, WalConfig, WalIdentity};
 
 #[test]
 fn row_16_missing_file() {
@@ -43,7 +43,7 @@ fn row_18_a_segment_file_copied_over_another() {
 #[test]
 fn row_19_a_segment_file_of_another_wal() {
     let (log, _) = ten();
-    let other = small().validate(Identity { node: 8, ..identity() }).unwrap();
+    let other = small().validate(WalIdentity { node: 8, ..identity() }).unwrap();
     let mut other = Log::new(other);
     other.flushed_entry(1, 1, 1, 100);
     let mut disk = log.crashed();
@@ -75,9 +75,9 @@ fn row_29_wal_meta() {
     assert_eq!(Meta::decode(&bytes[..100]), Err(RecoveryError::Meta));
     assert_eq!(Meta::decode(&[]), Err(RecoveryError::Meta));
     assert!(meta.check(&config()).is_ok());
-    let other = small().validate(Identity { shard: 4, ..identity() }).unwrap();
+    let other = small().validate(WalIdentity { shard: 4, ..identity() }).unwrap();
     assert!(matches!(meta.check(&other), Err(RecoveryError::Identity { .. })));
-    let other = Config { segment_bytes: 64 * BLOCK as u64, ..small() }.validate(identity()).unwrap();
+    let other = WalConfig { segment_bytes: 64 * BLOCK as u64, ..small() }.validate(identity()).unwrap();
     assert!(matches!(meta.check(&other), Err(RecoveryError::Geometry { field: "wal.segment_bytes", .. })));
 }
 

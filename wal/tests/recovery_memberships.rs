@@ -25,7 +25,7 @@ fn begun(index: u64) -> Beginning {
 fn a_lost_end_is_noted_and_voids_nothing() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 3, 10);
-    log.wal.note_loss(1, (4, 7), &mut log.disk).unwrap();
+    log.wal.note_loss(1, 4, 7, &mut log.disk).unwrap();
     log.flush();
     let noted = Beginning { held: true, term: 4, index: 7, is_first: true };
     let found = |log: &Log| recover_twice(&log.config, &log.crashed()).groups[&1].clone();
@@ -35,7 +35,7 @@ fn a_lost_end_is_noted_and_voids_nothing() {
     assert_eq!(found(&log).entries.len(), 0x40);
 
     log.wal.append_beginning(1, begun(9), &mut log.disk).unwrap();
-    log.wal.note_loss(1, (5, 12), &mut log.disk).unwrap();
+    log.wal.note_loss(1, 5, 12, &mut log.disk).unwrap();
     log.flush();
     let begun_before = Beginning { term: 5, index: 12, ..begun(9) };
     assert_eq!(

@@ -6,7 +6,7 @@ mod common;
 
 use common::{BLOCK, Log, Model, block, config, patch, recover_twice, refused, ten, three_segments};
 use ringraft_wal::mem::{MemDisk, Survival};
-use ringraft_wal::recovery::{Damage, Note, StopReason};
+use ringraft_wal::recovery::{LogDamage, Note, StopReason};
 use ringraft_wal::{FileNumber, RecoveryError, ValidConfig};
 
 /// Goes on after a recovery: appends, crashes, recovers, and expects everything.
@@ -20,7 +20,7 @@ fn go_on(disk: MemDisk, mut model: Model) {
     assert_eq!(Model::of(&recover_twice(&log.config, &log.crashed())), model);
 }
 
-fn damage(config: &ValidConfig, disk: &MemDisk) -> Box<Damage> {
+fn damage(config: &ValidConfig, disk: &MemDisk) -> Box<LogDamage> {
     match disk.recover(config) {
         Err(RecoveryError::Corruption(damage)) => {
             let text = RecoveryError::Corruption(damage.clone()).to_string();

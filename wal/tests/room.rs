@@ -7,11 +7,11 @@ use common::steps::{Step, apply, step};
 use common::{BLOCK, Log, Tracked, config, identity, small};
 use proptest::prelude::*;
 use ringraft_wal::mem::Survival;
-use ringraft_wal::{Config, WalError, record};
+use ringraft_wal::{WalConfig, WalError, record};
 
 /// A log after random steps, on a disk that may be full.
 fn after(steps: &[Step], blocks: u64, files: u32) -> Tracked {
-    let config = Config { segment_bytes: blocks * BLOCK as u64, ..small() };
+    let config = WalConfig { segment_bytes: blocks * BLOCK as u64, ..small() };
     let mut tracked = Tracked::new(config.validate(identity()).unwrap());
     tracked.log.disk.files_max = Some(files);
     steps.iter().enumerate().for_each(|(number, step)| apply(&mut tracked, step, number as u64 + 1));

@@ -4,7 +4,7 @@
 mod common;
 
 use common::{BLOCK, Log, Model, check_bytes, config, payload, read, small};
-use ringraft_wal::{Config, DiskError, DiskOperation, EntryBytes, ReadError, WalError, record};
+use ringraft_wal::{DiskError, DiskOperation, EntryBytes, ReadError, WalConfig, WalError, record};
 
 #[test]
 fn a_record_is_the_same_bytes_in_cache_on_disk_and_when_taken_over() {
@@ -152,8 +152,8 @@ fn the_cache_is_bounded() {
 }
 
 /// Blocks and batches as large as real ones.
-fn wide() -> Config {
-    Config {
+fn wide() -> WalConfig {
+    WalConfig {
         block_bytes: 4_096,
         segment_bytes: 64 * 4_096,
         batch_bytes_max: 8 * 4_096,
@@ -166,7 +166,7 @@ fn wide() -> Config {
 
 #[test]
 fn batches_of_few_records_are_cached_without_their_padding() {
-    let config = Config { cache_bytes_max: 16 * 4_096, ..wide() };
+    let config = WalConfig { cache_bytes_max: 16 * 4_096, ..wide() };
     let mut log = Log::new(config.validate(common::identity()).unwrap());
     let mut model = Model::default();
     for index in 1..=400 {

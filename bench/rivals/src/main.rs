@@ -20,8 +20,8 @@ use std::time::{Duration, Instant};
 use glommio::{LocalExecutorBuilder, Placement};
 use protobuf::well_known_types::BytesValue;
 use raft_engine::{Engine, LogBatch, MessageExt, ReadableSize};
-use ringraft_wal::glommio::{Completions, FlushMethod, GlommioDisk, open};
-use ringraft_wal::{Config, Identity, SnapshotMark, Wal};
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, open};
+use ringraft_wal::{SnapshotMark, Wal, WalConfig, WalIdentity};
 
 /// One load: so many groups, each with a batch of so many entries of so many bytes.
 #[derive(Clone, Copy)]
@@ -169,7 +169,7 @@ impl Signal {
 struct Ours {
     wal: Wal<GlommioDisk>,
     disk: GlommioDisk,
-    completions: Completions,
+    completions: DiskCompletions,
     signal: Rc<Signal>,
     next: Vec<u64>,
     payload: Vec<u8>,
@@ -177,12 +177,13 @@ struct Ours {
 
 impl Ours {
     async fn new(directory: &Path, load: Load) -> Self {
-        let config = Config { cache_bytes_max: 8 << 20, ..Config::default() };
-        let config = config.validate(Identity::default()).expect("valid");
+        let config = WalConfig { cache_bytes_max: 8 << 20, ..WalConfig::default() };
+        let config = config.validate(WalIdentity::default()).expect("valid");
         let signal = Rc::new(Signal::default());
         let raised = Rc::clone(&signal);
-        let completions = Completions::new(move || raised.raise());
-        let opened = open(directory, &config, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await.expect("opened");
+        let completions = DiskCompletions::new(move || raised.raise());
+        let opened =
+            open(directory, &config, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await.expect("opened");
         let mut disk = opened.disk;
         let wal = Wal::new(config, opened.recovered, &mut disk);
         Self { wal, disk, completions, signal, next: vec![1; load.groups as usize], payload: payload(load.bytes) }

@@ -24,7 +24,7 @@ use ringraft_net::wire::{
 };
 use ringraft_raft::{Config, NodeId};
 use ringraft_wal::mem::MemDisk;
-use ringraft_wal::{Config as WalConfig, Identity};
+use ringraft_wal::{WalConfig, WalIdentity};
 
 const CLUSTER: [u8; 16] = [1; 16];
 /// What the calendar shows in the beginning.
@@ -48,7 +48,7 @@ fn wal_config() -> ringraft_wal::ValidConfig {
         backlog_bytes_max: 64 << 10,
         cache_bytes_max: 1 << 10,
     };
-    config.validate(Identity { cluster: CLUSTER, node: 1, shard: 0 }).expect("valid")
+    config.validate(WalIdentity { cluster: CLUSTER, node: 1, shard: 0 }).expect("valid")
 }
 
 fn server() -> ShardServer<MemDisk, usize> {

@@ -19,7 +19,7 @@ use ringraft_net::wire::{
 };
 use ringraft_raft::{Config, NodeId};
 use ringraft_wal::mem::MemDisk;
-use ringraft_wal::{Config as WalConfig, Identity, Wal};
+use ringraft_wal::{Wal, WalConfig, WalIdentity};
 
 const STEPS_MAX: usize = 200;
 
@@ -35,7 +35,7 @@ fn wal_config() -> ringraft_wal::ValidConfig {
         backlog_bytes_max: 64 << 10,
         cache_bytes_max: 1 << 10,
     };
-    config.validate(Identity { cluster: [1; 16], node: 1, shard: 0 }).expect("valid")
+    config.validate(WalIdentity { cluster: [1; 16], node: 1, shard: 0 }).expect("valid")
 }
 
 fn shard() -> Shard<MemDisk> {

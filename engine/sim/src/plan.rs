@@ -13,7 +13,7 @@ use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
-use ringraft_wal::{Config as WalConfig, Identity, ValidConfig};
+use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 
 use crate::network::Latency;
 use crate::random::Random;
@@ -398,7 +398,7 @@ impl Plan {
     /// # Panics
     /// When the plan's sizes are out of their bounds.
     pub(crate) fn wal_of(&self, node: usize, shard: usize) -> ValidConfig {
-        let identity = Identity { cluster: self.cluster(), node: node as u64 + 1, shard: shard as u32 };
+        let identity = WalIdentity { cluster: self.cluster(), node: node as u64 + 1, shard: shard as u32 };
         self.wal.clone().validate(identity).expect("the plan keeps the bounds of the log")
     }
 
@@ -422,7 +422,7 @@ impl Plan {
 
     /// Whether every append finds room in an empty segment, as the production configuration demands.
     fn segments_suffice(&self) -> bool {
-        let config = self.wal.clone().validate(Identity::default()).expect("the bounds of the log");
+        let config = self.wal.clone().validate(WalIdentity::default()).expect("the bounds of the log");
         let bytes = self.wal.record_bytes_max.max(self.consensus.append_bytes_max as usize);
         config.segment_takes(bytes, self.groups.div_ceil(u32::from(self.shards)) as usize)
     }

@@ -469,8 +469,8 @@ impl ValidNodeConfig {
         2 * self.value_bytes_max + REQUEST_OVERHEAD_BYTES
     }
 
-    fn wal_config(&self) -> ringraft_wal::Config {
-        ringraft_wal::Config {
+    fn wal_config(&self) -> ringraft_wal::WalConfig {
+        ringraft_wal::WalConfig {
             block_bytes: self.block_bytes as usize,
             segment_bytes: self.segment_bytes,
             segments_max: self.segments_max,
@@ -486,8 +486,8 @@ impl ValidNodeConfig {
 
     /// The identity of a shard's log.
     #[must_use]
-    pub fn wal_identity(&self, shard: u16) -> ringraft_wal::Identity {
-        ringraft_wal::Identity { cluster: self.cluster_id.0, node: self.id, shard: u32::from(shard) }
+    pub fn wal_identity(&self, shard: u16) -> ringraft_wal::WalIdentity {
+        ringraft_wal::WalIdentity { cluster: self.cluster_id.0, node: self.id, shard: u32::from(shard) }
     }
 
     /// The configuration of a shard's log.

@@ -42,7 +42,7 @@ impl Group {
     /// Writes what is not written, with a later tick if the disk is full.
     pub(super) fn write_note<D: Disk>(&mut self, io: &mut Io<D>) {
         let Some(EntryId { term, index }) = self.noted.unwritten else { return };
-        match io.wal.note_loss(self.id.0, (term, index), &mut io.disk) {
+        match io.wal.note_loss(self.id.0, term, index, &mut io.disk) {
             Ok(accepted) => {
                 self.flush_mark = accepted.sequence;
                 self.noted = Noted { unwritten: None, sequence: accepted.sequence };

@@ -428,7 +428,7 @@ impl Group {
             let parsed = record::parse(&records[offset..]).map_err(|error| error.to_string())?;
             let (view, consumed) = parsed.ok_or_else(|| String::from("the last record is cut short"))?;
             let index = append.prev.index + 1 + self.metas.len() as u64;
-            if view.kind != record::Kind::Entry || view.group != self.id.0 || view.index != index {
+            if view.kind != record::RecordKind::Entry || view.group != self.id.0 || view.index != index {
                 return Err(format!(
                     "record {} of group {} stands where entry {index} of group {} belongs",
                     view.index, view.group, self.id.0

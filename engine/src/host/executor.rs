@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use glommio::timer::sleep;
 use ringraft_net::glommio::Connection;
-use ringraft_wal::glommio::{Completions, GlommioDisk};
+use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
@@ -83,7 +83,7 @@ impl Link {
 pub(super) struct Host {
     pub(super) server: RefCell<ShardServer<GlommioDisk, Link>>,
     pub(super) work: Signal,
-    completions: Completions,
+    completions: DiskCompletions,
     pub(super) failed: RefCell<Option<Fatal>>,
     pub(super) finished: Signal,
     counter: Arc<AtomicU64>,
@@ -95,7 +95,7 @@ pub(super) struct Host {
 impl Host {
     pub(super) fn new(
         server: ShardServer<GlommioDisk, Link>,
-        (work, completions): (Signal, Completions),
+        (work, completions): (Signal, DiskCompletions),
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> Rc<Self> {

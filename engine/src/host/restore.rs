@@ -16,7 +16,7 @@ use std::time::Duration;
 use glommio::timer::sleep;
 use ringraft_net::slots;
 use ringraft_raft::{EntryId, GroupId, NodeId};
-use ringraft_wal::glommio::{Completions, FlushMethod, GlommioDisk};
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk};
 use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
 
 use super::executor_builder;
@@ -479,7 +479,7 @@ fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark
     let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
     let builder = executor_builder("restore", None, Duration::ZERO).ring_depth(config.io_ring_depth as usize);
     let thread = builder.io_memory(config.io_memory_bytes as usize).spawn(move || async move {
-        let completions = Completions::new(|| {});
+        let completions = DiskCompletions::new(|| {});
         let opened =
             ringraft_wal::glommio::open(&directory, &wal, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await;
         let opened = opened.map_err(|error| error.to_string())?;
@@ -503,7 +503,11 @@ fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark
 }
 
 /// Lets the disk go on for a moment.
-async fn settle(wal: &mut Wal<GlommioDisk>, disk: &mut GlommioDisk, completions: &Completions) -> Result<(), WalError> {
+async fn settle(
+    wal: &mut Wal<GlommioDisk>,
+    disk: &mut GlommioDisk,
+    completions: &DiskCompletions,
+) -> Result<(), WalError> {
     wal.submit(disk)?;
     sleep(PAUSE).await;
     while let Some(done) = completions.pop() {

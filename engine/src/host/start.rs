@@ -15,8 +15,8 @@ use glommio::net::TcpListener;
 use glommio::timer::sleep;
 use ringraft_net::tls::Mode;
 use ringraft_wal::RecoveryError;
-use ringraft_wal::glommio::{Completions, FlushMethod, OpenError, Opened};
-use ringraft_wal::opening::Progress;
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, OpenError, Opened};
+use ringraft_wal::opening::OpenProgress;
 use tracing::{error, info, warn};
 
 use super::clock;
@@ -84,7 +84,7 @@ async fn run_shard(
 ) -> Result<(), HostError> {
     let work = Signal::default();
     let notify = work.clone();
-    let completions = Completions::new(move || notify.raise());
+    let completions = DiskCompletions::new(move || notify.raise());
     let pulse = Pulse::begin();
     let Some(opened) = unless_stopped(&node, open_wal(shard, &node, config, completions.clone(), &counter)).await
     else {
@@ -161,7 +161,7 @@ async fn open_wal(
     shard: u16,
     node: &NodeContext,
     config: &ValidNodeConfig,
-    completions: Completions,
+    completions: DiskCompletions,
     counter: &TurnCounter,
 ) -> Result<Opened, HostError> {
     let directory = config.wal_directory().join(format!("shard-{shard}"));
@@ -180,9 +180,9 @@ async fn open_wal(
         };
         HostError::Start { shard, reason: error.to_string(), exit_code }
     };
-    let told = |progress: Progress<'_>| {
+    let told = |progress: OpenProgress<'_>| {
         counter.fetch_add(1, Ordering::Relaxed);
-        if let Progress::Waiting { file, tries } = progress
+        if let OpenProgress::Waiting { file, tries } = progress
             && tries % TRIES_PER_LINE == 1
         {
             warn!(shard, file, "waiting: the disk has not finished the writes of an earlier process of this node");

@@ -201,7 +201,7 @@ impl Shard {
             }
             error => damage_of(&error),
         })?;
-        let expected = ringraft_wal::Identity { cluster: config.cluster_id.0, node, shard: u32::from(shard) };
+        let expected = ringraft_wal::WalIdentity { cluster: config.cluster_id.0, node, shard: u32::from(shard) };
         if log.identity() != expected {
             return Err(Problem::Damage(format!("this is the log of {}", log.identity())));
         }

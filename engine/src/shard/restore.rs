@@ -10,7 +10,7 @@ use ringraft_raft::{
     ConfigError, EntryId, EntryMeta, GroupId, HardState, Index, LogTerms, Membership, Memberships, NodeId, RaftCore,
     Term,
 };
-use ringraft_wal::{Beginning, Disk, Recovered, RecoveredGroup, ValidConfig as WalConfig, Wal, record};
+use ringraft_wal::{Beginning, Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal, record};
 
 use super::groups::Groups;
 use super::{ConfigurationError, Shard, ShardSettings};
@@ -29,7 +29,7 @@ impl<D: Disk> Shard<D> {
     /// The consensus settings are out of their bounds, or an entry brings no configuration that can be read.
     pub fn restore(
         settings: ShardSettings,
-        wal_config: WalConfig,
+        wal_config: ValidWalConfig,
         (recovered, mut loaded): (Recovered, BTreeMap<u32, Loaded>),
         mut disk: D,
     ) -> Result<Self, RestoreError> {

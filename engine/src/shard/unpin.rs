@@ -4,7 +4,7 @@
 //! a log that is too long first goes what leaders keep for members.
 
 use ringraft_raft::GroupId;
-use ringraft_wal::{Config as WalConfig, Disk, Stats};
+use ringraft_wal::{Disk, Stats, WalConfig};
 
 use super::Shard;
 use crate::group::Group;

@@ -20,7 +20,7 @@ use ringraft_net::wire::{
 use ringraft_raft::{Config, Membership, NodeId, Role};
 use ringraft_sim::kit::{Answers, TestShard};
 use ringraft_wal::mem::{MemDisk, Survival};
-use ringraft_wal::{Config as WalConfig, Identity, ValidConfig};
+use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 
 pub(crate) const GROUPS: u32 = 2;
 pub(crate) const TICK_US: u64 = 10_000;
@@ -79,7 +79,7 @@ pub(crate) struct Cluster {
 
 pub(crate) fn wal_config(node: u64) -> ValidConfig {
     let config = WalConfig { segment_bytes: 8 << 20, cache_bytes_max: 64 << 10, ..WalConfig::default() };
-    config.validate(Identity { cluster: [7; 16], node, shard: 0 }).expect("valid")
+    config.validate(WalIdentity { cluster: [7; 16], node, shard: 0 }).expect("valid")
 }
 
 /// Settings that differ in one way from those of all.

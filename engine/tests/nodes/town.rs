@@ -15,7 +15,7 @@ use ringraft_net::wire::{AdminReply, AdminRequest, Operation, OperationResult, O
 use ringraft_raft::{Config, Membership, NodeId, Role};
 use ringraft_sim::kit::{Answers, TestShard};
 use ringraft_wal::mem::{MemDisk, Survival};
-use ringraft_wal::{Config as WalConfig, Identity, ValidConfig};
+use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 
 pub(crate) const GROUPS: u32 = 8;
 pub(crate) const SHARDS: u16 = 2;
@@ -57,7 +57,7 @@ pub(crate) struct Town {
 
 fn wal_config(node: u64, shard: u16) -> ValidConfig {
     let config = WalConfig { segment_bytes: 8 << 20, cache_bytes_max: 64 << 10, ..WalConfig::default() };
-    config.validate(Identity { cluster: [7; 16], node, shard: shard.into() }).expect("valid")
+    config.validate(WalIdentity { cluster: [7; 16], node, shard: shard.into() }).expect("valid")
 }
 
 pub(crate) fn addresses(node: u64) -> Vec<String> {

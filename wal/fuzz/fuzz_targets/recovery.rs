@@ -8,7 +8,8 @@ use libfuzzer_sys::arbitrary::{Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{
-    Beginning, Config, FileNumber, Identity, Recovered, RecoveredGroup, SnapshotMark, SnapshotName, ValidConfig, Wal,
+    Beginning, FileNumber, Recovered, RecoveredGroup, SnapshotMark, SnapshotName, ValidConfig, Wal, WalConfig,
+    WalIdentity,
 };
 
 const BLOCK: usize = 512;
@@ -18,7 +19,7 @@ type Files = BTreeMap<FileNumber, Vec<u8>>;
 type Snapshots = BTreeMap<SnapshotName, Vec<u8>>;
 
 fn config() -> ValidConfig {
-    let config = Config {
+    let config = WalConfig {
         block_bytes: BLOCK,
         segment_bytes: 24 * BLOCK as u64,
         segments_max: 16,
@@ -29,7 +30,7 @@ fn config() -> ValidConfig {
         backlog_bytes_max: 64 * BLOCK,
         cache_bytes_max: 0,
     };
-    config.validate(Identity { cluster: [3; 16], node: 1, shard: 0 }).expect("valid")
+    config.validate(WalIdentity { cluster: [3; 16], node: 1, shard: 0 }).expect("valid")
 }
 
 fn flush(wal: &mut Wal<MemDisk>, disk: &mut MemDisk) {

@@ -18,7 +18,7 @@ use ::glommio::timer::sleep;
 use crate::disk::{DiskError, FileName};
 use crate::folder::OpenError;
 use crate::lock::try_lock;
-use crate::opening::{Progress, Told};
+use crate::opening::{OnProgress, OpenProgress};
 
 /// Aligned memory for direct I/O.
 pub type DmaBuffer = ::glommio::io::DmaBuffer;
@@ -73,11 +73,11 @@ pub(crate) async fn create_anew(path: &Path) -> Result<DmaFile, GlommioError<()>
 }
 
 /// Waits for the lock of a file: as long as writes of an earlier process are under way to it.
-pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, told: Told<'_>) -> io::Result<()> {
+pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, on_progress: OnProgress<'_>) -> io::Result<()> {
     let mut tries = 0;
     while !try_lock(file)? {
         tries += 1;
-        told(Progress::Waiting { file: name, tries });
+        on_progress(OpenProgress::Waiting { file: name, tries });
         sleep(LOCK_PAUSE).await;
     }
     Ok(())

@@ -20,9 +20,9 @@ use crate::config::ValidConfig;
 use crate::disk::{DiskError, Done, FileNumber};
 use crate::folder::{OpenError, io_error};
 use crate::meta::{self, Meta};
-use crate::opening::Told;
+use crate::opening::OnProgress;
 use crate::recovery::RecoveryError;
-use crate::zeros::Pace;
+use crate::zeros::ZeroingPace;
 
 /// Bytes of a log that are read at once.
 const READ_PIECE_BYTES: usize = 256 << 10;
@@ -98,10 +98,10 @@ impl Folder {
         &self,
         file: FileNumber,
         filling: Filling,
-        told: Told<'_>,
+        on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let path = self.segment_path(file);
-        let filled = filling.fill(file, &path, &self.logged, told).await;
+        let filled = filling.fill(file, &path, &self.logged, on_progress).await;
         if filled.is_err() {
             // Gives back the space of a half-made file; it is not counted yet, so nothing is lost.
             File::options().write(true).open(&path).and_then(|made| made.set_len(0)).ok();
@@ -110,7 +110,7 @@ impl Folder {
         self.handle.sync().await.map_err(|error| disk_error("flush the folder of", file, error))?;
         // Opened before it is counted: a file that is made again must not be.
         let opened = self.open_segment(file).await.map_err(|error| disk_error("open", file, error))?;
-        let locked = lock_when_written(&opened, &file.to_string(), told).await;
+        let locked = lock_when_written(&opened, &file.to_string(), on_progress).await;
         locked.map_err(|error| disk_error("lock", file, error.into()))?;
         assert!(self.files.borrow().len() == file.0 as usize, "{file} does not follow the files there are");
         self.write_meta(file.0 + 1).await.map_err(|error| disk_error("write wal.meta for", file, error))?;
@@ -120,7 +120,7 @@ impl Folder {
 
     /// A segment is asked for now, when the log has room for `room` bytes without it.
     pub(crate) fn filling(&self, room: u64) -> Filling {
-        Filling::begin(Pace { bytes: self.config.segment_bytes, room }, self.logged.get())
+        Filling::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get())
     }
 
     /// Reads a segment file in pieces: flushes of others on this disk wait for one, and other threads of this processor for

@@ -13,7 +13,7 @@ use ::glommio::io::OpenOptions;
 use super::files::{create_anew, glommio_error};
 use super::folder::FlushMethod;
 use crate::folder::{self, OpenError, io_error};
-use crate::opening::{Progress, Told};
+use crate::opening::{OnProgress, OpenProgress};
 
 /// What [`measure`] found: one duration per durable write.
 #[derive(Clone, Debug, Default)]
@@ -41,8 +41,8 @@ impl Measured {
     }
 }
 
-/// Times durable writes of one block with both methods, alternating, on a scratch file in `directory`. `told` hears of each
-/// round.
+/// Times durable writes of one block with both methods, alternating, on a scratch file in `directory`. It calls
+/// `on_progress` after each round.
 ///
 /// # Errors
 /// The file system cannot do direct I/O, or has no space.
@@ -50,17 +50,22 @@ pub async fn measure(
     directory: &Path,
     block_bytes: usize,
     rounds: usize,
-    told: Told<'_>,
+    on_progress: OnProgress<'_>,
 ) -> Result<Measured, OpenError> {
     folder::check_direct_io(directory)?;
     let path = directory.join("wal.measure");
-    let measured = time_writes(&path, block_bytes, rounds, told).await;
+    let measured = time_writes(&path, block_bytes, rounds, on_progress).await;
     let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // a full disk needs its room
     let measured = measured?;
     removed.map(|()| measured)
 }
 
-async fn time_writes(path: &Path, block_bytes: usize, rounds: usize, told: Told<'_>) -> Result<Measured, OpenError> {
+async fn time_writes(
+    path: &Path,
+    block_bytes: usize,
+    rounds: usize,
+    on_progress: OnProgress<'_>,
+) -> Result<Measured, OpenError> {
     const BLOCKS: usize = 64;
     let failed = || glommio_error("measure", path);
     let plain = create_anew(path).await.map_err(failed())?;
@@ -83,7 +88,7 @@ async fn time_writes(path: &Path, block_bytes: usize, rounds: usize, told: Told<
         let start = Instant::now();
         dsync.write_rc_at(Rc::clone(&block), offset).await.map_err(failed())?;
         measured.dsync_write.push(start.elapsed());
-        told(Progress::Step);
+        on_progress(OpenProgress::Step);
     }
     plain.close().await.map_err(failed())?;
     dsync.close().await.map_err(failed())?;

@@ -8,10 +8,10 @@
 //!   GlommioDisk -------+
 //! ```
 //!
-//! Each operation is a task on the same executor that ends in a queue of [`Completions`]; nothing wakes it from another
-//! thread. Invariants: a write is reported done when its bytes are durable; nothing is retried; the folder is locked for as
-//! long as the disk lives.
-//! It decides nothing: what is written where comes from [`Wal`](crate::Wal).
+//! Each operation runs as a task on the shard's executor and puts its result into [`DiskCompletions`]. No other thread wakes
+//! the executor. Invariants: a write completes only when its bytes are durable; no operation is retried; the folder stays
+//! locked while the disk exists.
+//! This module decides nothing: [`Wal`](crate::Wal) says what to write and where.
 
 mod files;
 mod folder;
@@ -44,18 +44,18 @@ pub use self::files::{Buffer, DmaBuffer};
 pub use self::folder::FlushMethod;
 pub use self::measure::{Measured, measure};
 pub use crate::folder::{OpenError, file_system_of};
-pub use crate::opening::Told;
+pub use crate::opening::OnProgress;
 
 /// The ends of operations, for the host to hand to [`Wal::complete`](crate::Wal::complete).
 #[derive(Clone)]
-pub struct Completions(Rc<Queue>);
+pub struct DiskCompletions(Rc<Queue>);
 
 struct Queue {
     ended: RefCell<VecDeque<DiskCompletion<Buffer>>>,
     notify: Box<dyn Fn()>,
 }
 
-impl Completions {
+impl DiskCompletions {
     /// A queue that calls `notify` for each operation that ended, on the executor that runs the disk.
     pub fn new(notify: impl Fn() + 'static) -> Self {
         Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify) }))
@@ -76,7 +76,7 @@ impl Completions {
 /// The disk of one shard.
 pub struct GlommioDisk {
     folder: Rc<Folder>,
-    completions: Completions,
+    completions: DiskCompletions,
 }
 
 /// An opened WAL folder.
@@ -87,18 +87,18 @@ pub struct Opened {
     pub recovered: Recovered,
 }
 
-/// Opens the WAL in `directory`, making it if it is new, and recovers it. Call it on the executor that will run the WAL.
+/// Opens the WAL in `directory`, or creates it, and recovers it. Call it on the executor that will run the WAL.
 ///
-/// It waits, without a limit, for writes of an earlier process that are still on their way. `told` hears of each step.
+/// It waits, without a time limit, for pending writes of an earlier process. It calls `on_progress` after each step.
 ///
 /// # Errors
-/// Whatever keeps the WAL from being used; each says what to do.
+/// The WAL cannot be used. Each error names the remedy.
 pub async fn open(
     directory: &Path,
     config: &ValidConfig,
     flush_method: FlushMethod,
-    completions: Completions,
-    told: Told<'_>,
+    completions: DiskCompletions,
+    on_progress: OnProgress<'_>,
 ) -> Result<Opened, OpenError> {
     fs::create_dir_all(directory).map_err(io_error("create the folder", directory))?;
     let directory = &directory.canonicalize().map_err(io_error("open the folder", directory))?;
@@ -118,7 +118,7 @@ pub async fn open(
         logged: Cell::new(0),
         _lock: lock,
     };
-    let recovered = opened.recover(told).await;
+    let recovered = opened.recover(on_progress).await;
     let disk = GlommioDisk { folder: Rc::new(opened), completions };
     match recovered {
         Ok(recovered) => Ok(Opened { disk, recovered }),
@@ -160,7 +160,7 @@ impl GlommioDisk {
 
     /// The queue its operations end in.
     #[must_use]
-    pub fn completions(&self) -> Completions {
+    pub fn completions(&self) -> DiskCompletions {
         self.completions.clone()
     }
 }

@@ -13,21 +13,21 @@ use super::folder::Folder;
 use crate::disk::{DiskError, FileNumber};
 use crate::folder::{self, OpenError, io_error};
 use crate::meta::{self, Meta};
-use crate::opening::{Progress, Step, Told, steps};
+use crate::opening::{OnProgress, OpenProgress, OpenStep, steps};
 use crate::recovery::{Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
 
 impl Folder {
-    pub(crate) async fn recover(&self, told: Told<'_>) -> Result<Recovered, OpenError> {
+    pub(crate) async fn recover(&self, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.read_meta().await?;
         if let Some(error) = folder::uncounted(&self.path, file_count).map_err(io_error("look into", &self.path))? {
             return Err(self.refused(error));
         }
-        self.open_segments(file_count, told).await?;
-        self.prepare(file_count, told).await?;
-        self.make_first_segments(told).await?;
-        let snapshots = self.snapshots.clear_parts(told).await?;
-        self.read(snapshots, told).await
+        self.open_segments(file_count, on_progress).await?;
+        self.prepare(file_count, on_progress).await?;
+        self.make_first_segments(on_progress).await?;
+        let snapshots = self.snapshots.clear_parts(on_progress).await?;
+        self.read(snapshots, on_progress).await
     }
 
     /// The number of segment files; makes `wal.meta` in a new folder.
@@ -50,7 +50,7 @@ impl Folder {
         }
     }
 
-    async fn open_segments(&self, file_count: u32, told: Told<'_>) -> Result<(), OpenError> {
+    async fn open_segments(&self, file_count: u32, on_progress: OnProgress<'_>) -> Result<(), OpenError> {
         for number in 0..file_count {
             let file = FileNumber(number);
             let path = self.segment_path(file);
@@ -67,39 +67,39 @@ impl Folder {
             }
             let opened = self.open_segment(file).await.map_err(glommio_error("open", &path))?;
             self.files.borrow_mut().push(Rc::new(opened));
-            told(Progress::Step);
+            on_progress(OpenProgress::Step);
         }
         Ok(())
     }
 
     /// What was written before has ended and is durable.
-    async fn prepare(&self, file_count: u32, told: Told<'_>) -> Result<(), OpenError> {
+    async fn prepare(&self, file_count: u32, on_progress: OnProgress<'_>) -> Result<(), OpenError> {
         for step in steps(file_count) {
             match step {
-                Step::Lock(file) => {
+                OpenStep::Lock(file) => {
                     let (path, opened) = (self.segment_path(file), self.segment(file));
-                    let locked = lock_when_written(&*opened, &file.to_string(), told).await;
+                    let locked = lock_when_written(&*opened, &file.to_string(), on_progress).await;
                     locked.map_err(io_error("lock", &path))?;
                     wait_for_direct_writes(&opened, self.config.segment_bytes).await;
                 }
-                Step::Flush(file) => {
+                OpenStep::Flush(file) => {
                     let flushed = self.segment(file).fdatasync().await;
                     flushed.map_err(glommio_error("flush", &self.segment_path(file)))?;
                 }
-                Step::FlushFolder => self.handle.sync().await.map_err(glommio_error("flush", &self.path))?,
+                OpenStep::FlushFolder => self.handle.sync().await.map_err(glommio_error("flush", &self.path))?,
             }
-            told(Progress::Step);
+            on_progress(OpenProgress::Step);
         }
         Ok(())
     }
 
     /// A new WAL starts with one segment to write and the ready ones.
-    async fn make_first_segments(&self, told: Told<'_>) -> Result<(), OpenError> {
+    async fn make_first_segments(&self, on_progress: OnProgress<'_>) -> Result<(), OpenError> {
         let wanted = (self.config.segments_ready + 1).min(self.config.segments_max);
         let have = self.files.borrow().len() as u32;
         for number in have..wanted {
             let file = FileNumber(number);
-            self.create_segment(file, self.filling(0), told).await.map_err(|error| match error {
+            self.create_segment(file, self.filling(0), on_progress).await.map_err(|error| match error {
                 DiskError::NoSpace => OpenError::NoSpace {
                     directory: self.path.clone(),
                     needed: u64::from(wanted - number) * self.config.segment_bytes,
@@ -115,7 +115,7 @@ impl Folder {
     }
 
     /// Reads all segments from the device, one at a time, and decides what the log is.
-    async fn read(&self, snapshots: Vec<SnapshotFile>, told: Told<'_>) -> Result<Recovered, OpenError> {
+    async fn read(&self, snapshots: Vec<SnapshotFile>, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.files.borrow().len() as u32;
         let mut recovery = Recovery::new(&self.config, file_count);
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
@@ -128,7 +128,7 @@ impl Folder {
                 let from = scan.from();
                 scan.advance(&unread);
                 unread.drain(..(scan.from() - from) as usize);
-                told(Progress::Step);
+                on_progress(OpenProgress::Step);
             })
             .await?;
             recovery.end_segment(scan).map_err(|error| self.refused(error))?;

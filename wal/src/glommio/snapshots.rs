@@ -23,10 +23,10 @@ use ::glommio::timer::sleep;
 use super::files::{Buffer, disk_error, glommio_error, lock_when_written, short, wait_for_direct_writes};
 use crate::disk::{DiskError, FileName};
 use crate::folder::{self, OpenError, io_error};
-use crate::opening::{Progress, Told};
+use crate::opening::{OnProgress, OpenProgress};
 use crate::snapshots::{SnapshotFile, SnapshotName};
 
-type Outcome<T> = Result<T, GlommioError<()>>;
+type GlommioResult<T> = Result<T, GlommioError<()>>;
 
 /// Smaller files are freed in no time.
 const SPARE_BYTES_MIN: u64 = 8 << 20;
@@ -46,7 +46,7 @@ pub(crate) struct SnapshotFolder {
 }
 
 /// Closes the file whatever came of what was done with it; the first error counts.
-async fn close<T>(file: DmaFile, outcome: Outcome<T>) -> Outcome<T> {
+async fn close<T>(file: DmaFile, outcome: GlommioResult<T>) -> GlommioResult<T> {
     let closed = file.close().await;
     let value = outcome?;
     closed.map(|()| value)
@@ -62,23 +62,25 @@ impl SnapshotFolder {
     }
 
     /// Removes what earlier processes did not finish; returns the finished files.
-    pub(crate) async fn clear_parts(&self, told: Told<'_>) -> Result<Vec<SnapshotFile>, OpenError> {
+    pub(crate) async fn clear_parts(&self, on_progress: OnProgress<'_>) -> Result<Vec<SnapshotFile>, OpenError> {
         let (finished, parts) = folder::snapshots(&self.path).map_err(io_error("read the folder", &self.path))?;
         for part in parts {
             let name = FileName::Part(part);
             let path = self.path_of(name);
-            let written = self.wait_for_writes(name, told).await;
+            let written = self.wait_for_writes(name, on_progress).await;
             written.map_err(glommio_error("lock", &path))?;
-            self.remove(part, true, told).await.map_err(|error| io_error("remove", &path)(io::Error::other(error)))?;
-            told(Progress::Step);
+            self.remove(part, true, on_progress)
+                .await
+                .map_err(|error| io_error("remove", &path)(io::Error::other(error)))?;
+            on_progress(OpenProgress::Step);
         }
         Ok(finished)
     }
 
     /// Waits until no write of an earlier process is on its way to a part file: its room may be used again.
-    async fn wait_for_writes(&self, name: FileName, told: Told<'_>) -> Outcome<()> {
+    async fn wait_for_writes(&self, name: FileName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let file = OpenOptions::new().write(true).dma_open(self.path_of(name)).await?;
-        let locked = lock_when_written(&file, &name.to_string(), told).await;
+        let locked = lock_when_written(&file, &name.to_string(), on_progress).await;
         let size = file.file_size().await.unwrap_or(0);
         wait_for_direct_writes(&file, size).await;
         close(file, locked.map_err(GlommioError::from)).await
@@ -127,7 +129,7 @@ impl SnapshotFolder {
     }
 
     /// Cuts off what a reused file had behind the snapshot's `bytes`, flushes, and returns the size.
-    async fn flush_to(file: &DmaFile, bytes: u64) -> Outcome<u64> {
+    async fn flush_to(file: &DmaFile, bytes: u64) -> GlommioResult<u64> {
         Self::shrink_to(file, bytes, &|_| {}).await?;
         file.fdatasync().await?;
         file.file_size().await
@@ -135,12 +137,12 @@ impl SnapshotFolder {
 
     /// Frees what a file has behind `bytes`, in steps. The helper thread of glommio does them: should its wake be lost, the
     /// next tick is one.
-    async fn shrink_to(file: &DmaFile, bytes: u64, told: Told<'_>) -> Outcome<()> {
+    async fn shrink_to(file: &DmaFile, bytes: u64, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let mut size = file.file_size().await?;
         while size > bytes {
             size = bytes.max(size.saturating_sub(FREE_BYTES));
             file.truncate(size).await?;
-            told(Progress::Step);
+            on_progress(OpenProgress::Step);
             sleep(FREE_PAUSE).await;
         }
         Ok(())
@@ -160,7 +162,7 @@ impl SnapshotFolder {
     }
 
     /// The file is gone, or is the spare one.
-    async fn free(&self, name: FileName, snapshot: SnapshotName, told: Told<'_>) -> Outcome<()> {
+    async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
         if fs::metadata(&path)?.len() < SPARE_BYTES_MIN {
             return Ok(fs::remove_file(path)?);
@@ -172,14 +174,19 @@ impl SnapshotFolder {
         }
         self.handle.sync().await?; // whatever is cut off, no finished file has its name
         let file = OpenOptions::new().write(true).dma_open(&part).await?;
-        let freed = Self::shrink_to(&file, 0, told).await;
+        let freed = Self::shrink_to(&file, 0, on_progress).await;
         close(file, freed).await?;
         Ok(fs::remove_file(part)?)
     }
 
-    pub(crate) async fn remove(&self, snapshot: SnapshotName, part: bool, told: Told<'_>) -> Result<(), DiskError> {
+    pub(crate) async fn remove(
+        &self,
+        snapshot: SnapshotName,
+        part: bool,
+        on_progress: OnProgress<'_>,
+    ) -> Result<(), DiskError> {
         let name = if part { FileName::Part(snapshot) } else { FileName::Snapshot(snapshot) };
-        match self.free(name, snapshot, told).await {
+        match self.free(name, snapshot, on_progress).await {
             Err(GlommioError::IoError(error)) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(disk_error("remove", name, error)),
             Ok(()) => {}

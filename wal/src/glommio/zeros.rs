@@ -1,7 +1,7 @@
-//! Writes the zeros of a new segment to the production disk, at the pace of [`Pace`].
+//! Writes the zeros of a new segment to the production disk, at the pace of [`ZeroingPace`].
 //!
-//! Invariant: the file is flushed and has its whole size when the filling ends well.
-//! It decides nothing: how much is due is told by the pace.
+//! Invariant: after a successful fill, the file has its full size and is flushed.
+//! This module decides nothing: the pace says how many bytes are due.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -13,8 +13,8 @@ use ::glommio::timer::sleep;
 
 use super::files::{DmaBuffer, create_anew, disk_error, short};
 use crate::disk::{DiskError, FileNumber};
-use crate::opening::{Progress, Told};
-use crate::zeros::Pace;
+use crate::opening::{OnProgress, OpenProgress};
+use crate::zeros::ZeroingPace;
 
 /// Zeros go in pieces of this: a flush on the same disk waits for one at most...
 const PIECE_BYTES: u64 = 256 << 10;
@@ -25,7 +25,7 @@ const STEP: Duration = Duration::from_millis(10);
 
 /// A segment that was asked for.
 pub(crate) struct Filling {
-    pace: Pace,
+    pace: ZeroingPace,
     began: Instant,
     /// What the log had written by then.
     logged: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Filling {
 
 impl Filling {
     /// It is asked for now, when the log has written `logged` bytes since it was opened.
-    pub(crate) fn begin(pace: Pace, logged: u64) -> Self {
+    pub(crate) fn begin(pace: ZeroingPace, logged: u64) -> Self {
         Self { pace, began: Instant::now(), logged }
     }
 
@@ -41,13 +41,13 @@ impl Filling {
         self.pace.due(self.began.elapsed().as_micros() as u64, logged - self.logged)
     }
 
-    /// Makes the file and fills it; `logged` goes on counting meanwhile, `told` hears of each piece.
+    /// Creates the file and fills it with zeros. `logged` keeps counting meanwhile. Calls `on_progress` after each piece.
     pub(crate) async fn fill(
         &self,
         file: FileNumber,
         path: &Path,
         logged: &Cell<u64>,
-        told: Told<'_>,
+        on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let failed = |operation| move |error| disk_error(operation, file, error);
         let made = create_anew(path).await.map_err(failed("create"))?;
@@ -71,7 +71,7 @@ impl Filling {
                 return Err(short("write zeros", file, done, length));
             }
             offset += length;
-            told(Progress::Step);
+            on_progress(OpenProgress::Step);
         }
         made.fdatasync().await.map_err(failed("flush"))?;
         made.close().await.map_err(failed("close"))

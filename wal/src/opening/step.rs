@@ -4,7 +4,7 @@ use crate::disk::FileNumber;
 
 /// One thing to do before the first segment is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum OpenStep {
     /// Wait until no write of an earlier process is on its way to this file: get its lock.
     Lock(FileNumber),
     /// Flush what stands in this file.

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use super::recovered::{Cursor, Recovered, RecoveredSegment};
+use super::recovered::{Recovered, RecoveredSegment, WriteCursor};
 use super::scan::{Claim, SegmentScan, StopReason};
 use super::scanned_record::ScannedRecord;
-use super::{Damage, LostRange, Note, RecoveryError};
+use super::{LogDamage, LostRange, Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::rules;
@@ -19,7 +19,7 @@ use crate::rules;
 const SEGMENTS_APART_MAX: u64 = 1 << 30;
 
 /// One segment of the log, with the last batch of it that counts.
-struct Part {
+struct ChainSegment {
     place: usize,
     last_sequence: u64,
 }
@@ -61,9 +61,9 @@ pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32)
         return Err(RecoveryError::Version { file: scan.file, offset, version });
     }
     let newest = parts.first().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
-    if let Some(scan) = scans.iter().find(|scan| !is_plausible(scan, (live_first, newest), end)) {
+    if let Some(scan) = scans.iter().find(|scan| !is_plausible(scan, live_first, newest, end)) {
         let (file, sequence, reason) = (scan.file, end + 1, StopReason::Contradiction);
-        let damage = Damage { file, offset: 0, sequence, durable_sequence: end, reason, lost: Vec::new() };
+        let damage = LogDamage { file, offset: 0, sequence, durable_sequence: end, reason, lost: Vec::new() };
         return Err(RecoveryError::Corruption(Box::new(damage)));
     }
     if let Some(StopReason::Sealed { next, .. }) = parts.first().map(|part| scans[part.place].stop)
@@ -76,7 +76,7 @@ pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32)
 
 /// What programs write: ids and sequences go up together, so a segment behind the log's newest begins behind its end; and
 /// ids are close together. A log gone on from behind anything else could not be read again.
-fn is_plausible(scan: &SegmentScan, (live_first, newest): (u64, u64), end: u64) -> bool {
+fn is_plausible(scan: &SegmentScan, live_first: u64, newest: u64, end: u64) -> bool {
     let ids = scan.segment_id.into_iter().chain(scan.claims.keys().copied());
     let in_reach = ids.max().unwrap_or(0).saturating_sub(live_first) < SEGMENTS_APART_MAX;
     let behind = scan.segment_id.is_none_or(|segment_id| segment_id <= newest || scan.first_sequence() > end);
@@ -98,13 +98,13 @@ fn newest_first(scans: &[SegmentScan]) -> Result<Vec<usize>, RecoveryError> {
 }
 
 /// The unbroken chain from the first of `order` down to the oldest segment it needs, newest first.
-fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<Part>, Break> {
+fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment>, Break> {
     let top = &scans[order[0]];
     let Some(last) = top.batches.last().map(|batch| batch.header) else {
         return Err(Break { place: order[0], sequence: 1, missing: None });
     };
     let needed = last.live_segment();
-    let mut parts = vec![Part { place: order[0], last_sequence: last.sequence }];
+    let mut parts = vec![ChainSegment { place: order[0], last_sequence: last.sequence }];
     let mut below = order[1..].iter();
     loop {
         let current = &scans[parts[parts.len() - 1].place];
@@ -120,7 +120,7 @@ fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<Part>, Break
         };
         match scans[place].batch(wanted) {
             Some(batch) if batch.header.header_crc == first.previous_crc => {
-                parts.push(Part { place, last_sequence: wanted });
+                parts.push(ChainSegment { place, last_sequence: wanted });
             }
             _ => {
                 let end = scans[place].batches.last().map_or(1, |batch| batch.header.sequence + 1);
@@ -131,7 +131,7 @@ fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<Part>, Break
 }
 
 /// What every header that is not part of the chain, and not of a dead segment, claims.
-fn claims_beyond(scans: &[SegmentScan], parts: &[Part], live_first: u64) -> Vec<(usize, Claim)> {
+fn claims_beyond(scans: &[SegmentScan], parts: &[ChainSegment], live_first: u64) -> Vec<(usize, Claim)> {
     let mut claims = Vec::new();
     for (place, scan) in scans.iter().enumerate() {
         let in_chain = parts.iter().any(|part| part.place == place);
@@ -164,7 +164,7 @@ fn claim_of_batches(scan: &SegmentScan) -> Claim {
 fn damage(
     config: &ValidConfig,
     scans: &[SegmentScan],
-    parts: &[Part],
+    parts: &[ChainSegment],
     first_break: Option<&Break>,
     claims: &[(usize, Claim)],
     durable_sequence: u64,
@@ -206,14 +206,14 @@ fn damage(
         let behind = last_indexes.iter().map(|(group, last)| (*group, last.saturating_add(1)));
         lost = behind.map(|(group, first_index)| LostRange { group, first_index, last_index: None }).collect();
     }
-    RecoveryError::Corruption(Box::new(Damage { file, offset, sequence, durable_sequence, reason, lost }))
+    RecoveryError::Corruption(Box::new(LogDamage { file, offset, sequence, durable_sequence, reason, lost }))
 }
 
 /// The file, the byte and what stands there.
 fn damaged_place(
     config: &ValidConfig,
     scans: &[SegmentScan],
-    parts: &[Part],
+    parts: &[ChainSegment],
     first_break: Option<&Break>,
     claims: &[(usize, Claim)],
 ) -> (FileNumber, u64, StopReason) {
@@ -243,7 +243,7 @@ fn damaged_place(
 fn assemble(
     config: &ValidConfig,
     scans: &[SegmentScan],
-    parts: &[Part],
+    parts: &[ChainSegment],
     file_count: u32,
 ) -> Result<Recovered, RecoveryError> {
     let mut recovered = Recovered::empty(config, file_count);
@@ -281,7 +281,7 @@ fn assemble(
         let (file, sequence) = (scan.file, recovered.next_sequence);
         recovered.notes.push(Note::TornTail { file, offset, sequence, reason: scan.stop });
     } else if !finished {
-        recovered.cursor = Some(Cursor { segment_id, file: scan.file, next_block: scan.stop_block });
+        recovered.cursor = Some(WriteCursor { segment_id, file: scan.file, next_block: scan.stop_block });
     }
     Ok(recovered)
 }

@@ -14,12 +14,12 @@ pub(crate) mod scanned_record;
 use std::collections::BTreeMap;
 use std::fmt;
 
-pub(crate) use recovered::Cursor;
+pub(crate) use recovered::WriteCursor;
 pub use recovered::{Recovered, RecoveredEntry, RecoveredGroup};
 pub use scan::{Scan, StopReason};
 
 use crate::batch::BatchHeader;
-use crate::config::{Identity, ValidConfig};
+use crate::config::{ValidConfig, WalIdentity};
 use crate::disk::FileNumber;
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use scan::SegmentScan;
@@ -93,7 +93,7 @@ pub struct LostRange {
 
 /// Damage in something that may have been acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Damage {
+pub struct LogDamage {
     /// The damaged file.
     pub file: FileNumber,
     /// First damaged byte, a block boundary.
@@ -108,7 +108,7 @@ pub struct Damage {
     pub lost: Vec<LostRange>,
 }
 
-impl fmt::Display for Damage {
+impl fmt::Display for LogDamage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
@@ -136,7 +136,7 @@ pub enum RecoveryError {
          or acknowledge from it. Keep a copy of the folder, check the disk, and replace this replica: remove the \
          node's data folder and let it join again under a new node id"
     )]
-    Corruption(Box<Damage>),
+    Corruption(Box<LogDamage>),
     /// A group's log lacks entries that no snapshot covers.
     #[error(
         "the write-ahead log is damaged: the log of group {group} has entry {last_index} and then entry {index}, and its \
@@ -248,9 +248,9 @@ pub enum RecoveryError {
     )]
     Identity {
         /// In the folder.
-        found: Box<Identity>,
+        found: Box<WalIdentity>,
         /// In the configuration.
-        configured: Box<Identity>,
+        configured: Box<WalIdentity>,
     },
     /// Both copies in `wal.meta` are unreadable.
     #[error("wal.meta is damaged in both copies: restore it, or replace this replica")]

@@ -105,7 +105,7 @@ pub(crate) struct RecoveredSegment {
 
 /// Where the next batch may be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cursor {
+pub(crate) struct WriteCursor {
     pub(crate) segment_id: u64,
     pub(crate) file: FileNumber,
     pub(crate) next_block: u64,
@@ -128,7 +128,7 @@ pub struct Recovered {
     pub(crate) next_segment_id: u64,
     pub(crate) file_count: u32,
     /// `None`: the next batch begins a new segment.
-    pub(crate) cursor: Option<Cursor>,
+    pub(crate) cursor: Option<WriteCursor>,
 }
 
 impl Recovered {

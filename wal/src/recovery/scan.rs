@@ -12,7 +12,7 @@ use crate::batch::{self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::locations::Location;
-use crate::record::{self, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, Kind, RecordView};
+use crate::record::{self, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView};
 use crate::rules;
 
 /// One intact batch.
@@ -413,7 +413,7 @@ impl Scanner<'_> {
         let (_, body) = self.body(header);
         let mut offset = 0;
         while let Ok(Some((view, consumed))) = record::parse(&body[offset..]) {
-            if view.kind == Kind::Entry {
+            if view.kind == RecordKind::Entry {
                 let first = claim.first_indexes.entry(view.group).or_insert(view.index);
                 *first = (*first).min(view.index);
             }
@@ -425,33 +425,33 @@ impl Scanner<'_> {
 /// Keeps what the index needs of a record; `false` if the record may not stand in a batch.
 fn note_record(header: &BatchHeader, offset: u64, view: &RecordView<'_>, scan: &mut SegmentScan) -> bool {
     match view.kind {
-        Kind::Entry if !record::is_entry_index(view.index) => return false,
-        Kind::Entry => {
+        RecordKind::Entry if !record::is_entry_index(view.index) => return false,
+        RecordKind::Entry => {
             let length = (record::HEADER_BYTES + view.payload.len()) as u32;
             let location = Location::new(header.segment_id, offset, length, header.sequence);
             let membership = (view.flags & FLAG_MEMBERSHIP != 0).then(|| Box::from(view.payload));
             let (group, term, index) = (view.group, view.term, view.index);
             scan.records.push(ScannedRecord::Entry { group, term, index, location, membership });
         }
-        Kind::HardState => match record::hard_state(view) {
+        RecordKind::HardState => match record::hard_state(view) {
             Ok(state) => scan.records.push(ScannedRecord::HardState { group: view.group, state }),
             Err(_) => return false,
         },
-        Kind::SnapshotMark => match record::snapshot_mark(view) {
+        RecordKind::SnapshotMark => match record::snapshot_mark(view) {
             Ok(mark) => {
                 let carried = view.flags & FLAG_CARRIED != 0;
                 scan.records.push(ScannedRecord::SnapshotMark { group: view.group, mark, carried });
             }
             Err(_) => return false,
         },
-        Kind::Beginning => match record::beginning(view) {
+        RecordKind::Beginning => match record::beginning(view) {
             Ok(beginning) => {
                 let carried = view.flags & FLAG_CARRIED != 0;
                 scan.records.push(ScannedRecord::Beginning { group: view.group, beginning, carried });
             }
             Err(_) => return false,
         },
-        Kind::Seal | Kind::Pad => {}
+        RecordKind::Seal | RecordKind::Pad => {}
     }
     true
 }

@@ -28,19 +28,19 @@ pub struct SnapshotDone<B> {
 #[derive(Debug, Default)]
 pub(crate) struct SnapshotFiles {
     pending: Vec<Pending>,
-    parts: BTreeMap<SnapshotName, Part>,
+    parts: BTreeMap<SnapshotName, PartFile>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     ticket: Ticket,
     snapshot: SnapshotName,
-    kind: Kind,
+    kind: FileOperation,
 }
 
 /// What is done with a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum FileOperation {
     Write,
     Finish,
     Read,
@@ -49,35 +49,35 @@ pub(super) enum Kind {
 
 /// A file that is being written.
 #[derive(Clone, Copy, Debug)]
-struct Part {
+struct PartFile {
     bytes: u64,
     failed: bool,
 }
 
 impl SnapshotFiles {
     /// Whether another operation may begin: reads of one file go beside each other, everything else alone.
-    pub(super) fn admit(&self, snapshot: SnapshotName, kind: Kind) -> Result<(), SnapshotError> {
+    pub(super) fn admit(&self, snapshot: SnapshotName, kind: FileOperation) -> Result<(), SnapshotError> {
         let mut own = self.pending.iter().filter(|pending| pending.snapshot == snapshot);
-        let alone = own.all(|pending| (pending.kind, kind) == (Kind::Read, Kind::Read));
-        let is_new = kind == Kind::Write && !self.parts.contains_key(&snapshot);
+        let alone = own.all(|pending| (pending.kind, kind) == (FileOperation::Read, FileOperation::Read));
+        let is_new = kind == FileOperation::Write && !self.parts.contains_key(&snapshot);
         let room = self.pending.len() < OPERATIONS_MAX && !(is_new && self.parts.len() >= PARTS_MAX);
         if alone && room { Ok(()) } else { Err(SnapshotError::Busy { snapshot }) }
     }
 
     pub(crate) fn reads(&self) -> usize {
-        self.pending.iter().filter(|pending| pending.kind == Kind::Read).count()
+        self.pending.iter().filter(|pending| pending.kind == FileOperation::Read).count()
     }
 
     /// Notes the next piece of a part file. The one at 0 begins it anew.
     pub(super) fn extend(&mut self, snapshot: SnapshotName, offset: u64, bytes: usize) -> Result<(), SnapshotError> {
-        let known = self.parts.get(&snapshot).copied().unwrap_or(Part { bytes: 0, failed: false });
+        let known = self.parts.get(&snapshot).copied().unwrap_or(PartFile { bytes: 0, failed: false });
         if offset > 0 && known.failed {
             return Err(SnapshotError::Failed { snapshot });
         }
         if offset > 0 && offset != known.bytes {
             return Err(SnapshotError::Order { snapshot, offset, expected: known.bytes });
         }
-        self.parts.insert(snapshot, Part { bytes: offset + bytes as u64, failed: false });
+        self.parts.insert(snapshot, PartFile { bytes: offset + bytes as u64, failed: false });
         assert!(self.parts.len() <= PARTS_MAX, "a part was not admitted");
         Ok(())
     }
@@ -92,7 +92,7 @@ impl SnapshotFiles {
     }
 
     /// Notes an operation that was admitted.
-    pub(super) fn begin(&mut self, tickets: &mut Tickets, snapshot: SnapshotName, kind: Kind) -> Ticket {
+    pub(super) fn begin(&mut self, tickets: &mut Tickets, snapshot: SnapshotName, kind: FileOperation) -> Ticket {
         assert!(self.pending.len() < OPERATIONS_MAX, "an operation was not admitted");
         let ticket = tickets.take();
         self.pending.push(Pending { ticket, snapshot, kind });
@@ -104,14 +104,14 @@ impl SnapshotFiles {
         let place = self.pending.iter().position(|pending| pending.ticket == ticket)?;
         let Pending { snapshot, kind, .. } = self.pending.swap_remove(place);
         match (kind, result) {
-            (Kind::Finish, Ok(_)) => {
+            (FileOperation::Finish, Ok(_)) => {
                 let part = self.parts.remove(&snapshot);
                 assert!(part.is_some_and(|part| !part.failed), "{snapshot} is finished and was not written");
             }
-            (Kind::Remove { part: true }, Ok(_)) => {
+            (FileOperation::Remove { part: true }, Ok(_)) => {
                 self.parts.remove(&snapshot);
             }
-            (Kind::Write | Kind::Finish, Err(_)) => {
+            (FileOperation::Write | FileOperation::Finish, Err(_)) => {
                 self.parts.entry(snapshot).and_modify(|part| part.failed = true);
             }
             _ => {}

@@ -12,7 +12,7 @@ use crate::disk::Disk;
 use crate::error::WalError;
 use crate::open_batch::Purpose;
 use crate::record::{BEGINNING_BYTES, Beginning, SNAPSHOT_MARK_BYTES, SnapshotMark};
-use crate::wal::{Accepted, Wal};
+use crate::wal::{Appended, Wal};
 
 impl<D: Disk> Wal<D> {
     /// Appends a mark: the finished file of `group` and `mark.index` is durable. With [`SnapshotMark::replaces_log`] the
@@ -22,7 +22,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// It covers entries that the log does not hold, or less than was reclaimed; full, or poisoned.
-    pub fn append_snapshot_mark(&mut self, group: u32, mark: SnapshotMark, disk: &mut D) -> Result<Accepted, WalError> {
+    pub fn append_snapshot_mark(&mut self, group: u32, mark: SnapshotMark, disk: &mut D) -> Result<Appended, WalError> {
         self.check_poison()?;
         self.check_mark(group, &mark)?;
         let bytes = SNAPSHOT_MARK_BYTES;
@@ -41,7 +41,7 @@ impl<D: Disk> Wal<D> {
         known.check();
         known.mark_sequence = sequence;
         self.stats.record_bytes += bytes as u64;
-        Ok(Accepted { sequence, length: bytes as u32 })
+        Ok(Appended { sequence, length: bytes as u32 })
     }
 
     /// Appends that the disk lost the end of a group's log, which may have been acknowledged up to `(term, index)`. The log
@@ -49,7 +49,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Full, or poisoned.
-    pub fn note_loss(&mut self, group: u32, (term, index): (u64, u64), disk: &mut D) -> Result<Accepted, WalError> {
+    pub fn note_loss(&mut self, group: u32, term: u64, index: u64, disk: &mut D) -> Result<Appended, WalError> {
         let first = Beginning { held: true, term, index, is_first: true };
         let beginning = self.beginning(group).map_or(first, |known| Beginning { term, index, ..known });
         let accepted = self.push_beginning(group, beginning, true, disk)?; // as carried forward: it voids nothing
@@ -62,7 +62,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Full, or poisoned.
-    pub fn append_beginning(&mut self, group: u32, beginning: Beginning, disk: &mut D) -> Result<Accepted, WalError> {
+    pub fn append_beginning(&mut self, group: u32, beginning: Beginning, disk: &mut D) -> Result<Appended, WalError> {
         let accepted = self.push_beginning(group, beginning, false, disk)?;
         let durable = self.summary(group);
         (durable.entry, durable.snapshot) = (None, None);
@@ -79,7 +79,7 @@ impl<D: Disk> Wal<D> {
         beginning: Beginning,
         carried: bool,
         disk: &mut D,
-    ) -> Result<Accepted, WalError> {
+    ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = BEGINNING_BYTES;
         self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
@@ -90,7 +90,7 @@ impl<D: Disk> Wal<D> {
         known.beginning = Some(beginning);
         known.mark_sequence = sequence;
         self.stats.record_bytes += bytes as u64;
-        Ok(Accepted { sequence, length: bytes as u32 })
+        Ok(Appended { sequence, length: bytes as u32 })
     }
 
     fn check_mark(&mut self, group: u32, mark: &SnapshotMark) -> Result<(), WalError> {

@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use super::files::Kind;
+use super::files::FileOperation;
 use super::{PIECE_BYTES_MAX, SnapshotName};
 use crate::disk::{Disk, DiskOperation, Ticket};
 use crate::error::SnapshotError;
@@ -27,14 +27,14 @@ impl<D: Disk> Wal<D> {
         disk: &mut D,
     ) -> Result<Ticket, SnapshotError> {
         self.check_snapshot_piece(snapshot, offset, bytes.len())?;
-        self.snapshot_files.admit(snapshot, Kind::Write)?;
+        self.snapshot_files.admit(snapshot, FileOperation::Write)?;
         self.check_unmarked(snapshot)?;
         self.snapshot_files.extend(snapshot, offset, bytes.len())?;
         let length = bytes.len();
         let mut buffer = disk.allocate(length);
         D::bytes_mut(&mut buffer)[..length].copy_from_slice(bytes);
         D::trim(&mut buffer, length);
-        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, Kind::Write);
+        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, FileOperation::Write);
         disk.submit(DiskOperation::WriteSnapshot { ticket, snapshot, offset, buffer: Rc::new(buffer), length });
         Ok(ticket)
     }
@@ -45,10 +45,10 @@ impl<D: Disk> Wal<D> {
     /// None of it is written, a piece failed, a mark names the finished file, too much under way, or poisoned.
     pub fn finish_snapshot(&mut self, snapshot: SnapshotName, disk: &mut D) -> Result<Ticket, SnapshotError> {
         self.check_poison().map_err(|_| SnapshotError::Poisoned)?;
-        self.snapshot_files.admit(snapshot, Kind::Finish)?;
+        self.snapshot_files.admit(snapshot, FileOperation::Finish)?;
         self.check_unmarked(snapshot)?;
         let bytes = self.snapshot_files.written(snapshot)?;
-        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, Kind::Finish);
+        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, FileOperation::Finish);
         disk.submit(DiskOperation::FinishSnapshot { ticket, snapshot, bytes });
         Ok(ticket)
     }
@@ -65,8 +65,8 @@ impl<D: Disk> Wal<D> {
         disk: &mut D,
     ) -> Result<Ticket, SnapshotError> {
         self.check_snapshot_piece(snapshot, offset, length)?;
-        self.snapshot_files.admit(snapshot, Kind::Read)?;
-        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, Kind::Read);
+        self.snapshot_files.admit(snapshot, FileOperation::Read)?;
+        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, FileOperation::Read);
         disk.submit(DiskOperation::ReadSnapshot { ticket, snapshot, offset, length });
         Ok(ticket)
     }
@@ -82,11 +82,11 @@ impl<D: Disk> Wal<D> {
         disk: &mut D,
     ) -> Result<Ticket, SnapshotError> {
         self.check_poison().map_err(|_| SnapshotError::Poisoned)?;
-        self.snapshot_files.admit(snapshot, Kind::Remove { part })?;
+        self.snapshot_files.admit(snapshot, FileOperation::Remove { part })?;
         if !part && self.needs_snapshot(snapshot) {
             return Err(SnapshotError::Needed { snapshot });
         }
-        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, Kind::Remove { part });
+        let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, FileOperation::Remove { part });
         disk.submit(DiskOperation::RemoveSnapshot { ticket, snapshot, part });
         Ok(ticket)
     }

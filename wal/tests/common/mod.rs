@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 
 use ringraft_wal::mem::{MemDisk, Survival};
 use ringraft_wal::{
-    Accepted, Beginning, Completed, Config, Durable, EntryBytes, FileNumber, HardState, Identity, ReadDone, Recovered,
-    RecoveryError, SnapshotMark, SnapshotName, ValidConfig, Wal, WalError,
+    Appended, Beginning, Completed, Durable, EntryBytes, FileNumber, HardState, ReadDone, Recovered, RecoveryError,
+    SnapshotMark, SnapshotName, ValidConfig, Wal, WalConfig, WalError, WalIdentity,
 };
 
 pub(crate) const BLOCK: usize = 512;
 
-pub(crate) fn identity() -> Identity {
-    Identity { cluster: *b"sixteen bytes id", node: 7, shard: 3 }
+pub(crate) fn identity() -> WalIdentity {
+    WalIdentity { cluster: *b"sixteen bytes id", node: 7, shard: 3 }
 }
 
 /// Segments of 32 blocks of 512 bytes, batches up to 4 blocks.
-pub(crate) fn small() -> Config {
-    Config {
+pub(crate) fn small() -> WalConfig {
+    WalConfig {
         block_bytes: BLOCK,
         segment_bytes: 32 * BLOCK as u64,
         segments_max: 64,
@@ -93,7 +93,7 @@ impl Log {
         Ok((Self { config, disk, wal, durables: Vec::new(), written: None }, recovered))
     }
 
-    pub(crate) fn try_entry(&mut self, group: u32, term: u64, index: u64, bytes: usize) -> Result<Accepted, WalError> {
+    pub(crate) fn try_entry(&mut self, group: u32, term: u64, index: u64, bytes: usize) -> Result<Appended, WalError> {
         self.wal.begin_entry(group, term, index, bytes, &mut self.disk)?;
         let payload = payload(group, term, index, bytes);
         let (left, right) = payload.split_at(bytes / 3);
@@ -106,7 +106,7 @@ impl Log {
         self.try_entry(group, term, index, bytes).unwrap().sequence
     }
 
-    pub(crate) fn try_membership(&mut self, group: u32, term: u64, index: u64) -> Result<Accepted, WalError> {
+    pub(crate) fn try_membership(&mut self, group: u32, term: u64, index: u64) -> Result<Appended, WalError> {
         self.wal.append_membership(group, term, index, &membership(term), &mut self.disk)
     }
 
@@ -115,7 +115,7 @@ impl Log {
     }
 
     /// The files of the group's snapshots stay: removing them is the host's.
-    pub(crate) fn try_begin(&mut self, group: u32, beginning: Beginning) -> Result<Accepted, WalError> {
+    pub(crate) fn try_begin(&mut self, group: u32, beginning: Beginning) -> Result<Appended, WalError> {
         self.wal.append_beginning(group, beginning, &mut self.disk)
     }
 
@@ -124,7 +124,7 @@ impl Log {
     }
 
     /// Puts a finished snapshot there and marks it.
-    pub(crate) fn try_mark(&mut self, group: u32, index: u64, replaces_log: bool) -> Result<Accepted, WalError> {
+    pub(crate) fn try_mark(&mut self, group: u32, index: u64, replaces_log: bool) -> Result<Appended, WalError> {
         let mark = mark(group, index, replaces_log);
         let accepted = self.wal.append_snapshot_mark(group, mark, &mut self.disk)?;
         self.disk.snapshots_mut().insert(SnapshotName { group, index }, vec![7; mark.file_bytes as usize]);
@@ -374,7 +374,7 @@ impl Tracked {
         }
     }
 
-    fn took(&mut self, result: Result<Accepted, WalError>, change: impl FnOnce(&mut Model)) -> bool {
+    fn took(&mut self, result: Result<Appended, WalError>, change: impl FnOnce(&mut Model)) -> bool {
         match result {
             Ok(accepted) => {
                 change(&mut self.model);

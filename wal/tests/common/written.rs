@@ -2,7 +2,7 @@
 
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
 use ringraft_wal::mem::{MemBuffer, MemDisk};
-use ringraft_wal::record::{self, Kind, RecordView};
+use ringraft_wal::record::{self, RecordKind, RecordView};
 use ringraft_wal::{Beginning, DiskOperation, FileNumber, Ticket};
 
 use super::{Model, mark};
@@ -57,17 +57,17 @@ impl Written {
         for (_, view) in self.records() {
             let carried = view.flags & 2 != 0;
             match view.kind {
-                Kind::Entry => model.entry(view.group, view.term, view.index, view.payload.len()),
-                Kind::HardState => {
+                RecordKind::Entry => model.entry(view.group, view.term, view.index, view.payload.len()),
+                RecordKind::HardState => {
                     let voted_for = (view.payload[8] == 1).then(|| view.payload[0].into());
                     model.hard_state(view.group, view.term, voted_for);
                 }
-                Kind::SnapshotMark => {
+                RecordKind::SnapshotMark => {
                     let replaces_log = view.payload[16] == 1;
                     assert_eq!(view.payload[..8], mark(view.group, view.index, false).file_bytes.to_le_bytes());
                     model.mark(view.group, view.index, replaces_log && !carried);
                 }
-                Kind::Beginning => {
+                RecordKind::Beginning => {
                     let (held, is_first) = (view.payload[0] == 1, view.payload[1] == 1);
                     let beginning = Beginning { held, term: view.term, index: view.index, is_first };
                     if carried {
@@ -76,7 +76,7 @@ impl Written {
                         model.begin(view.group, beginning);
                     }
                 }
-                Kind::Seal | Kind::Pad => {}
+                RecordKind::Seal | RecordKind::Pad => {}
             }
         }
         model

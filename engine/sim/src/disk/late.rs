@@ -8,7 +8,7 @@
 //!
 //! Invariant: what a live process was told to be durable is never taken back here.
 
-use ringraft_wal::opening::{Step, steps};
+use ringraft_wal::opening::{OpenStep, steps};
 use ringraft_wal::{DiskOperation, FileNumber};
 
 use super::{Block, Buffer, Ending, Medium, MetaFile};
@@ -61,16 +61,16 @@ impl Medium {
     pub(crate) fn is_written_to(&self) -> bool {
         let goes_to = |operation: &DiskOperation<Buffer>, wanted: FileNumber| matches!(operation, DiskOperation::Write { file, .. } if *file == wanted);
         let is_locked = |file| self.late.iter().any(|(_, operation)| goes_to(operation, file));
-        steps(self.file_count()).any(|step| matches!(step, Step::Lock(file) if is_locked(file)))
+        steps(self.file_count()).any(|step| matches!(step, OpenStep::Lock(file) if is_locked(file)))
     }
 
     /// The steps before the first file is read; [`Medium::is_written_to`] has waited for the locks.
     pub(super) fn flush_before_reading(&mut self) {
         for step in steps(self.file_count()) {
             match step {
-                Step::Lock(_) => {}
-                Step::Flush(flushed) => self.unflushed.blocks.retain(|(file, ..)| *file != flushed.0),
-                Step::FlushFolder => self.unflushed.meta = None,
+                OpenStep::Lock(_) => {}
+                OpenStep::Flush(flushed) => self.unflushed.blocks.retain(|(file, ..)| *file != flushed.0),
+                OpenStep::FlushFolder => self.unflushed.meta = None,
             }
         }
     }

@@ -5,7 +5,7 @@
 
 use ringraft_wal::FileNumber;
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
-use ringraft_wal::record::{self, FLAG_MEMBERSHIP, Kind};
+use ringraft_wal::record::{self, FLAG_MEMBERSHIP, RecordKind};
 
 use super::{Medium, Random};
 
@@ -58,7 +58,7 @@ impl Medium {
 fn holds_only_entries(mut records: &[u8]) -> bool {
     while !records.is_empty() {
         match record::parse(records) {
-            Ok(Some((view, consumed))) if view.kind == Kind::Entry && view.flags & FLAG_MEMBERSHIP == 0 => {
+            Ok(Some((view, consumed))) if view.kind == RecordKind::Entry && view.flags & FLAG_MEMBERSHIP == 0 => {
                 records = &records[consumed.min(records.len())..];
             }
             Ok(None) | Err(_) => return true, // an unfinished write: nobody was told of it

@@ -111,7 +111,7 @@ fn described(operation: &DiskOperation<Buffer>) -> (&'static str, FileName) {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_wal::{Completed, Config, Identity, SnapshotMark, Wal};
+    use ringraft_wal::{Completed, SnapshotMark, Wal, WalConfig, WalIdentity};
 
     use super::super::{Ending, SimDisk};
     use super::*;
@@ -119,16 +119,16 @@ mod tests {
     const BLOCK: usize = 512;
 
     fn medium() -> Medium {
-        let config = Config {
+        let config = WalConfig {
             block_bytes: BLOCK,
             segment_bytes: 32 * BLOCK as u64,
             segments_ready: 1,
             batch_bytes_max: 4 * BLOCK,
             record_bytes_max: 8 * BLOCK,
             backlog_bytes_max: 64 * BLOCK,
-            ..Config::default()
+            ..WalConfig::default()
         };
-        let mut medium = Medium::new(config.validate(Identity::default()).expect("valid"));
+        let mut medium = Medium::new(config.validate(WalIdentity::default()).expect("valid"));
         medium.open(64, None).expect("an empty folder");
         medium
     }

@@ -11,7 +11,7 @@ use ringraft_net::wire::{Operation, OperationResult, Outcome, PROTOCOL_VERSION, 
 use ringraft_raft::{Config as ConsensusConfig, NodeId};
 use ringraft_wal::mem::{MemDisk, Survival};
 use ringraft_wal::meta::Meta;
-use ringraft_wal::{Config, Identity, Recovered, ValidConfig};
+use ringraft_wal::{Recovered, ValidConfig, WalConfig, WalIdentity};
 
 use super::image::Image;
 use crate::kit::{Answers, TestShard};
@@ -29,7 +29,7 @@ const ROUNDS_MAX: usize = 2_000;
 /// Small segments, so that a short log fills several.
 #[must_use]
 pub fn config(node: usize) -> ValidConfig {
-    let config = Config {
+    let config = WalConfig {
         block_bytes: 512,
         segment_bytes: 24 * 512,
         segments_max: 16,
@@ -40,7 +40,7 @@ pub fn config(node: usize) -> ValidConfig {
         backlog_bytes_max: 64 << 10,
         cache_bytes_max: 1 << 10,
     };
-    let identity = Identity { cluster: *b"matrix of faults", node: node as u64 + 1, shard: 0 };
+    let identity = WalIdentity { cluster: *b"matrix of faults", node: node as u64 + 1, shard: 0 };
     config.validate(identity).unwrap_or_else(|error| panic!("{error}"))
 }
 

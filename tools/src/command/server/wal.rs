@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use ringraft_tools::output;
-use ringraft_wal::inspect::{self, DumpOptions, Report};
+use ringraft_wal::inspect::{self, DumpOptions, VerifyReport};
 use ringraft_wal::{SnapshotMark, meta};
 use serde_json::{Value, json};
 
@@ -109,8 +109,8 @@ fn inspect(arguments: &Inspect) -> Result<Outcome> {
 fn verify(arguments: &Verify) -> Result<Outcome> {
     let folders = logs_below(&arguments.folder)?;
     let reports = folders.iter().map(|folder| inspect::verify(folder).with_context(|| folder.display().to_string()));
-    let reports: Vec<Report> = reports.collect::<Result<_>>()?;
-    let sound = reports.iter().all(Report::is_sound);
+    let reports: Vec<VerifyReport> = reports.collect::<Result<_>>()?;
+    let sound = reports.iter().all(VerifyReport::is_sound);
     if arguments.json {
         let logs: Vec<Value> =
             folders.iter().zip(&reports).map(|(folder, report)| report_json(folder, report)).collect();
@@ -129,7 +129,7 @@ fn verify(arguments: &Verify) -> Result<Outcome> {
     Ok(Outcome::of(sound))
 }
 
-fn print_report(report: &Report) {
+fn print_report(report: &VerifyReport) {
     println!("  {}; blocks of {} bytes", report.identity, report.block_bytes);
     println!(
         "  {} segment file(s) of {} bytes, last batch {}",
@@ -191,7 +191,7 @@ fn print_report(report: &Report) {
     }
 }
 
-fn report_json(folder: &Path, report: &Report) -> Value {
+fn report_json(folder: &Path, report: &VerifyReport) -> Value {
     let segments = report.segments.iter().map(|segment| {
         json!({
             "file": segment.file, "segment_id": segment.segment_id, "first_sequence": segment.first_sequence,

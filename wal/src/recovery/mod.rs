@@ -1,10 +1,10 @@
-//! Recovery: from the images of the segment files to the state a [`Wal`](crate::Wal) goes on from.
+//! Recovery: turns the images of the segment files into the state from which a [`Wal`](crate::Wal) continues.
 //!
-//! A pure function over block images: no I/O, no clock. The decision table with one row per case is in `FORMAT.md`; one
-//! test per row is in `tests/recovery_table.rs` and `tests/recovery_files.rs`. Invariants: what may have been acknowledged is never dropped (a bad
-//! batch that any later header calls durable is [`RecoveryError::Corruption`]); recovering twice gives the same result;
-//! nothing is written.
-//! It does not repair from peers.
+//! It is a pure function, without I/O or clock. `FORMAT.md` has the decision table, and `tests/suite/recovery_*.rs` have a
+//! test for each row.
+//! Invariants: recovery never drops a batch that may have been acknowledged (a bad batch that a later header calls durable
+//! is [`RecoveryError::Corruption`]); a second recovery gives the same result; recovery writes nothing.
+//! It does not repair a log from peers.
 
 mod link;
 mod recovered;

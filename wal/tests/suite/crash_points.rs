@@ -2,12 +2,10 @@
 //!
 //! Asserted for each: recovery succeeds, nothing acknowledged is lost, what is found is the content after exactly some
 //! batch that was submitted; and the same again for a crash while going on from there.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Tracked, config, small};
 use ringraft_wal::mem::{MemDisk, Survival};
+
+use crate::common::{BLOCK, Tracked, config, small};
 
 /// Calls `visit` with the disk after each possible crash at this moment: all subsets of the unsynced blocks, and each
 /// block torn at some byte with all others kept or lost.
@@ -191,7 +189,7 @@ fn every_crash_around_snapshot_marks_that_are_carried_over() {
 fn every_crash_with_four_overlapping_flushes() {
     let mut config = small();
     config.flushes_in_flight_max = 4;
-    let mut tracked = Tracked::new(config.validate(common::identity()).unwrap());
+    let mut tracked = Tracked::new(config.validate(crate::common::identity()).unwrap());
     let mut submitted = 0;
     for bytes in [50, 600, 20, 700, 10, 30] {
         append(&mut tracked, 1, bytes);

@@ -1,9 +1,6 @@
 //! The production disk: real files, direct I/O, io_uring.
 //!
 //! The executor is built as the production host builds its own: no preemption timer in reach, one queue.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::cell::Cell;
 use std::fs;
@@ -12,7 +9,6 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use common::{identity, payload};
 use glommio::{LocalExecutorBuilder, Placement};
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::opening::OpenProgress;
@@ -20,6 +16,8 @@ use ringraft_wal::{
     Completed, Durable, EntryBytes, ReadDone, RecoveryError, SnapshotDone, ValidConfig, Wal, WalConfig, WalIdentity,
     inspect,
 };
+
+use crate::common::{identity, payload};
 
 fn run<T: 'static>(future: impl Future<Output = T> + 'static) -> T {
     let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));

@@ -1,11 +1,9 @@
 //! What recovery makes of entries that bring configurations, and of beginnings (row 37 of the decision table).
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{Log, Model, block, config, membership, recover_twice, ten};
 use ringraft_wal::record::{self, RecordError};
 use ringraft_wal::{Beginning, SnapshotName, WalError};
+
+use crate::common::{Log, Model, block, config, membership, recover_twice, ten};
 
 /// Indexes of the configurations a crash now would leave.
 fn indexes(log: &Log) -> Vec<u64> {
@@ -177,7 +175,7 @@ fn row_37_a_replica_that_begins_anew_starts_at_entry_1_or_at_a_snapshot() {
 
 #[test]
 fn row_37_space_of_a_log_that_was_given_up_comes_back() {
-    let (mut log, _) = common::three_segments();
+    let (mut log, _) = crate::common::three_segments();
     log.try_begin(1, given_up(80)).unwrap();
     log.flush();
     assert_eq!(log.wal.stats().segments, 1);

@@ -1,12 +1,10 @@
 //! Golden bytes: the format as it stands on disk. A change here is a change of the format version.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, config};
 use ringraft_wal::meta::Meta;
 use ringraft_wal::record;
 use ringraft_wal::{Beginning, FileNumber, SnapshotMark};
+
+use crate::common::{BLOCK, Log, config};
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()

@@ -1,14 +1,12 @@
 //! Records, batch headers and `wal.meta`: read as they were written, or refused.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{Log, config, identity};
 use proptest::prelude::*;
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
 use ringraft_wal::meta::Meta;
 use ringraft_wal::record::{self, RecordKind};
 use ringraft_wal::{FileNumber, WalConfig, WalIdentity};
+
+use crate::common::{Log, config, identity};
 
 fn encoded(group: u32, term: u64, index: u64, count: u16, payload: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();

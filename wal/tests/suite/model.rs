@@ -1,11 +1,9 @@
 //! Random appends, truncations, reclaims, restarts and crashes against a model made of plain vectors.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::steps::{apply, step};
-use common::{Tracked, check_bytes, small};
 use proptest::prelude::*;
+
+use crate::common::steps::{apply, step};
+use crate::common::{Tracked, check_bytes, small};
 
 proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 2000, ..ProptestConfig::default() })]
@@ -18,9 +16,9 @@ proptest! {
         files in 3..8_u32,
     ) {
         let mut config = small();
-        config.cache_bytes_max = cache_blocks * common::BLOCK;
+        config.cache_bytes_max = cache_blocks * crate::common::BLOCK;
         config.flushes_in_flight_max = flushes;
-        let mut tracked = Tracked::new(config.validate(common::identity()).unwrap());
+        let mut tracked = Tracked::new(config.validate(crate::common::identity()).unwrap());
         tracked.log.disk.files_max = Some(files);
         for (number, step) in steps.iter().enumerate() {
             apply(&mut tracked, step, number as u64 + 1);

@@ -1,15 +1,13 @@
 //! Logs in which a field says something else and every checksum is right: what a faulty program could have written. They are
 //! refused, or gone on from. Nothing panics, whatever the numbers are.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::collections::BTreeSet;
 
-use common::{BLOCK, Log, config, read};
 use proptest::prelude::*;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{Beginning, EntryBytes, FileNumber, Recovered, SnapshotName};
+
+use crate::common::{BLOCK, Log, config, read};
 
 /// Where the numbers of a batch header stand, and their bytes.
 const HEADER_FIELDS: &[(usize, usize)] = &[(6, 2), (8, 8), (16, 8), (24, 8), (32, 4), (36, 4), (44, 4), (56, 4)];
@@ -271,7 +269,7 @@ fn an_index_that_no_log_reaches_is_damage() {
         Forgery { file: 0, batch: Some(0), in_record: true, field: 6, change }.apply(&mut disk);
         sign(&mut disk);
         with_snapshots(&mut disk);
-        let error = common::refused(&log.config, &disk).to_string();
+        let error = crate::common::refused(&log.config, &disk).to_string();
         assert!(error.contains("records of the batch are damaged"), "{error}");
     }
 }
@@ -288,7 +286,7 @@ fn segments_too_far_apart_to_be_told_from_each_other_are_refused() {
             Forgery { file: newest, batch: None, in_record: false, field, change }.apply(&mut disk);
         }
         sign(&mut disk);
-        let error = common::refused(&log.config, &disk).to_string();
+        let error = crate::common::refused(&log.config, &disk).to_string();
         assert!(error.contains("contradicts itself"), "{error}");
         go_on(disk).unwrap();
     }

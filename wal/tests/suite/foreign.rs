@@ -1,16 +1,14 @@
 //! Bytes nobody vouches for: records, headers, `wal.meta`, images of segment files. An error or something sound, no panic.
 //!
 //! The same, for hours and with coverage: `wal/fuzz`.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, Model, config, three_segments};
 use proptest::prelude::*;
 use ringraft_wal::batch::BatchHeader;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{FileNumber, Recovery, record};
+
+use crate::common::{BLOCK, Log, Model, config, three_segments};
 
 /// A change of one block of one of the first three files.
 #[derive(Clone, Debug)]
@@ -139,7 +137,7 @@ proptest! {
             target[..bytes.len()].copy_from_slice(&bytes);
             if header {
                 target[..8].copy_from_slice(b"RWAL\x01\x00\x00\x00");
-                target[52..56].copy_from_slice(&common::identity().checksum().to_le_bytes());
+                target[52..56].copy_from_slice(&crate::common::identity().checksum().to_le_bytes());
                 let crc = crc32c::crc32c(&target[..60]);
                 target[60..64].copy_from_slice(&crc.to_le_bytes());
             }

@@ -1,10 +1,8 @@
 //! The bounds of the configuration: taken at each of them, refused one step beyond.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, identity, small};
 use ringraft_wal::{WalConfig, record};
+
+use crate::common::{BLOCK, identity, small};
 
 fn refused(config: WalConfig) -> Option<&'static str> {
     config.validate(identity()).err().map(|error| {

@@ -1,5 +1,4 @@
 //! What the tests share: a small WAL on a disk in memory, and a model of what it must hold.
-#![allow(dead_code, clippy::unwrap_used)] // each test file uses its own part; a test may panic
 
 pub(crate) mod steps;
 pub(crate) mod written;

@@ -1,17 +1,15 @@
 //! The rules of `FORMAT.md` for what is written, each held against every batch of random runs with crashes.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::steps::{Step, apply, crash, step};
-use common::written::Written;
-use common::{BLOCK, Tracked, identity, small};
 use proptest::prelude::*;
 use ringraft_wal::FileNumber;
 use ringraft_wal::batch::{BatchHeader, FLAG_FIRST, FLAG_SEAL};
 use ringraft_wal::record::RecordKind;
+
+use crate::common::steps::{Step, apply, crash, step};
+use crate::common::written::Written;
+use crate::common::{BLOCK, Tracked, identity, small};
 
 const LAST_BLOCK: u64 = 31;
 

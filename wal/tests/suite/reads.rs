@@ -1,12 +1,10 @@
 //! Entries that are read back from the disk.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::steps::{Step, apply, step};
-use common::{Log, Tracked, identity, payload, reads_of, small};
 use proptest::prelude::*;
 use ringraft_wal::{DiskOperation, WalConfig, record};
+
+use crate::common::steps::{Step, apply, step};
+use crate::common::{Log, Tracked, identity, payload, reads_of, small};
 
 /// Blocks of 4 KiB, batches up to 2 MiB.
 fn wide() -> Log {

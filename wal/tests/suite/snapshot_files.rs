@@ -1,14 +1,12 @@
 //! Snapshot files under random operations, ends in any order and failures, against a model of what each file must hold.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::collections::BTreeMap;
 
-use common::{BLOCK, Log, config};
 use proptest::prelude::*;
 use ringraft_wal::snapshots::OPERATIONS_MAX;
 use ringraft_wal::{Completed, DiskError, Done, SnapshotError, SnapshotName, Ticket};
+
+use crate::common::{BLOCK, Log, config};
 
 #[derive(Clone, Debug)]
 enum Step {

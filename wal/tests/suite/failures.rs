@@ -1,13 +1,11 @@
 //! The first failed write ends a log: nothing succeeds after it, and nothing that was acknowledged is lost.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::steps::{Step, apply, step};
-use common::{Tracked, identity, small};
 use proptest::prelude::*;
 use ringraft_wal::mem::Survival;
 use ringraft_wal::{Beginning, DiskError, DiskOperation, FileNumber, WalError};
+
+use crate::common::steps::{Step, apply, step};
+use crate::common::{Tracked, identity, small};
 
 fn errors() -> impl Strategy<Value = DiskError> {
     let file = FileNumber(0).into();

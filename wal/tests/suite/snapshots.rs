@@ -1,14 +1,12 @@
 //! Snapshot files and marks in the writer: order, bounds, failures, and reclaiming over many segments.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, Tracked, config, mark};
 use ringraft_wal::mem::{MemBuffer, Survival};
 use ringraft_wal::snapshots::{OPERATIONS_MAX, PIECE_BYTES_MAX};
 use ringraft_wal::{
     Completed, DiskError, Done, EntryBytes, FileName, SnapshotDone, SnapshotError, SnapshotName, Ticket, WalError,
 };
+
+use crate::common::{BLOCK, Log, Tracked, config, mark};
 
 const NAME: SnapshotName = SnapshotName { group: 1, index: 5 };
 
@@ -241,7 +239,7 @@ fn a_mark_tells_when_it_is_durable_and_a_replacing_one_empties_the_log_at_once()
 
 #[test]
 fn a_replaced_log_frees_its_segments() {
-    let (mut log, _) = common::three_segments();
+    let (mut log, _) = crate::common::three_segments();
     log.mark(1, 500, true);
     log.flush();
     assert_eq!(log.wal.stats().segments, 1);
@@ -276,9 +274,9 @@ fn snapshot(tracked: &mut Tracked, group: u32) {
 
 #[test]
 fn endless_appends_with_snapshots_keep_the_segments_bounded_and_any_crash_recoverable() {
-    let mut config = common::small();
+    let mut config = crate::common::small();
     config.segments_max = 12;
-    let mut tracked = Tracked::new(config.validate(common::identity()).unwrap());
+    let mut tracked = Tracked::new(config.validate(crate::common::identity()).unwrap());
     let mut numbers = Numbers(1);
     let (mut crashes, mut recycled) = (0, 0);
     tracked.entry(3, 1, 1, 50); // a group that says nothing more
@@ -332,7 +330,7 @@ fn a_quiet_group_does_not_pin_the_oldest_segment() {
     log.mark(2, 3, false);
     assert!(log.wal.reclaim(2, 4).unwrap() >= 2);
     log.flush();
-    let recovered = common::recover_twice(&log.config, &log.crashed());
+    let recovered = crate::common::recover_twice(&log.config, &log.crashed());
     assert_eq!(recovered.groups[&2].first_index(), 4);
     let (mut log, _) = Log::open(config(), log.crashed()).unwrap();
     // A snapshot at the same entry again is the newest one still.

@@ -1,11 +1,9 @@
 //! The rows of the decision table in `FORMAT.md` that are about whole files; the name begins with the row.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, config, identity, patch, refused, small, ten, three_segments};
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{FileNumber, Recovery, RecoveryError, WalConfig, WalIdentity};
+
+use crate::common::{BLOCK, Log, config, identity, patch, refused, small, ten, three_segments};
 
 #[test]
 fn row_16_missing_file() {

@@ -1,13 +1,11 @@
 //! What a log says about its room holds: a host that asks first is not refused.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::steps::{Step, apply, step};
-use common::{BLOCK, Log, Tracked, config, identity, small};
 use proptest::prelude::*;
 use ringraft_wal::mem::Survival;
 use ringraft_wal::{WalConfig, WalError, record};
+
+use crate::common::steps::{Step, apply, step};
+use crate::common::{BLOCK, Log, Tracked, config, identity, small};
 
 /// A log after random steps, on a disk that may be full.
 fn after(steps: &[Step], blocks: u64, files: u32) -> Tracked {

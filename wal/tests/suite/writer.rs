@@ -1,10 +1,8 @@
 //! The writer: cursors, group commit, cache, reader, reclaim and recycling.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, Model, check_bytes, config, payload, read, small};
 use ringraft_wal::{DiskError, DiskOperation, EntryBytes, ReadError, WalConfig, WalError, record};
+
+use crate::common::{BLOCK, Log, Model, check_bytes, config, payload, read, small};
 
 #[test]
 fn a_record_is_the_same_bytes_in_cache_on_disk_and_when_taken_over() {
@@ -139,7 +137,7 @@ fn the_backlog_is_bounded() {
 fn the_cache_is_bounded() {
     let mut config = small();
     config.cache_bytes_max = 4 * BLOCK;
-    let mut log = Log::new(config.validate(common::identity()).unwrap());
+    let mut log = Log::new(config.validate(crate::common::identity()).unwrap());
     let mut model = Model::default();
     for index in 1..=40 {
         log.flushed_entry(1, 1, index, 100);
@@ -167,7 +165,7 @@ fn wide() -> WalConfig {
 #[test]
 fn batches_of_few_records_are_cached_without_their_padding() {
     let config = WalConfig { cache_bytes_max: 16 * 4_096, ..wide() };
-    let mut log = Log::new(config.validate(common::identity()).unwrap());
+    let mut log = Log::new(config.validate(crate::common::identity()).unwrap());
     let mut model = Model::default();
     for index in 1..=400 {
         let bytes = if index % 50 == 0 { 2_000 } else { 8 };
@@ -182,7 +180,7 @@ fn batches_of_few_records_are_cached_without_their_padding() {
 
 #[test]
 fn a_batch_in_the_cache_gives_its_buffer_to_the_next() {
-    let mut log = Log::new(wide().validate(common::identity()).unwrap());
+    let mut log = Log::new(wide().validate(crate::common::identity()).unwrap());
     let mut model = Model::default();
     for index in 1..=300 {
         let bytes = 5_000 + (index as usize * 7_919) % 20_000;
@@ -224,13 +222,13 @@ fn a_read_of_entries_that_are_replaced_meanwhile_returns_only_what_is_current() 
     log.flushed_entries(1, 1, 6, 100);
     let ticket = log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
     log.entry(1, 2, 4, 10);
-    let reads = common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
+    let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let done = reads.iter().find(|done| done.ticket == ticket).unwrap();
     assert_eq!(done.result.as_ref().unwrap().len(), 3 * record::padded_length(100));
 
     let ticket = log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
     log.reclaim(1, 3);
-    let reads = common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
+    let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let done = reads.iter().find(|done| done.ticket == ticket).unwrap();
     assert!(done.result.as_ref().unwrap().is_empty());
 }
@@ -257,7 +255,7 @@ fn a_read_of_a_segment_that_is_used_again_meanwhile_is_no_damage() {
         }
     }
     assert!(overwritten);
-    let reads = common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
+    let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     assert_eq!(reads[0].ticket, ticket);
     assert_eq!(reads[0].result, Ok(Vec::new()));
 }
@@ -266,9 +264,9 @@ fn a_read_of_a_segment_that_is_used_again_meanwhile_is_no_damage() {
 fn a_read_of_damaged_bytes_names_the_place() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 3, 100);
-    common::block(&mut log.disk, 0, 1)[150] ^= 1;
+    crate::common::block(&mut log.disk, 0, 1)[150] ^= 1;
     log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
-    let reads = common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
+    let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let Err(ReadError::Damaged { group: 1, index: 2, offset, .. }) = &reads[0].result else {
         panic!("{:?}", reads[0].result)
     };

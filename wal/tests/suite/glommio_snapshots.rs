@@ -1,20 +1,18 @@
 //! Snapshot files on the production disk: real files, direct I/O, io_uring.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use common::identity;
 use glommio::{LocalExecutorBuilder, Placement};
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::{
     Completed, DiskError, Done, Durable, FileName, Recovered, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName,
     Ticket, ValidConfig, Wal, WalConfig, inspect,
 };
+
+use crate::common::identity;
 
 const BLOCK: usize = 4096;
 const NAME: SnapshotName = SnapshotName { group: 1, index: 20 };
@@ -108,7 +106,7 @@ impl Host {
     async fn entries(&mut self, first: u64, last: u64, bytes: usize) {
         for index in first..=last {
             self.wal.begin_entry(1, 1, index, bytes, &mut self.disk).unwrap();
-            self.wal.put(&common::payload(1, 1, index, bytes));
+            self.wal.put(&crate::common::payload(1, 1, index, bytes));
             self.wal.finish_entry(1);
             self.flush().await;
         }

@@ -1,12 +1,10 @@
 //! The rows of the decision table in `FORMAT.md` that are about snapshots; the name begins with the row.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, Model, block, config, recover_twice, refused, ten, three_segments};
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::recovery::Note;
 use ringraft_wal::{RecoveryError, SnapshotName};
+
+use crate::common::{BLOCK, Log, Model, block, config, recover_twice, refused, ten, three_segments};
 
 /// Changes bytes of the only record of a batch of one block and makes all checksums right again.
 fn patch_record(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {

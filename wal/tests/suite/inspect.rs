@@ -1,18 +1,16 @@
 //! What is shown of a folder: the same decisions as at a start, every entry, and nothing is changed.
-#![allow(clippy::unwrap_used)] // a test may panic
-
-mod common;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use common::{BLOCK, Log, Model, block, config, payload, three_segments};
 use proptest::prelude::*;
 use ringraft_wal::inspect::{self, DumpOptions, InspectError};
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{FileNumber, RecoveryError, SnapshotName, record};
+
+use crate::common::{BLOCK, Log, Model, block, config, payload, three_segments};
 
 /// A folder with the files of a disk in memory.
 fn folder(disk: &MemDisk) -> tempfile::TempDir {
@@ -117,7 +115,7 @@ fn a_log_that_is_read_as_a_whole_gives_every_entry_in_order() {
         })
         .unwrap();
     assert_eq!(next, BTreeMap::from([(1, 82), (2, 3)]));
-    assert_eq!(opened.identity(), common::identity());
+    assert_eq!(opened.identity(), crate::common::identity());
 }
 
 #[test]

@@ -1,13 +1,11 @@
 //! One test per row of the decision table in `FORMAT.md`; the name begins with the row. Rows of whole files are in
 //! `recovery_files.rs`.
-#![allow(clippy::unwrap_used)] // a test may panic
 
-mod common;
-
-use common::{BLOCK, Log, Model, block, config, patch, recover_twice, refused, ten, three_segments};
 use ringraft_wal::mem::{MemDisk, Survival};
 use ringraft_wal::recovery::{LogDamage, Note, StopReason};
 use ringraft_wal::{FileNumber, RecoveryError, ValidConfig};
+
+use crate::common::{BLOCK, Log, Model, block, config, patch, recover_twice, refused, ten, three_segments};
 
 /// Goes on after a recovery: appends, crashes, recovers, and expects everything.
 fn go_on(disk: MemDisk, mut model: Model) {

@@ -21,12 +21,12 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io;
 use std::path::Path;
 
-use ringraft_raft::mutants::{Mutant, is_active};
 use serde::{Deserialize, Serialize};
 
 pub use self::error::IdentityError;
 use crate::config::{Switch, ValidNodeConfig, digest_of};
 use crate::durable;
+pub use crate::rules::creation_goes_on;
 use crate::shard::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology, file};
 
@@ -275,13 +275,6 @@ impl Identity {
     pub fn cluster_digest(&self) -> u64 {
         digest_of(self.stored.shared.iter().map(|(key, value)| (key.as_str(), value.as_str())))
     }
-}
-
-/// Whether a start over a directory that is there goes on making the node, by what the directory says. If not, a log that
-/// is missing is lost.
-#[must_use]
-pub fn creation_goes_on(being_made: bool) -> bool {
-    being_made && !is_active(Mutant::FirstStartOnlyOnce)
 }
 
 /// Whether the directory of a log was made together with this data directory.

@@ -16,6 +16,8 @@ mod opening;
 pub mod payload;
 pub mod ports;
 pub mod recover;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 pub mod shard;
 pub mod snapshot;
 pub mod state_machine;

@@ -19,9 +19,9 @@ use crate::{
     core::RaftCore,
     ids::{EntryId, Index, NodeId, Term},
     message::{AppendResult, EntryMeta, IncomingEntries, Message},
-    mutants::{Mutant, is_active},
     ready::AppendOutcome,
     role::RoleState,
+    rules,
 };
 
 impl RaftCore {
@@ -37,7 +37,7 @@ impl RaftCore {
             }
             return AppendOutcome::Ignored;
         }
-        if !self.holds(prev) {
+        if !rules::log_matches(&self.log, prev) {
             if prev.index <= self.commit_index {
                 self.refused_conflicts += 1;
             } else if !self.finds_loss(prev.index) {
@@ -47,12 +47,8 @@ impl RaftCore {
         }
         let skip = self.held_entries(prev, entries);
         let last_index = prev.index + entries.len() as u64;
-        let mut truncate_from = None;
-        if is_active(Mutant::LateAppendTruncates) && skip == entries.len() && last_index >= self.commit_index {
-            truncate_from = self.make_room(last_index + 1);
-        }
-        if skip < entries.len() {
-            let first_new = prev.index + skip as u64 + 1;
+        let (first_new, new_entries) = (prev.index + skip as u64 + 1, &entries[skip..]);
+        if !new_entries.is_empty() {
             if first_new <= self.commit_index {
                 self.refused_conflicts += 1;
                 return AppendOutcome::Ignored;
@@ -60,25 +56,16 @@ impl RaftCore {
             if self.finds_loss(first_new) {
                 return AppendOutcome::Ignored; // as if lost: it comes again
             }
-            truncate_from = self.make_room(first_new);
-            for entry in &entries[skip..] {
-                self.log.push(*entry);
-            }
-            for (index, membership) in changes.iter().filter(|(index, _)| *index >= first_new) {
-                if is_active(Mutant::TruncatedMembersStay) {
-                    self.memberships.truncate(*index);
-                }
-                self.memberships.push(*index, membership.clone());
-            }
+        }
+        let truncate_from = rules::delete_conflicting_entries(self, first_new, new_entries);
+        for entry in new_entries {
+            self.log.push(*entry);
+        }
+        for (index, membership) in changes.iter().filter(|(index, _)| (first_new..=last_index).contains(index)) {
+            rules::adopt_membership(&mut self.memberships, *index, membership);
         }
         self.accept(from, last_index, leader_commit);
         AppendOutcome::Accepted { skip, truncate_from }
-    }
-
-    /// Whether the log continues from `prev`. Below the base it does, since that part is committed.
-    fn holds(&self, prev: EntryId) -> bool {
-        let any_term = is_active(Mutant::AppendWithoutPrevCheck) && prev.index <= self.log.last().index;
-        prev.index < self.log.base().index || self.log.contains(prev) || any_term
     }
 
     /// How many leading entries are in the log already.
@@ -92,15 +79,12 @@ impl RaftCore {
     }
 
     /// Drops the own entries from `index` on, if there are any.
-    fn make_room(&mut self, index: Index) -> Option<Index> {
+    pub(crate) fn make_room(&mut self, index: Index) -> Option<Index> {
         if index > self.log.last().index {
             return None;
         }
         assert!(index > self.commit_index, "committed entries are never truncated: {index}");
-        self.log.truncate(index);
-        if !is_active(Mutant::TruncatedMembersStay) {
-            self.memberships.truncate(index);
-        }
+        rules::truncate_log(&mut self.log, &mut self.memberships, index);
         self.durable_index = self.durable_index.min(index - 1);
         if self.outbox.noop.is_some_and(|noop| noop.index >= index) {
             self.outbox.noop = None; // it never reached the host
@@ -114,14 +98,10 @@ impl RaftCore {
         let RoleState::Follower(follower) = &mut self.role else { return };
         follower.match_index = follower.match_index.max(last_index).max(base);
         let match_index = follower.match_index;
-        let known = if is_active(Mutant::CommitBeyondMatch) { self.log.last().index } else { match_index };
-        self.commit_index = self.commit_index.max(leader_commit.min(known));
+        rules::commit_after_append(self, leader_commit, match_index);
         let term = self.hard_state.current_term;
-        let response = (from, Message::AppendEntriesResponse { term, result: AppendResult::Accepted { match_index } });
-        if is_active(Mutant::AppendBeforeFlush) {
-            return self.outbox.messages.push(response);
-        }
-        self.outbox.append_response = Some(response);
+        let response = Message::AppendEntriesResponse { term, result: AppendResult::Accepted { match_index } };
+        rules::acknowledge_after_flush(&mut self.outbox, from, response);
     }
 
     /// Refuses with a hint: the term in the way and where it starts (Raft 5.3, end).
@@ -137,27 +117,13 @@ impl RaftCore {
         self.send_append_refusal(from, result);
     }
 
-    /// Up to where a heartbeat of the leader commits this log. What a leader believes of it may be wrong: the disk may have
-    /// lost the log's end, and something else may stand there (cockroachdb #122690).
-    fn committed_by_heartbeat(&self, leader_commit: Index) -> Index {
-        let RoleState::Follower(follower) = &self.role else { return 0 };
-        if is_active(Mutant::HeartbeatCommitsAnything) {
-            return leader_commit.min(self.log.last().index);
-        }
-        // Only one leader makes entries of its term: who holds one holds all before it (Raft 5.3, log matching).
-        if self.log.term_at(leader_commit) == Some(self.hard_state.current_term) {
-            leader_commit
-        } else {
-            leader_commit.min(follower.match_index)
-        }
-    }
-
     pub(crate) fn step_heartbeat(
         &mut self,
         from: NodeId,
         term: Term,
         leader_commit: Index,
-        (read_sequence, sent_us): (u64, u64),
+        read_sequence: u64,
+        sent_us: u64,
     ) {
         let follows = self.follow(from, term);
         if let RoleState::Follower(follower) = &mut self.role
@@ -167,7 +133,7 @@ impl RaftCore {
             if self.finds_loss(self.log.last().index + 1) {
                 return;
             }
-            self.commit_index = self.commit_index.max(self.committed_by_heartbeat(leader_commit));
+            self.commit_index = self.commit_index.max(rules::committed_by_heartbeat(self, leader_commit));
         } else if term >= self.hard_state.current_term {
             return; // a second leader of this term cannot be
         }

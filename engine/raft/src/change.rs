@@ -18,13 +18,19 @@ use crate::{
     ids::{EntryId, NodeId},
     membership::Membership,
     message::EntryMeta,
-    mutants::{Mutant, is_active},
     progress::Progress,
     ready::ChangeError,
     role::RoleState,
+    rules,
 };
 
 impl RaftCore {
+    /// The members: the last configuration of the log, committed or not.
+    #[must_use]
+    pub fn membership(&self) -> &Membership {
+        rules::membership_in_force(self)
+    }
+
     /// Adds an entry of `length` bytes that brings `membership`, which is in force at once. The host appends its record
     /// right away.
     ///
@@ -39,7 +45,7 @@ impl RaftCore {
             return Err(ChangeError::NotLeader { leader: None });
         }
         let own_committed = self.commit_index >= leader.first_index_of_term;
-        let pending = self.memberships.last_index() > self.commit_index && !is_active(Mutant::SecondChange);
+        let pending = rules::change_is_pending(&self.memberships, self.commit_index);
         if noop_waits || !own_committed || pending {
             return Err(ChangeError::Pending);
         }
@@ -68,12 +74,8 @@ impl RaftCore {
     /// A leader replicates to exactly the other members.
     pub(crate) fn follow_membership(&mut self) {
         let (id, now, next_index) = (self.config.id, self.now, self.log.last().index);
+        let membership = self.membership().clone();
         let RoleState::Leader(leader) = &mut self.role else { return };
-        let membership = if is_active(Mutant::MembersWhenCommitted) {
-            self.memberships.at(self.commit_index)
-        } else {
-            self.memberships.current()
-        };
         leader.peers.retain(|peer| membership.contains(peer.id));
         for member in membership.members() {
             if member != id && leader.peers.iter().all(|peer| peer.id != member) {
@@ -92,7 +94,7 @@ impl RaftCore {
         let index = self.memberships.last_index();
         let RoleState::Leader(leader) = &mut self.role else { return };
         let due = self.memberships.current().is_joint()
-            && (index <= self.commit_index || is_active(Mutant::SecondChange))
+            && !rules::change_is_pending(&self.memberships, self.commit_index)
             && self.commit_index >= leader.first_index_of_term
             && leader.left_joint != index.max(1);
         if due {
@@ -103,8 +105,7 @@ impl RaftCore {
 
     /// A leader that is no voter of a committed configuration leads no longer (Raft 6).
     pub(crate) fn leave_if_removed(&mut self) {
-        let committed = self.memberships.last_index() <= self.commit_index;
-        if committed && !self.membership().is_voter(self.config.id) && !is_active(Mutant::RemovedLeaderCounts) {
+        if rules::leader_is_removed(self) {
             self.become_follower(self.hard_state.current_term, None);
         }
     }

@@ -19,8 +19,7 @@ use crate::{
     ids::{EntryId, Index, NodeId, Term},
     log::LogTerms,
     membership::{Membership, Memberships},
-    message::{AppendResult, EntryMeta, HardState, IncomingEntries, Message},
-    mutants::{Mutant, is_active},
+    message::{AppendResult, EntryMeta, HardState, IncomingEntries, Message, VoteRequest},
     prng::Prng,
     progress::{Heard, Progress},
     ready::{AppendOutcome, Loss, ProgressState, ProposeError, ReadReady, Ready, Role},
@@ -187,7 +186,9 @@ impl RaftCore {
         match message {
             Message::PreVote { term, last } => self.step_pre_vote(from, term, last),
             Message::PreVoteResponse { term, granted } => self.step_pre_vote_response(from, term, granted),
-            Message::RequestVote { term, last, forced } => self.step_request_vote(from, term, last, forced),
+            Message::RequestVote { term, last, forced } => {
+                self.step_request_vote(VoteRequest { candidate: from, term, last, forced })
+            }
             Message::RequestVoteResponse { term, granted } => self.step_vote_response(from, term, granted),
             Message::AppendEntries { term, prev, leader_commit, count } => {
                 if count == 0 {
@@ -197,7 +198,7 @@ impl RaftCore {
             }
             Message::AppendEntriesResponse { term, result } => self.step_append_response(from, term, result),
             Message::Heartbeat { term, leader_commit, read_sequence, sent_us } => {
-                self.step_heartbeat(from, term, leader_commit, (read_sequence, sent_us));
+                self.step_heartbeat(from, term, leader_commit, read_sequence, sent_us);
             }
             Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us } => {
                 self.step_heartbeat_response(from, term, read_sequence, Heard { sent_us, shield_us });
@@ -396,15 +397,6 @@ impl RaftCore {
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
-    }
-
-    /// The members: the last configuration of the log, committed or not.
-    #[must_use]
-    pub fn membership(&self) -> &Membership {
-        if is_active(Mutant::MembersWhenCommitted) {
-            return self.memberships.at(self.commit_index);
-        }
-        self.memberships.current()
     }
 
     /// All configurations of the log.

@@ -14,10 +14,10 @@ use crate::{
     core::{Outbox, RaftCore},
     ids::{Index, NodeId, Term},
     message::Message,
-    mutants::{Mutant, is_active},
     pace,
-    progress::{Heard, Progress},
+    progress::Heard,
     role::{Leader, RoleState},
+    rules,
 };
 
 /// Leaders with more other members do not doze.
@@ -110,19 +110,10 @@ impl RaftCore {
 
     /// A leader dozes when every member has everything and answered the last read round.
     fn leading(&self, leader: &Leader) -> Option<Leading> {
-        let Leader { peers, heartbeat_due, heartbeat_elapsed, reads, transfer, left_joint, .. } = leader;
-        let last_index = self.log.last().index;
-        let waits = *heartbeat_due || reads.open || !reads.waiting.is_empty() || transfer.is_some() || *left_joint > 0;
-        let has_all = |peer: &Progress| {
-            peer.match_index == last_index && peer.is_idle() && peer.read_sequence == reads.closed_sequence
-        };
-        if waits
-            || self.commit_index < last_index
-            || self.memberships.current().is_joint()
+        let Leader { peers, heartbeat_elapsed, reads, .. } = leader;
+        if !rules::leader_is_idle(self, leader)
             || *heartbeat_elapsed != self.heartbeat_phase()
             || peers.len() > DOZE_PEERS_MAX
-            || !peers.iter().all(has_all)
-            || is_active(Mutant::LeaseIgnoresPauses)
         {
             return None;
         }

@@ -18,12 +18,11 @@
 use crate::{
     core::{NOOP_LENGTH, RaftCore},
     ids::{EntryId, NodeId, Term},
-    membership::Membership,
-    message::{EntryMeta, HardState, Message},
-    mutants::{Mutant, is_active},
+    message::{EntryMeta, HardState, Message, VoteRequest},
     pace::Pace,
     progress::Progress,
-    role::{Follower, Leader, ReadRounds, RoleState, Tally},
+    role::{Follower, Leader, ReadRounds, RoleState, Tally, record_vote},
+    rules,
 };
 use alloc::{boxed::Box, vec::Vec};
 
@@ -79,7 +78,7 @@ impl RaftCore {
     pub(crate) fn may_campaign(&self) -> bool {
         let exhausted = self.hard_state.current_term >= Term::MAX - 1;
         !exhausted
-            && self.keeps_promises(self.log.last())
+            && rules::keeps_promises(self, self.log.last())
             && self.may_be_needed()
             && self.durable_hard_state == self.hard_state
     }
@@ -102,11 +101,7 @@ impl RaftCore {
         let last = self.log.last();
         let request = Message::RequestVote { term, last, forced };
         let requests = self.other_voters().into_iter().map(|peer| (peer, request));
-        if is_active(Mutant::OwnVoteBeforeFlush) {
-            self.outbox.messages.extend(requests);
-        } else {
-            self.outbox.after_flush.extend(requests);
-        }
+        rules::request_votes_after_flush(&mut self.outbox, requests);
     }
 
     pub(crate) fn become_leader(&mut self) {
@@ -169,8 +164,8 @@ impl RaftCore {
     pub(crate) fn step_pre_vote(&mut self, from: NodeId, term: Term, last: EntryId) {
         let current_term = self.hard_state.current_term;
         self.asked_for_vote |= !self.hears_leader();
-        let current = last >= self.log.last() || is_active(Mutant::VoteWithoutLogCheck);
-        let granted = term > current_term && current && self.keeps_promises(last) && !self.hears_leader();
+        let up_to_date = rules::log_is_up_to_date(last, self.log.last());
+        let granted = term > current_term && up_to_date && rules::keeps_promises(self, last) && !self.hears_leader();
         let term = if granted { term } else { current_term };
         self.send_once_term_is_durable(from, Message::PreVoteResponse { term, granted });
     }
@@ -189,31 +184,26 @@ impl RaftCore {
         }
     }
 
-    pub(crate) fn step_request_vote(&mut self, from: NodeId, term: Term, last: EntryId, forced: bool) {
+    pub(crate) fn step_request_vote(&mut self, request: VoteRequest) {
+        let VoteRequest { candidate, term, last, forced } = request;
         if term > self.hard_state.current_term {
             if self.hears_leader() && !forced {
                 return; // not even the term is taken over (thesis 4.2.3)
             }
             self.become_follower(term, None);
         }
-        let HardState { current_term, voted_for } = self.hard_state;
-        let free = voted_for == Some(from)
-            || (voted_for.is_none() && self.leader().is_none())
-            || (is_active(Mutant::SecondVote) && matches!(self.role, RoleState::Follower(_)));
-        let current = last >= self.log.last() || is_active(Mutant::VoteWithoutLogCheck);
-        let granted = term == current_term && free && current && self.keeps_promises(last);
+        let current_term = self.hard_state.current_term;
+        let free = rules::vote_is_free_for(self, candidate);
+        let up_to_date = rules::log_is_up_to_date(last, self.log.last());
+        let granted = term == current_term && free && up_to_date && rules::keeps_promises(self, last);
         if granted {
-            self.hard_state.voted_for = Some(from);
+            self.hard_state.voted_for = Some(candidate);
             if !matches!(self.role, RoleState::Follower(_)) {
                 self.role = RoleState::Follower(Follower::default());
             }
             self.reset_election_timer();
         }
-        let response = (from, Message::RequestVoteResponse { term: current_term, granted });
-        if is_active(Mutant::VoteBeforeFlush) || (is_active(Mutant::ForcedVoteBeforeFlush) && forced) {
-            return self.outbox.messages.push(response);
-        }
-        self.outbox.after_flush.push(response);
+        rules::answer_vote_after_flush(self, request, granted);
     }
 
     pub(crate) fn step_vote_response(&mut self, from: NodeId, term: Term, granted: bool) {
@@ -224,7 +214,7 @@ impl RaftCore {
         if let RoleState::Candidate(tally) = &mut self.role
             && term == current_term
         {
-            record_vote(tally, from, granted || is_active(Mutant::SeenVoteCounted));
+            rules::count_vote(tally, from, granted);
             self.count_votes();
         }
     }
@@ -233,17 +223,14 @@ impl RaftCore {
     pub(crate) fn count_votes(&mut self) {
         let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else { return };
         let voted = |node, answer| tally.contains(&(node, answer));
-        let mut won = self.membership().has_quorum(|node| voted(node, true));
-        if is_active(Mutant::JointVotesByOutgoing) && self.membership().is_joint() {
-            won = Membership::new(self.membership().outgoing().to_vec()).has_quorum(|node| voted(node, true));
-        }
+        let won = rules::election_is_won(self.membership(), |node| voted(node, true));
         let lost = !self.membership().has_quorum(|node| !voted(node, false));
         let is_candidate = matches!(self.role, RoleState::Candidate(_));
         if lost || (won && !is_candidate && self.hears_leader()) {
             self.become_follower(self.hard_state.current_term, None);
         } else if won && !is_candidate {
             self.become_candidate(false);
-        } else if won && (self.durable_hard_state == self.hard_state || is_active(Mutant::OwnVoteBeforeFlush)) {
+        } else if won && rules::own_vote_counts(self) {
             self.become_leader();
         }
     }
@@ -257,12 +244,5 @@ impl RaftCore {
         let mut voters = membership.members();
         voters.retain(|node| *node != id && membership.is_voter(*node));
         voters
-    }
-}
-
-/// The first answer of a voter stands.
-fn record_vote(tally: &mut Tally, from: NodeId, granted: bool) {
-    if tally.iter().all(|(node, _)| *node != from) {
-        tally.push((from, granted));
     }
 }

@@ -18,12 +18,7 @@
 //!
 //! Deliberately absent: clocks, and the decision whether leases may be used; `lease_drift_percent` 100 means never.
 
-use crate::{
-    core::RaftCore,
-    ids::NodeId,
-    mutants::{Mutant, is_active},
-    role::RoleState,
-};
+use crate::{core::RaftCore, ids::NodeId, role::RoleState, rules};
 
 impl RaftCore {
     /// The host's clock shows `now_us`: one that never goes back, that goes on in pauses, and is above 0. To be told
@@ -49,24 +44,22 @@ impl RaftCore {
     #[must_use]
     pub fn holds_lease_at(&self, now_us: u64) -> bool {
         let RoleState::Leader(leader) = &self.role else { return false };
-        let transfers = leader.transfer.is_some() || leader.timeout_now_sent;
-        if self.commit_index < leader.first_index_of_term || (transfers && !is_active(Mutant::LeaseKeptInTransfer)) {
+        if self.commit_index < leader.first_index_of_term || rules::transfer_ends_lease(leader) {
             return false;
         }
-        let (id, now_us) = (self.config.id, self.lease_clock_us(now_us));
-        let drift_percent = match self.config.lease_drift_percent {
-            100 => return false,
-            _ if is_active(Mutant::LeaseWithoutDrift) => 0,
-            percent => u64::from(percent),
-        };
+        let id = self.config.id;
+        let drift_percent = u64::from(self.config.lease_drift_percent);
+        if drift_percent == 100 {
+            return false;
+        }
         let end_us = |node: NodeId| match leader.peers.iter().find(|peer| peer.id == node) {
             _ if node == id => u64::MAX,
             Some(peer) if peer.heard.sent_us > 0 => {
-                peer.heard.sent_us.saturating_add(peer.heard.shield_us / 100 * (100 - drift_percent))
+                peer.heard.sent_us.saturating_add(rules::lease_duration_us(peer.heard.shield_us, drift_percent))
             }
             _ => 0,
         };
-        now_us < self.membership().quorum_value(end_us)
+        rules::quorum_grants_lease(self, now_us, end_us)
     }
 
     /// A leader led until this observed time at least: a quorum answered what it sent then. Everything committed before
@@ -81,14 +74,6 @@ impl RaftCore {
         };
         let until_us = self.membership().quorum_value(sent_us);
         (self.commit_index >= leader.first_index_of_term && until_us > 0).then_some(until_us)
-    }
-
-    /// The clock that leases are counted by, when the host's shows `now_us`.
-    pub(crate) fn lease_clock_us(&self, now_us: u64) -> u64 {
-        if is_active(Mutant::LeaseIgnoresPauses) {
-            return (self.now + 1) * self.config.tick_us;
-        }
-        now_us
     }
 
     /// What this node promises to whom it hears.

@@ -186,6 +186,8 @@ mod read_index;
 mod ready;
 mod replication;
 mod role;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 mod snapshot;
 mod thrift;
 mod transfer;

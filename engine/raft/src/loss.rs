@@ -24,7 +24,6 @@
 use crate::{
     core::RaftCore,
     ids::{EntryId, Index},
-    mutants::{Mutant, is_active},
     ready::Loss,
     role::{Follower, RoleState},
 };
@@ -50,13 +49,5 @@ impl RaftCore {
     #[must_use]
     pub fn lost(&self) -> Option<Loss> {
         self.lost
-    }
-
-    /// Whether a log that ends with `last` holds everything that was committed by what this replica ever acknowledged: an
-    /// entry that is committed has a place in the order of logs, and a log that is not below it holds it. Nobody else gets
-    /// its vote, this node included.
-    pub(crate) fn keeps_promises(&self, last: EntryId) -> bool {
-        let forgets = is_active(Mutant::LossForgotten) && self.lost.is_some();
-        last >= self.votes_from || forgets
     }
 }

@@ -210,3 +210,12 @@ impl fmt::Display for AppendResult {
         }
     }
 }
+
+/// A [`Message::RequestVote`] together with its sender.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct VoteRequest {
+    pub(crate) candidate: NodeId,
+    pub(crate) term: Term,
+    pub(crate) last: EntryId,
+    pub(crate) forced: bool,
+}

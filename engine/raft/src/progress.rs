@@ -25,7 +25,6 @@ use crate::{
     ids::{Index, NodeId, Term},
     log::LogTerms,
     message::{AppendResult, Message},
-    mutants::{Mutant, is_active},
     ready::ProgressState,
 };
 
@@ -269,24 +268,24 @@ impl Progress {
         &mut self,
         result: AppendResult,
         log: &LogTerms,
-        (now, leader_commit, next_round): (u64, Index, u64),
+        now: u64,
+        leader_commit: Index,
+        next_round: u64,
     ) -> Refused {
         let AppendResult::Rejected { prev_index, conflict_term, conflict_first_index, last_index } = result else {
             return Refused::Expected;
         };
+        debug_assert!(prev_index >= self.match_index, "the caller drops stale refusals");
         let is_late = match self.state {
             ProgressState::Probe => prev_index != self.next_index - 1,
             ProgressState::Replicate => prev_index >= self.next_index,
             ProgressState::Snapshot => true,
         };
-        if is_late || prev_index == 0 || prev_index < self.match_index {
+        if is_late || prev_index == 0 {
             return Refused::Expected;
         }
         let mut refused = Refused::Expected;
         if prev_index == self.match_index {
-            if is_active(Mutant::LossIgnored) {
-                return refused;
-            }
             let told = leader_commit.min(self.match_index);
             let knows = |doubt: Doubt| self.read_sequence >= doubt.round;
             match self.doubt {

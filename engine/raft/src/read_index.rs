@@ -14,9 +14,9 @@
 
 use crate::{
     core::RaftCore,
-    mutants::{Mutant, is_active},
     ready::{ReadContext, ReadError, ReadReady},
-    role::{Leader, ReadRound, RoleState},
+    role::{ReadRound, RoleState},
+    rules,
 };
 
 /// Rounds on the way at most.
@@ -30,7 +30,7 @@ impl RaftCore {
         let RoleState::Leader(leader) = &mut self.role else {
             return Err(ReadError::NotLeader { leader: self.leader() });
         };
-        if self.commit_index < leader.first_index_of_term && !is_active(Mutant::ReadBeforeOwnCommit) {
+        if !rules::may_serve_reads(leader, self.commit_index) {
             return Err(ReadError::NotReady);
         }
         leader.reads.open = true;
@@ -44,9 +44,7 @@ impl RaftCore {
             return;
         }
         leader.reads.open = false;
-        if !is_active(Mutant::ReadContextReused) || leader.reads.closed_sequence == 0 {
-            leader.reads.closed_sequence += 1;
-        }
+        leader.reads.closed_sequence = rules::next_read_round(leader.reads.closed_sequence);
         let round = ReadRound { sequence: leader.reads.closed_sequence, index: self.commit_index };
         leader.reads.waiting.push_back(round);
         leader.heartbeat_due = true;
@@ -60,16 +58,8 @@ impl RaftCore {
         if leader.reads.waiting.is_empty() {
             return;
         }
-        let Leader { peers, reads, .. } = &mut **leader;
-        let answered = |node| match peers.iter().find(|peer| peer.id == node) {
-            Some(peer) => peer.read_sequence,
-            None if node == id => reads.closed_sequence,
-            None => 0,
-        };
-        let mut confirmed = self.memberships.current().quorum_value(answered);
-        if is_active(Mutant::ReadWithoutQuorum) {
-            confirmed = reads.closed_sequence;
-        }
+        let confirmed = rules::confirmed_read_round(leader, id, self.memberships.current());
+        let reads = &mut leader.reads;
         while let Some(round) = reads.waiting.front().copied().filter(|round| round.sequence <= confirmed) {
             reads.waiting.pop_front();
             let context = ReadContext { term, sequence: round.sequence };

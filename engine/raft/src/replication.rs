@@ -10,14 +10,13 @@
 
 use crate::{
     core::RaftCore,
-    ids::{Index, NodeId, Term},
+    ids::{NodeId, Term},
     message::{AppendResult, Message},
-    mutants::{Mutant, is_active},
     progress::{Heard, Outlook, Refused},
     ready::Loss,
     role::RoleState,
+    rules,
 };
-use alloc::vec::Vec;
 
 impl RaftCore {
     /// The host could not deliver to `peer`, or no longer has the bytes: start over from what it acknowledged, once it
@@ -60,7 +59,7 @@ impl RaftCore {
 
     /// Heartbeats that are due, and whatever the windows of the followers take.
     pub(crate) fn send_to_peers(&mut self) {
-        let (term, clock_us) = (self.hard_state.current_term, self.lease_clock_us(self.observed_us));
+        let (term, clock_us) = (self.hard_state.current_term, rules::lease_clock_us(self));
         let phase = self.heartbeat_phase();
         let RoleState::Leader(leader) = &mut self.role else { return };
         let messages = &mut self.outbox.messages;
@@ -109,9 +108,10 @@ impl RaftCore {
             AppendResult::Rejected { last_index, .. } if last_index < peer.match_index && is_learner => {
                 peer.begins_anew(last_index, now);
             }
+            AppendResult::Rejected { prev_index, .. } if rules::refusal_is_stale(prev_index, peer.match_index) => {}
             AppendResult::Rejected { last_index, .. } => {
                 let next_round = leader.reads.closed_sequence + 1;
-                match peer.rejected(result, &self.log, (now, self.commit_index, next_round)) {
+                match peer.rejected(result, &self.log, now, self.commit_index, next_round) {
                     Refused::Expected => {}
                     Refused::Doubted => leader.reads.open = true,
                     Refused::Lost(last) => {
@@ -126,64 +126,37 @@ impl RaftCore {
         if term > self.hard_state.current_term {
             return self.become_follower(term, None);
         }
-        let (now, clock_us) = (self.now, self.lease_clock_us(self.observed_us));
+        let (now, clock_us) = (self.now, rules::lease_clock_us(self));
         let RoleState::Leader(leader) = &mut self.role else { return };
         let Some(peer) = leader.peers.iter_mut().find(|peer| peer.id == from) else { return };
         if term < self.hard_state.current_term {
             return;
         }
-        let any_round = is_active(Mutant::AnswerConfirmsAnyRound);
-        let read_sequence = if any_round { leader.reads.closed_sequence } else { read_sequence };
         peer.heard_tick = now;
         peer.answered_heartbeat(now);
         if heard.sent_us > peer.heard.sent_us && heard.sent_us <= clock_us {
             peer.heard = heard;
         }
-        if read_sequence > peer.read_sequence && read_sequence <= leader.reads.closed_sequence {
-            peer.read_sequence = read_sequence;
+        if let Some(round) = rules::answered_read_round(read_sequence, leader.reads.closed_sequence)
+            && round > peer.read_sequence
+        {
+            peer.read_sequence = round;
             self.confirm_reads();
         }
     }
 
     /// Commits what a quorum holds, if it is of the current term (Raft 5.3, 5.4.2).
     pub(crate) fn advance_commit(&mut self) {
-        let (id, mut durable_index) = (self.config.id, self.durable_index);
-        if is_active(Mutant::OwnEntryBeforeFlush) {
-            durable_index = self.log.last().index;
-        }
+        let (id, own_match_index) = (self.config.id, rules::own_match_index(self));
         let RoleState::Leader(leader) = &self.role else { return };
         let match_index = |node| match leader.peers.iter().find(|peer| peer.id == node) {
             Some(peer) => peer.counted(self.commit_index),
-            None if node == id => durable_index,
+            None if node == id => own_match_index,
             None => 0,
         };
-        let index: Index = self.counted(match_index);
-        let own_term = index >= leader.first_index_of_term || is_active(Mutant::CommitOlderTerm);
-        if index > self.commit_index && own_term {
-            self.commit_index = index;
-            if is_active(Mutant::MembersWhenCommitted) {
-                self.follow_membership();
-            }
-            self.leave_if_removed();
+        let index = rules::quorum_index(self, match_index);
+        if index > self.commit_index && rules::may_commit_by_counting(leader, index) {
+            rules::commit_as_leader(self, index);
         }
-    }
-
-    /// The highest index that a quorum has reached.
-    fn counted(&self, match_index: impl Fn(NodeId) -> Index) -> Index {
-        let membership = self.membership();
-        if is_active(Mutant::JointByIncoming) {
-            return membership.leave_joint().quorum_value(match_index);
-        }
-        if is_active(Mutant::LearnerCounts) {
-            let mut reached: Vec<Index> = membership.members().into_iter().map(match_index).collect();
-            reached.sort_unstable_by(|left, right| right.cmp(left));
-            return reached[membership.voters().len() / 2];
-        }
-        if is_active(Mutant::RemovedLeaderCounts) && !membership.is_voter(self.config.id) {
-            let stand_in = membership.voters().first().copied();
-            return membership
-                .quorum_value(|node| match_index(if Some(node) == stand_in { self.config.id } else { node }));
-        }
-        membership.quorum_value(match_index)
     }
 }

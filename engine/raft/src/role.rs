@@ -37,6 +37,13 @@ pub(crate) struct Follower {
 /// Votes by voter.
 pub(crate) type Tally = Vec<(NodeId, bool)>;
 
+/// The first answer of a voter stands.
+pub(crate) fn record_vote(tally: &mut Tally, from: NodeId, granted: bool) {
+    if tally.iter().all(|(node, _)| *node != from) {
+        tally.push((from, granted));
+    }
+}
+
 /// State of a leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {

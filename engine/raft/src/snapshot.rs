@@ -16,11 +16,10 @@
 use crate::{
     core::RaftCore,
     ids::{EntryId, Index, NodeId, Term},
-    log::LogTerms,
-    membership::{Membership, Memberships},
-    mutants::{Mutant, is_active},
+    membership::Membership,
     ready::InstallOutcome,
     role::RoleState,
+    rules,
 };
 
 impl RaftCore {
@@ -113,10 +112,7 @@ impl RaftCore {
         }
         if !held {
             self.step_down(); // a candidate stood with another log, and perhaps has no vote by this one
-            self.log = LogTerms::after(last);
-            let brought =
-                if is_active(Mutant::SnapshotMembersIgnored) { self.membership().clone() } else { membership };
-            self.memberships = Memberships::new(brought);
+            rules::replace_log_by_snapshot(self, last, membership);
             self.durable_index = last.index;
             self.commit_index = last.index;
             self.outbox.begin_at(last.index);

@@ -15,13 +15,7 @@
 //!
 //! Deliberately absent: when this is worth while, how long a turn lasts, and when a quorum is late. The host decides these.
 
-use crate::{
-    core::RaftCore,
-    mutants::{Mutant, is_active},
-    progress::Progress,
-    ready::ProgressState,
-    role::RoleState,
-};
+use crate::{core::RaftCore, progress::Progress, ready::ProgressState, role::RoleState, rules};
 
 impl RaftCore {
     /// What was proposed since the last [`RaftCore::ready`] goes to no more members than a commit needs: to those that have
@@ -69,12 +63,9 @@ impl RaftCore {
 
     /// Who was left out for a whole tick is so no longer.
     pub(crate) fn tick_left_out(&mut self) {
-        if is_active(Mutant::LeftOutForEver) {
-            return;
-        }
         let RoleState::Leader(leader) = &mut self.role else { return };
         for peer in &mut leader.peers {
-            peer.waits_since.take_if(|since| *since + 1 < self.now);
+            peer.waits_since.take_if(|since| rules::deferred_entries_are_due(*since, self.now));
         }
     }
 }

@@ -18,9 +18,9 @@ use crate::{
     core::RaftCore,
     ids::{NodeId, Term},
     message::Message,
-    mutants::{Mutant, is_active},
     ready::TransferError,
     role::{RoleState, Transfer},
+    rules,
 };
 
 impl RaftCore {
@@ -101,11 +101,7 @@ impl RaftCore {
     pub(crate) fn step_timeout_now(&mut self, from: NodeId, term: Term) {
         let follows = matches!(self.role, RoleState::Follower(_)) && self.leader() == Some(from);
         if term == self.hard_state.current_term && follows && self.may_campaign() {
-            self.become_candidate(true);
-            if is_active(Mutant::TimeoutNowAppoints) {
-                return self.become_leader();
-            }
-            self.count_votes();
+            rules::campaign_for_transfer(self);
         }
     }
 }

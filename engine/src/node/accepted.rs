@@ -22,7 +22,6 @@ use ringraft_net::redis;
 use ringraft_net::tls::{Proven, TokenError};
 use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
 use ringraft_raft::NodeId;
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_wal::Disk;
 
 use super::guests::{HANDSHAKES_MAX, Part};
@@ -428,7 +427,7 @@ fn may_answer(board: &mut NodeBoard, node: u64, said: Introduction) -> bool {
     if board.topology().node(NodeId(node)).is_none() {
         return true; // it may be a member that this node has not heard of
     }
-    board.introductions_mut().meet(node, said) || is_active(Mutant::WipedFounderLetIn)
+    board.introductions_mut().meet(node, said)
 }
 
 fn too_many_clients() -> String {

@@ -19,7 +19,7 @@
 
 mod trial;
 
-use ringraft_raft::mutants::{Mutant, is_active};
+use crate::rules;
 
 use self::trial::Trial;
 use super::settings::LargeRound;
@@ -233,20 +233,13 @@ impl Rounds {
         if !can_flush || open.queued == 0 {
             return false;
         }
-        if now_us > self.began_us + FORGET_US && !is_active(Mutant::HeldForEver) {
+        if rules::stream_has_ended(now_us, self.began_us, FORGET_US) {
             (self.most_open, self.most_since) = ([0; ROUNDS], open.queued + open.proposed);
         }
         let is_full = open.queued >= FULL_REQUESTS || open.queued_bytes >= FULL_BYTES;
         let expects_more = !is_full && self.expects_more_than(open.queued);
-        if expects_more {
-            let until_us = self.began_us + self.gap_us();
-            if is_active(Mutant::HeldForEver) {
-                return false;
-            }
-            if now_us < until_us {
-                self.held_until_us = Some(until_us);
-                return false;
-            }
+        if expects_more && rules::hold_requests(now_us, self.began_us + self.gap_us(), &mut self.held_until_us) {
+            return false;
         }
         self.timely = if expects_more { TIMELY_MAX.min(self.timely + 1) } else { self.timely.saturating_sub(UNTIMELY) };
         self.began_us = now_us;

@@ -16,11 +16,11 @@ use ringraft_net::wire::{
     self, AdminRefusal, AdminReply, AdminRequest, ArchivedRequest, Consistency, OperationRef, Outcome, OutcomeRef,
     Position, RequestClass,
 };
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use super::control::Change;
+use super::rules;
 use super::{Shard, ShardSettings};
 use crate::group::Group;
 use crate::group::requests::Proposal;
@@ -89,8 +89,8 @@ impl<D: Disk> Shard<D> {
         let waiting = replica.waiting();
         self.io.metrics.waiting.observe(waiting as u64 + 1);
         let is_command = class == RequestClass::Write && request.has_commands();
-        let is_full = waiting >= self.settings.live.proposals_max || is_command && replica.has_costly_work();
-        if is_full && !is_active(Mutant::QueueUnbounded) {
+        let adds_to_costly_work = is_command && replica.has_costly_work();
+        if rules::is_overloaded(waiting, self.settings.live.proposals_max, adds_to_costly_work) {
             self.io.counters.overloaded += 1;
             return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
         }

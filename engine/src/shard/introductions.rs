@@ -17,11 +17,13 @@
 //! Not covered: such a node while nobody who knows it runs (it ends when one of them comes back, but what it
 //! acknowledged until then is lost), and nodes that speak version 3 of the protocol.
 
+#[cfg_attr(feature = "mutants", path = "introductions/planted.rs")]
+mod rules;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ringraft_net::wire::Introduction;
-use ringraft_raft::mutants::{Mutant, is_active};
 
 use crate::topology::Topology;
 
@@ -83,19 +85,13 @@ impl Introductions {
     /// Node and instance of everybody who is known. Who was met counts more than what an operator told the topology.
     #[must_use]
     pub fn instances(&self, topology: &Topology) -> Vec<(u64, u64)> {
-        if is_active(Mutant::WipedFounderLetIn) {
-            return Vec::new();
-        }
-        let told = topology.nodes().iter().filter(|node| node.instance != 0).map(|node| (node.id.0, node.instance));
-        let mut known: BTreeMap<u64, u64> = told.collect();
-        known.extend(self.met.iter().map(|(node, met)| (*node, met.instance)));
-        known.into_iter().collect()
+        rules::expected_instances(self, topology)
     }
 
     /// See [`Kept::knows_all`].
     #[must_use]
     pub fn knows_all(&self) -> bool {
-        self.knows_all || is_active(Mutant::WipedFounderLetIn)
+        rules::unknown_nodes_are_new(self)
     }
 
     /// A member introduced itself. `true`: it may be answered; `false`: not before its instance is durable, or not at all.
@@ -106,7 +102,7 @@ impl Introductions {
             None if self.joined && said.newcomer => return true,
             None => *Arc::make_mut(&mut self.met).entry(node).or_insert(Met { instance, kept: false }),
         };
-        met.instance == instance && (met.kept || !said.newcomer)
+        rules::may_answer(met, said)
     }
 
     /// The instance that a node was met with, if it is not this one.

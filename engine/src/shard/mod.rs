@@ -21,6 +21,8 @@ mod metrics;
 mod redis;
 pub mod replicas;
 pub mod restore;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 mod settings;
 pub mod status;
 pub(crate) mod unpin;
@@ -34,7 +36,6 @@ use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::limits::Limits;
 use ringraft_net::redis::Arguments;
 use ringraft_net::wire::{self, PeerBody, PeerMessage};
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{GroupId, Message, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, Wal};
 
@@ -213,8 +214,7 @@ impl<D: Disk> Shard<D> {
             self.read_progress_tick = self.ticks;
         }
         let waited = self.ticks - self.flush_progress_tick.min(self.read_progress_tick);
-        let stalled =
-            waited >= u64::from(self.settings.live.disk_stall_ticks) && !is_active(Mutant::StalledLeaderStays);
+        let stalled = rules::disk_is_stalled(waited, self.settings.live.disk_stall_ticks);
         if stalled && !self.stalled {
             self.io.counters.disk_stalls += 1;
             let io = &mut self.io;

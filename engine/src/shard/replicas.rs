@@ -9,12 +9,12 @@
 //! votes for nobody who lacks what it may have acknowledged; terms and votes outlive it.
 //! It does not decide who ought to be where.
 
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::{Beginning, Disk, RecoveredGroup, SnapshotName, WalError};
 
 use super::Shard;
 use super::restore::{floor, make_group};
+use super::rules;
 use crate::group::Group;
 use crate::group::membership::plan::Target;
 use crate::group::snapshots::Snapshots;
@@ -141,14 +141,11 @@ impl<D: Disk> Shard<D> {
     pub fn drop_replica(&mut self, group: u32, proof: EntryId) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         let replica = self.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
-        if replica.is_in_use() && !is_active(Mutant::DroppedWithoutProof) {
+        if !rules::may_drop(replica) {
             return Err(ReplicaError::InUse(group));
         }
         let last = replica.last();
-        if last > proof {
-            return Err(ReplicaError::Needed { group, last, proof });
-        }
-        let proof = if is_active(Mutant::DroppedWithoutProof) { last } else { proof };
+        let proof = rules::vote_floor_after_drop(last, proof).ok_or(ReplicaError::Needed { group, last, proof })?;
         let proof = proof.max(floor(self.io.wal.beginning(group)));
         let sequence =
             self.begin_anew(group, Beginning { held: false, term: proof.term, index: proof.index, is_first: false })?;

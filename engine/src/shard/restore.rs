@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{
     ConfigError, EntryId, EntryMeta, GroupId, HardState, Index, LogTerms, Membership, Memberships, NodeId, RaftCore,
     Term,
@@ -13,6 +12,7 @@ use ringraft_raft::{
 use ringraft_wal::{Beginning, Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal, record};
 
 use super::groups::Groups;
+use super::rules;
 use super::{ConfigurationError, Shard, ShardSettings};
 use crate::group::membership::encode::{self, membership_of};
 use crate::group::snapshots::Snapshots;
@@ -109,9 +109,7 @@ pub(super) fn make_group(
     }
     let hard_state = hard_state(found, log.last().term);
     let mut core = RaftCore::new(settings.core(group).validate()?, memberships, hard_state, log);
-    if !is_active(Mutant::ForgetfulVotes) {
-        core.withhold_votes_until(floor(found.beginning));
-    }
+    rules::restore_vote_floor(&mut core, floor(found.beginning));
     if hard_state.current_term > 0 {
         core.restarted();
     }
@@ -134,10 +132,7 @@ pub(crate) fn first_members(initial: Option<&Membership>, found: &RecoveredGroup
 /// The recovered hard state; a log may reach into a newer term than it when the crash came between the two records of
 /// one turn, the term then counts and no vote of it was given away.
 fn hard_state(found: &RecoveredGroup, last_term: Term) -> HardState {
-    let stored = found.hard_state.map_or_else(HardState::default, |stored| HardState {
-        current_term: stored.current_term,
-        voted_for: stored.voted_for.map(NodeId).filter(|_| !is_active(Mutant::VoteNotKept)),
-    });
+    let stored = found.hard_state.map_or_else(HardState::default, rules::restore_hard_state);
     if last_term > stored.current_term {
         return HardState { current_term: last_term, voted_for: None };
     }

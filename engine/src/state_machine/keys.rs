@@ -7,7 +7,7 @@ use ringraft_raft::EntryId;
 
 use super::digest::combine;
 use super::records::{self, Bounds, Record, RecordError, Splitter};
-use super::snapshot::SnapshotHead;
+use super::snapshot_head::SnapshotHead;
 use super::store::{Content, record_hash};
 use crate::limits::Limits;
 

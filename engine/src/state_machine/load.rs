@@ -4,14 +4,13 @@
 //! buffers is at most one record; the state that comes out has the counts and the hash of the head, or there is none.
 //! It knows nothing of files and chunks; `crate::snapshot` does.
 
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_raft::{EntryId, GroupId};
+use ringraft_raft::GroupId;
 
 use super::load_error::{LoadError, LoadProblem};
 use super::records::{self, Bounds, Record, Splitter};
 use super::session::SessionsLoader;
 use super::store::{Content, Store};
-use super::{SnapshotHead, StateMachine};
+use super::{SnapshotHead, StateMachine, rules};
 use crate::limits::Limits;
 
 /// Indexes are below, see `session`.
@@ -104,24 +103,9 @@ impl StateLoader {
         if sessions.answers_left() > 0 {
             return Err(error(LoadProblem::MissingAnswers { left: sessions.answers_left() }));
         }
-        let mut sessions = sessions.finish().map_err(error)?;
-        let unchecked = is_active(Mutant::SessionsNotInSnapshot) || is_active(Mutant::SnapshotWithoutPreImages);
-        if is_active(Mutant::SessionsNotInSnapshot) {
-            sessions = StateMachine::new(group, limits).sessions;
-        }
-        let last_applied: EntryId = head.last;
-        let machine = StateMachine { last_applied, store, sessions, ..StateMachine::new(group, limits) };
-        if unchecked {
-            return Ok(machine);
-        }
-        let found = machine.snapshot_head();
-        let counts = [("keys", found.key_count, head.key_count), ("sessions", found.session_count, head.session_count)];
-        if let Some(&(what, found, expected)) = counts.iter().find(|(_, found, expected)| found != expected) {
-            return Err(error(LoadProblem::Count { what, found, expected }));
-        }
-        if found.state_hash != head.state_hash {
-            return Err(error(LoadProblem::Hash { found: found.state_hash, expected: head.state_hash }));
-        }
+        let sessions = sessions.finish().map_err(error)?;
+        let machine = rules::restore_state(StateMachine::new(group, limits), head.last, store, sessions);
+        rules::check_loaded_state(&machine, &head).map_err(error)?;
         Ok(machine)
     }
 }

@@ -13,6 +13,7 @@
 //!                                                                        '---> reply(position, outcome) borrowing both
 //! ```
 
+mod ahead;
 mod commands;
 mod copying;
 mod digest;
@@ -21,8 +22,11 @@ mod load;
 mod load_error;
 mod recent;
 mod records;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 mod session;
 mod snapshot;
+mod snapshot_head;
 mod store;
 mod transaction;
 mod trial;
@@ -30,9 +34,9 @@ mod trial;
 use ringraft_net::limits::Limits as WireLimits;
 use ringraft_net::wire::items::ItemRef;
 use ringraft_net::wire::{self, ArchivedRequest, OperationRef, OperationResultRef, OutcomeRef, Position, RequestClass};
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{EntryId, GroupId, Index, Term};
 
+use self::ahead::Ahead;
 use self::commands::{Keyspace, View};
 pub use self::digest::StateDigest;
 pub use self::keys::{KeyReader, KeyRecord, KeysDigest};
@@ -41,12 +45,13 @@ pub use self::load_error::{LoadError, LoadProblem};
 pub(crate) use self::recent::{Cursor, PortionBounds, Recent};
 pub use self::records::RecordError;
 use self::session::{Begun, Place, Sessions};
-pub use self::snapshot::{SnapshotHead, SnapshotRuns};
-use self::store::{AHEAD, Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
+pub use self::snapshot::SnapshotRuns;
+pub use self::snapshot_head::SnapshotHead;
+use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::trial::Trial;
 use crate::limits::Limits;
 use crate::opening::session_salt;
-use crate::payload::{self, PayloadError, Requests};
+use crate::payload::PayloadError;
 
 /// Keys with this beginning are the cluster's own: clients may read and not write them.
 pub const RESERVED: &[u8] = b"\0ringraft/";
@@ -233,7 +238,7 @@ impl StateMachine {
         Ok(())
     }
 
-    /// Moves past an entry without applying it: the bug of [`Mutant::AppliedAheadOfData`].
+    /// Moves past an entry without applying it: the bug of the mutant `applied-ahead-of-data`.
     pub(crate) fn pass_over(&mut self, index: Index) {
         self.last_applied.index = index;
     }
@@ -265,10 +270,9 @@ impl StateMachine {
             Ok(RequestClass::Read | RequestClass::Write) => {}
             Err(error) => return reply(at, OutcomeRef::BadRequest { message: &error.to_string() }),
         }
-        let client = request.client.to_native();
-        if client == 0 || is_active(Mutant::RetryAppliedTwice) {
+        let Some(client) = rules::session_of(request) else {
             return self.execute(place, request, |_, outcome| reply(at, outcome));
-        }
+        };
         let (sequence, acknowledged) = (request.sequence.to_native(), request.acknowledged.to_native());
         match self.sessions.begin(client, sequence, acknowledged, place) {
             Begun::Fresh(handle) => self.execute(place, request, |sessions, outcome| {
@@ -538,56 +542,6 @@ fn note_change(
         _ => return,
     };
     recent.note(&ItemRef { key, value, version });
-}
-
-/// Requests of an entry, viewed a few at a time before they are applied, so that their keys are fetched together. Each is handed
-/// out once, in its order; what is behind the first that cannot be understood is not.
-struct Ahead<'a> {
-    rest: Requests<'a>,
-    views: [Option<&'a ArchivedRequest>; AHEAD],
-    /// Position of the first of `views` in the entry.
-    first: u32,
-    count: u32,
-    failed: Option<ApplyError>,
-}
-
-impl<'a> Ahead<'a> {
-    fn of(payload: &'a [u8]) -> Self {
-        Self { rest: payload::requests(payload), views: [None; AHEAD], first: 0, count: 0, failed: None }
-    }
-
-    /// Views the next requests. `false`: there are none, and [`Ahead::end`] says why.
-    #[inline]
-    fn advance(&mut self) -> bool {
-        self.first += self.count;
-        self.count = 0;
-        while (self.count as usize) < AHEAD && self.failed.is_none() {
-            let Some(archive) = self.rest.next() else { break };
-            let position = self.first + self.count;
-            match archive.map(wire::view_request) {
-                Ok(Ok(request)) => {
-                    self.views[self.count as usize] = Some(request);
-                    self.count += 1;
-                }
-                Ok(Err(error)) => self.failed = Some(ApplyError::Request { position, error }),
-                Err(error) => self.failed = Some(ApplyError::Payload(error)),
-            }
-        }
-        self.count > 0
-    }
-
-    /// What was viewed, with the positions in the entry.
-    #[inline]
-    fn requests(&self) -> impl ExactSizeIterator<Item = (u32, &'a ArchivedRequest)> {
-        (self.first..self.first + self.count)
-            .zip(self.views)
-            .map(|(position, view)| (position, view.expect("what is counted was viewed")))
-    }
-
-    /// Whether the whole entry was understood.
-    fn end(self) -> Result<(), ApplyError> {
-        self.failed.map_or(Ok(()), Err)
-    }
 }
 
 #[cfg(test)]

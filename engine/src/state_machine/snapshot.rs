@@ -12,23 +12,7 @@
 //!                      as of here ^
 //! ```
 
-use ringraft_raft::EntryId;
-use ringraft_raft::mutants::{Mutant, is_active};
-
-use super::StateMachine;
-
-/// What a snapshot is of; the loaded state must be the same.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SnapshotHead {
-    /// The last entry that was applied.
-    pub last: EntryId,
-    /// The state's hash after it, see [`super::StateDigest`].
-    pub state_hash: u64,
-    /// Live keys.
-    pub key_count: u64,
-    /// Open sessions.
-    pub session_count: u64,
-}
+use super::{SnapshotHead, StateMachine, rules};
 
 /// A snapshot cannot begin, since another one is not finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -65,11 +49,7 @@ impl StateMachine {
         }
         self.sessions.begin_copy();
         self.store.begin_copy();
-        let mut head = self.snapshot_head();
-        if is_active(Mutant::SnapshotOneAhead) {
-            head.last.index += 1;
-        }
-        Ok(head)
+        Ok(rules::head_of_new_snapshot(self))
     }
 
     /// A snapshot has begun and its last slice was not taken.

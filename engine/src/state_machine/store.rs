@@ -21,6 +21,8 @@ mod content;
 mod copy;
 mod expiry;
 mod order;
+#[cfg_attr(feature = "mutants", path = "store/planted.rs")]
+mod rules;
 mod scan;
 mod table;
 mod work;

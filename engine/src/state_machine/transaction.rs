@@ -10,9 +10,9 @@
 //! `ComparedVersion` with the version, and `NotApplied` at all others.
 
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
-use ringraft_raft::mutants::{Mutant, is_active};
 
 use super::commands::{self, Keyspace, Once, View};
+use super::rules;
 use super::store::{Item, Store};
 
 /// Why a request of several operations had no effect and has no results.
@@ -158,9 +158,7 @@ pub(super) fn carry_out(keys: &mut Keyspace<'_>, request: &ArchivedRequest) -> V
     let count = request.operations().len();
     let mut results = Vec::with_capacity(count);
     let once = Once::of(request);
-    if !is_active(Mutant::NamedDoneAgain)
-        && let Some(answer) = once.as_ref().and_then(|once| once.first_answer(keys))
-    {
+    if let Some(answer) = rules::answer_of_repeated_write(once.as_ref(), keys) {
         results.resize(count - 1, OperationResult::NotApplied);
         results.push(OperationResult::Reply(answer));
         return results;

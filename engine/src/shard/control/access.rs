@@ -17,11 +17,11 @@ use ringraft_access::{Access, ClusterRight, Denied, Document, changes};
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::GroupId;
-use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_wal::Disk;
 
 use super::super::Shard;
 use super::super::board::NodeBoard;
+use super::super::rules;
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Requester};
 use crate::state_machine::ACCESS_KEY;
@@ -109,10 +109,7 @@ impl<D: Disk> Shard<D> {
             return;
         }
         let access = Arc::clone(board.access());
-        if !is_active(Mutant::RightsOfTheBeginning) {
-            let dismissed = self.io.clients.look_up(&access);
-            self.control.users.dismissed.extend(dismissed);
-        }
+        self.control.users.dismissed.extend(rules::reauthorize_clients(&mut self.io.clients, &access));
         self.control.users.access = access;
         let denied: Vec<GroupId> =
             self.groups.iter().filter(|group| group.has_denied_watch(&self.io.clients)).map(Group::id).collect();

@@ -20,14 +20,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ringraft_net::wire;
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_raft::{EntryId, GroupId, NodeId};
+use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use self::access::Users;
 use self::gossip::Gossip;
 use self::lead::Lead;
 use super::board::{KnownGroups, NodeBoard, Protection, Services};
+use super::rules;
 use super::{Shard, ShardSettings, Target};
 use crate::group::Group;
 use crate::ports::fatal::Fatal;
@@ -248,13 +248,9 @@ impl<D: Disk> Shard<D> {
     }
 
     fn drop_if_proved(&mut self, group: GroupId) {
-        if is_active(Mutant::DroppedWithoutProof) {
-            let _ = self.drop_replica(group.0, EntryId { term: u64::MAX, index: u64::MAX });
-            return;
-        }
         // Another node's word: what this one said of itself when it led may be old.
         let known = self.control.known.get(&group.0).filter(|known| known.leader != self.settings.node);
-        if let Some(proof) = known.and_then(|known| known.view.excludes(self.settings.node)) {
+        if let Some(proof) = rules::proof_of_removal(known.map(|known| &known.view), self.settings.node) {
             // Refused while its leader speaks to it, or when it holds more than was proved.
             let _ = self.drop_replica(group.0, proof);
         }

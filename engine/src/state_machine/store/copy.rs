@@ -7,10 +7,9 @@
 //! of the table until nothing is left, and marked items are passed over.
 //! A slice visits a bounded number of places.
 
-use super::{Content, Item, Store};
+use super::{Content, Item, Store, rules};
 use crate::state_machine::copying::Copying;
 use crate::state_machine::records;
-use ringraft_raft::mutants::{Mutant, is_active};
 
 /// Buckets that one slice visits at most, so that a sparse table does not hold up the shard.
 const BUCKETS_MAX: usize = 8_192;
@@ -21,10 +20,7 @@ pub(super) fn keep(copying: &mut Copying, item: &mut Item) {
     if item.copied_in != copying.epoch {
         item.copied_in = copying.epoch;
         copying.left -= 1;
-        if is_active(Mutant::SnapshotWithoutPreImages) {
-            return;
-        }
-        records::append_key(&mut copying.pending, item.key(), item.content(), item.version);
+        rules::keep_pre_image(copying, item);
     }
 }
 
@@ -33,9 +29,7 @@ impl Store {
     pub(in super::super) fn begin_copy(&mut self) {
         self.epoch = self.epoch.wrapping_add(1);
         let mut copying = Copying::new(self.epoch, self.table.len());
-        if self.now_ms > 0 && !is_active(Mutant::TimeNotInSnapshot) {
-            records::append_clock(&mut copying.pending, self.now_ms);
-        }
+        rules::record_time(&mut copying, self.now_ms);
         self.copying = Some(copying);
     }
 

@@ -1,0 +1,52 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_access::Access;
+use ringraft_mutants::{Mutant, is_active};
+use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
+
+use crate::group::Group;
+use crate::ports::clients::{Clients, ConnectionId};
+use crate::ports::views::MembershipView;
+
+pub(crate) fn is_overloaded(waiting: usize, waiting_max: usize, adds_to_costly_work: bool) -> bool {
+    !is_active(Mutant::QueueUnbounded) && sound::is_overloaded(waiting, waiting_max, adds_to_costly_work)
+}
+
+pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> bool {
+    !is_active(Mutant::StalledLeaderStays) && sound::disk_is_stalled(ticks_without_progress, stall_ticks)
+}
+
+pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec<(ConnectionId, String)> {
+    if is_active(Mutant::RightsOfTheBeginning) { Vec::new() } else { sound::reauthorize_clients(clients, access) }
+}
+
+pub(crate) fn restore_hard_state(stored: ringraft_wal::HardState) -> HardState {
+    let state = sound::restore_hard_state(stored);
+    if is_active(Mutant::VoteNotKept) { HardState { voted_for: None, ..state } } else { state }
+}
+
+pub(crate) fn restore_vote_floor(core: &mut RaftCore, floor: EntryId) {
+    if !is_active(Mutant::ForgetfulVotes) {
+        sound::restore_vote_floor(core, floor);
+    }
+}
+
+pub(crate) fn proof_of_removal(leader_view: Option<&MembershipView>, node: NodeId) -> Option<EntryId> {
+    if is_active(Mutant::DroppedWithoutProof) {
+        Some(EntryId { term: u64::MAX, index: u64::MAX })
+    } else {
+        sound::proof_of_removal(leader_view, node)
+    }
+}
+
+pub(crate) fn may_drop(replica: &Group) -> bool {
+    is_active(Mutant::DroppedWithoutProof) || sound::may_drop(replica)
+}
+
+pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<EntryId> {
+    sound::vote_floor_after_drop(last, proof)
+        .map(|floor| if is_active(Mutant::DroppedWithoutProof) { last } else { floor })
+}

@@ -1,0 +1,59 @@
+//! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
+
+use ringraft_access::Access;
+use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
+
+use crate::group::Group;
+use crate::ports::clients::{Clients, ConnectionId};
+use crate::ports::views::MembershipView;
+
+/// A group refuses a request when its queue is at the bound, or when the request would add to costly work that waits.
+#[inline]
+pub(crate) fn is_overloaded(waiting: usize, waiting_max: usize, adds_to_costly_work: bool) -> bool {
+    waiting >= waiting_max || adds_to_costly_work
+}
+
+/// A disk that makes no progress for too long is stalled, even if it reports no error. Its leaders step down (etcd #15247).
+#[inline]
+pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> bool {
+    ticks_without_progress >= u64::from(stall_ticks)
+}
+
+/// Changed rights also apply to clients that are already connected. Returns the connections to close, with the reasons.
+#[inline]
+pub(crate) fn reauthorize_clients(clients: &mut Clients, access: &Access) -> Vec<(ConnectionId, String)> {
+    clients.look_up(access)
+}
+
+/// The vote survives a restart together with its term (Raft figure 2).
+#[inline]
+pub(crate) fn restore_hard_state(stored: ringraft_wal::HardState) -> HardState {
+    HardState { current_term: stored.current_term, voted_for: stored.voted_for.map(NodeId) }
+}
+
+/// A replica that gave up an earlier log votes only for logs that reach `floor`, also after a restart (item 19 of the
+/// contract of `ringraft_raft`).
+#[inline]
+pub(crate) fn restore_vote_floor(core: &mut RaftCore, floor: EntryId) {
+    core.withhold_votes_until(floor);
+}
+
+/// Only the group's leader can prove that a replica is no longer needed: with an entry that was committed under a
+/// configuration without its node. The topology alone proves nothing.
+#[inline]
+pub(crate) fn proof_of_removal(leader_view: Option<&MembershipView>, node: NodeId) -> Option<EntryId> {
+    leader_view?.excludes(node)
+}
+
+/// A replica stays while its group uses it: the proof of its removal may be older than its return to the group.
+#[inline]
+pub(crate) fn may_drop(replica: &Group) -> bool {
+    !replica.is_in_use()
+}
+
+/// A proof must cover the whole log of a replica, up to `last`. It then becomes the entry that a log must reach for the
+/// vote of this node. Returns `None` if the replica holds more than was proved.
+#[inline]
+pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<EntryId> {
+    (last <= proof).then_some(proof)
+}

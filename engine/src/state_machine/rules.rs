@@ -1,0 +1,53 @@
+//! The rules of repeated requests and of snapshots, one function each. `planted.rs` breaks them for the simulator.
+
+use ringraft_net::wire::ArchivedRequest;
+use ringraft_raft::EntryId;
+
+use crate::state_machine::commands::{Keyspace, Once};
+use crate::state_machine::session::Sessions;
+use crate::state_machine::store::Store;
+use crate::state_machine::{LoadProblem, SnapshotHead, StateMachine};
+
+/// A request that names a session is looked up there, so that a retry takes effect only once (thesis 6.3).
+#[inline]
+pub(super) fn session_of(request: &ArchivedRequest) -> Option<u64> {
+    let client = request.client.to_native();
+    (client != 0).then_some(client)
+}
+
+/// A named write that comes again gets its first answer and has no effect.
+#[inline]
+pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
+    once?.first_answer(keys)
+}
+
+/// A snapshot claims exactly the entries that were applied when it began (etcd #13766).
+#[inline]
+pub(super) fn head_of_new_snapshot(machine: &StateMachine) -> SnapshotHead {
+    machine.snapshot_head()
+}
+
+/// A snapshot restores the sessions as well as the keys (thesis 6.3).
+#[inline]
+pub(super) fn restore_state(
+    empty: StateMachine,
+    last_applied: EntryId,
+    store: Store,
+    sessions: Sessions,
+) -> StateMachine {
+    StateMachine { last_applied, store, sessions, ..empty }
+}
+
+/// A loaded state must have the counts and the hash that the head of its snapshot names.
+#[inline]
+pub(super) fn check_loaded_state(machine: &StateMachine, head: &SnapshotHead) -> Result<(), LoadProblem> {
+    let found = machine.snapshot_head();
+    let counts = [("keys", found.key_count, head.key_count), ("sessions", found.session_count, head.session_count)];
+    if let Some(&(what, found, expected)) = counts.iter().find(|(_, found, expected)| found != expected) {
+        return Err(LoadProblem::Count { what, found, expected });
+    }
+    if found.state_hash != head.state_hash {
+        return Err(LoadProblem::Hash { found: found.state_hash, expected: head.state_hash });
+    }
+    Ok(())
+}

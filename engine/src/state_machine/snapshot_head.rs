@@ -1,0 +1,16 @@
+//! The summary of a state that its snapshot begins with.
+
+use ringraft_raft::EntryId;
+
+/// What a snapshot is of; the loaded state must be the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SnapshotHead {
+    /// The last entry that was applied.
+    pub last: EntryId,
+    /// The state's hash after it, see [`super::StateDigest`].
+    pub state_hash: u64,
+    /// Live keys.
+    pub key_count: u64,
+    /// Open sessions.
+    pub session_count: u64,
+}

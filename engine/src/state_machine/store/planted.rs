@@ -1,0 +1,21 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_mutants::{Mutant, is_active};
+
+use crate::state_machine::copying::Copying;
+use crate::state_machine::store::Item;
+
+pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
+    if !is_active(Mutant::SnapshotWithoutPreImages) {
+        sound::keep_pre_image(copying, item);
+    }
+}
+
+pub(super) fn record_time(copying: &mut Copying, now_ms: u64) {
+    if !is_active(Mutant::TimeNotInSnapshot) {
+        sound::record_time(copying, now_ms);
+    }
+}

@@ -1,0 +1,19 @@
+//! The rules of what a snapshot copies from the store, one function each. `planted.rs` breaks them for the simulator.
+
+use crate::state_machine::copying::Copying;
+use crate::state_machine::records;
+use crate::state_machine::store::Item;
+
+/// A key that changes while a snapshot is taken goes into the snapshot as it was before (thesis 5.1.1).
+#[inline]
+pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
+    records::append_key(&mut copying.pending, item.key(), item.content(), item.version);
+}
+
+/// A snapshot holds the time of the log, if the log has one. Without it, expired keys would come back.
+#[inline]
+pub(super) fn record_time(copying: &mut Copying, now_ms: u64) {
+    if now_ms > 0 {
+        records::append_clock(&mut copying.pending, now_ms);
+    }
+}

@@ -6,6 +6,7 @@
 mod imports;
 mod links;
 mod names;
+mod planted_bugs;
 mod rules;
 mod scan;
 
@@ -33,13 +34,15 @@ const ENGINE_LAYERS: [&[&str]; 10] = [
     &["ports"],
     &["metrics", "snapshot", "topology"],
     &["state_machine"],
-    &["address", "durable", "exit", "limits", "opening", "payload"],
+    &["address", "durable", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];
 /// The folders of the command line, from the top. Each imports only from the layers below it.
 const COMMAND_LAYERS: [&[&str]; 4] =
     [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
 /// The one file that enters archived bytes.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
+/// The files that run the simulator with one mutant after the other.
+const MUTANT_RUNNERS: [&str; 2] = ["engine/sim/src/mutation.rs", "tools/src/command/experiment/sim.rs"];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tools/ lies in the root").to_owned()
@@ -110,6 +113,21 @@ fn folders_of_commands_import_downwards() {
 #[test]
 fn raft_stands_alone() {
     check(rules::raft_stands_alone);
+}
+
+#[test]
+fn mutants_only_in_planted_files() {
+    check(|files| planted_bugs::only_in_planted_files(files, &MUTANT_RUNNERS));
+}
+
+#[test]
+fn every_mutant_is_planted() {
+    check(planted_bugs::every_mutant_is_planted);
+}
+
+#[test]
+fn mutants_only_under_their_feature() {
+    check(planted_bugs::only_under_the_feature);
 }
 
 #[test]

@@ -40,17 +40,18 @@ impl SourceFile {
 }
 
 /// Which crate stands on which: package, its folder, what it may depend on, what its tests and benches may besides.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 12] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
-    ("ringraft-raft", "engine/raft/", &[], &[]),
-    ("ringraft-wal", "wal/", &["raft"], &[]),
-    ("ringraft-net", "net/", &["raft"], &[]),
+    ("ringraft-mutants", "engine/mutants/", &[], &[]),
+    ("ringraft-raft", "engine/raft/", &["mutants"], &[]),
+    ("ringraft-wal", "wal/", &["mutants"], &[]),
+    ("ringraft-net", "net/", &["mutants"], &[]),
     ("ringraft-client", "net/client/", &["net"], &[]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
     ("ringraft-scripts", "engine/scripts/", &["net"], &[]),
-    ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "net", "raft", "wal"], &[]),
+    ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
-    ("ringraft-engine", "engine/", &["access", "net", "raft", "scripts", "wal"], &["sim"]),
+    ("ringraft-engine", "engine/", &["access", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
     ("ringraft-bench", "bench/", &["client", "net"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",
@@ -60,8 +61,10 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 12] = [
     ),
 ];
 
-const PARTS: [&str; 12] =
-    ["heap", "raft", "wal", "net", "client", "access", "scripts", "engine", "sim", "gateway", "bench", "tools"];
+const PARTS: [&str; 13] = [
+    "heap", "mutants", "raft", "wal", "net", "client", "access", "scripts", "engine", "sim", "gateway", "bench",
+    "tools",
+];
 
 fn crate_of(
     path: &str,
@@ -125,12 +128,14 @@ fn dependencies(manifest: &str) -> Vec<(String, String)> {
     found
 }
 
-/// `ringraft-raft` has no dependencies and says so to the compiler.
+/// `ringraft-raft` is `no_std`, forbids `unsafe`, and depends on nothing but the optional list of mutants.
 pub(crate) fn raft_stands_alone(files: &[SourceFile]) -> Vec<String> {
     let mut broken = Vec::new();
     for file in files {
         if file.path == "engine/raft/Cargo.toml" {
-            let normal = dependencies(&file.text).into_iter().filter(|(section, _)| !section.starts_with("dev-"));
+            let normal = dependencies(&file.text)
+                .into_iter()
+                .filter(|(section, name)| !section.starts_with("dev-") && name != "ringraft-mutants");
             broken.extend(normal.map(|(section, name)| format!("{}: {name} in [{section}]", file.path)));
         }
         if file.path == "engine/raft/src/lib.rs" {

@@ -9,7 +9,7 @@ use ringraft_net::wire::Consistency;
 use serde::Serialize;
 use thiserror::Error;
 
-use crate::driver::{Load, Pace};
+use crate::driver::{LoadSpec, Pacing};
 use crate::duration;
 use crate::workload::{KEYS_MAX, KeyDistribution, WorkloadOptions};
 
@@ -370,13 +370,13 @@ impl BenchArgs {
 
     /// The run.
     #[must_use]
-    pub fn load(&self) -> Load {
+    pub fn load(&self) -> LoadSpec {
         let pace = if self.closed {
-            Pace::Closed { outstanding: (self.clients * self.pipeline) as usize }
+            Pacing::Closed { outstanding: (self.clients * self.pipeline) as usize }
         } else {
-            Pace::Open { rate: self.rate, outstanding_max: self.outstanding as usize }
+            Pacing::Open { rate: self.rate, outstanding_max: self.outstanding as usize }
         };
-        Load {
+        LoadSpec {
             pace,
             warmup_ns: self.warmup.as_nanos() as u64,
             window_ns: self.duration.as_nanos() as u64,
@@ -391,10 +391,10 @@ impl BenchArgs {
 
     /// The preload before the run.
     #[must_use]
-    pub fn preload_load(&self) -> Load {
+    pub fn preload_load(&self) -> LoadSpec {
         // Large values need fewer outstanding to keep a system busy, and less of its memory.
         let outstanding = (PRELOAD_OUTSTANDING * 1024 / (self.value_size as usize).max(1024)).max(4);
-        Load { pace: Pace::Closed { outstanding }, verify_values: false, operations_max: u64::MAX, ..self.load() }
+        LoadSpec { pace: Pacing::Closed { outstanding }, verify_values: false, operations_max: u64::MAX, ..self.load() }
     }
 }
 
@@ -421,7 +421,7 @@ mod tests {
         assert_eq!((args.duration.as_secs(), args.warmup.as_secs(), args.value_size, args.keys), (30, 3, 128, 100_000));
         assert!(args.needs_cluster() && !args.preloads() && args.validate().is_ok());
         assert_eq!(args.protocol, Protocol::Native);
-        assert!(matches!(args.load().pace, Pace::Open { rate: 10_000, .. }));
+        assert!(matches!(args.load().pace, Pacing::Open { rate: 10_000, .. }));
         assert_eq!(args.systems(), [TargetName::Ringraft]);
     }
 
@@ -431,7 +431,7 @@ mod tests {
         let args = parse(&words).unwrap();
         assert_eq!(args.etcd, ["a:1", "b:2", "c:3"]);
         assert_eq!(args.systems(), [TargetName::Ringraft, TargetName::Etcd, TargetName::Redis, TargetName::Valkey]);
-        assert!(matches!(args.load().pace, Pace::Closed { outstanding: 64 }));
+        assert!(matches!(args.load().pace, Pacing::Closed { outstanding: 64 }));
         let args = parse(&["--target", "redis", "--redis", "d:4"]).unwrap();
         assert_eq!(args.systems(), [TargetName::Redis]);
         assert!(!args.needs_cluster());

@@ -22,15 +22,15 @@ use std::time::Duration;
 
 use crate::clock::Clock;
 use crate::recorder::{ErrorKind, Recorder};
-use crate::samples::Sample;
+use crate::samples::OperationSample;
 use crate::schedule::Schedule;
-use crate::steps::Write;
-use crate::targets::{Busy, Completion, Seen, Target, TargetError};
+use crate::steps::AcknowledgedWrite;
+use crate::targets::{Busy, Completion, LoadTarget, Observation, TargetError};
 use crate::workload::{OperationKind, Workload};
 
 /// How operations are paced.
 #[derive(Clone, Copy, Debug)]
-pub enum Pace {
+pub enum Pacing {
     /// Constant rate, whatever the system does.
     Open {
         /// Operations per second.
@@ -47,9 +47,9 @@ pub enum Pace {
 
 /// One run of the loop.
 #[derive(Clone, Copy, Debug)]
-pub struct Load {
+pub struct LoadSpec {
     /// Open or closed.
-    pub pace: Pace,
+    pub pace: Pacing,
     /// Before the window; not measured.
     pub warmup_ns: u64,
     /// Length of the window.
@@ -94,7 +94,7 @@ pub struct ProgressView<'a> {
 
 /// What a run measured.
 #[derive(Debug)]
-pub struct Outcome {
+pub struct Measurement {
     /// Histograms and errors of the window.
     pub recorder: Recorder,
     /// Operations meant to start within the window.
@@ -102,9 +102,9 @@ pub struct Outcome {
     /// Successful answers that arrived within the window.
     pub achieved: u64,
     /// The operations of the window, in the order in which they ended.
-    pub samples: Vec<Sample>,
+    pub samples: Vec<OperationSample>,
     /// Its last writes, if the target tells their log entries.
-    pub writes: VecDeque<Write>,
+    pub writes: VecDeque<AcknowledgedWrite>,
     /// Begin of the window, by the run's clock.
     pub window_start_ns: u64,
     /// The window; shorter than asked when stopped early, or when the operations were done.
@@ -152,7 +152,7 @@ pub struct Driver<'a, T: ?Sized, C> {
     target: &'a mut T,
     clock: &'a C,
     workload: &'a mut Workload,
-    load: Load,
+    load: LoadSpec,
     slots: Vec<Slot>,
     /// First in, first out: operations spread over all slots, hence over all connections.
     free: VecDeque<u32>,
@@ -162,20 +162,20 @@ pub struct Driver<'a, T: ?Sized, C> {
     /// The workload's current operation has not been accepted yet.
     held: bool,
     recorder: Recorder,
-    samples: Vec<Sample>,
-    writes: VecDeque<Write>,
+    samples: Vec<OperationSample>,
+    writes: VecDeque<AcknowledgedWrite>,
     start_ns: u64,
     completed: u64,
     achieved: u64,
     offered: u64,
 }
 
-impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
+impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     /// A loop that has not begun.
-    pub fn new(target: &'a mut T, clock: &'a C, workload: &'a mut Workload, load: Load) -> Self {
+    pub fn new(target: &'a mut T, clock: &'a C, workload: &'a mut Workload, load: LoadSpec) -> Self {
         let outstanding = match load.pace {
-            Pace::Open { outstanding_max, .. } => outstanding_max,
-            Pace::Closed { outstanding } => outstanding,
+            Pacing::Open { outstanding_max, .. } => outstanding_max,
+            Pacing::Closed { outstanding } => outstanding,
         };
         let start_ns = clock.now();
         let slot =
@@ -217,10 +217,10 @@ impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
     }
 
     /// Runs warm-up, window and drain. `stop` ends the run early, with what was measured until then.
-    pub fn run(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Outcome, TargetError> {
+    pub fn run(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Measurement, TargetError> {
         let mut schedule = match self.load.pace {
-            Pace::Open { rate, .. } => Some(Schedule::new(self.start_ns, rate)),
-            Pace::Closed { .. } => None,
+            Pacing::Open { rate, .. } => Some(Schedule::new(self.start_ns, rate)),
+            Pacing::Closed { .. } => None,
         };
         let mut window_begun = false;
         let mut next_second_ns = self.start_ns + SECOND_NS;
@@ -265,7 +265,7 @@ impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
         if let Some(schedule) = schedule.as_ref().filter(|_| !self.all_are_sent()) {
             self.account_unsent(schedule);
         }
-        Ok(Outcome {
+        Ok(Measurement {
             window_start_ns: self.window_start_ns(),
             offered: self.offered,
             achieved: self.achieved,
@@ -425,12 +425,12 @@ impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
         if self.in_window(intended_ns) {
             let at_ns = completion.at_ns;
             let latency_ns = at_ns.saturating_sub(intended_ns);
-            self.keep(Sample { intended_ns, latency_ns, good: result.is_ok() });
+            self.keep(OperationSample { intended_ns, latency_ns, good: result.is_ok() });
             match result {
                 Ok(()) => {
                     self.recorder.success(kind, latency_ns, at_ns.saturating_sub(sent_ns));
                     if let Some(entry) = completion.entry.filter(|_| kind != OperationKind::Get) {
-                        self.keep_write(Write { intended_ns, sent_ns, ended_ns: at_ns, entry });
+                        self.keep_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns: at_ns, entry });
                     }
                 }
                 Err(error) => self.recorder.failure(kind, error, latency_ns),
@@ -439,13 +439,13 @@ impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
         Some(result)
     }
 
-    fn keep(&mut self, sample: Sample) {
+    fn keep(&mut self, sample: OperationSample) {
         if self.samples.len() < self.load.samples_max {
             self.samples.push(sample);
         }
     }
 
-    fn keep_write(&mut self, write: Write) {
+    fn keep_write(&mut self, write: AcknowledgedWrite) {
         if self.load.writes_max > 0 {
             if self.writes.len() == self.load.writes_max {
                 self.writes.pop_front();
@@ -457,19 +457,19 @@ impl<'a, T: Target + ?Sized, C: Clock> Driver<'a, T, C> {
     /// Of an operation that has no answer.
     fn unanswered(&mut self, kind: OperationKind, error: ErrorKind, intended_ns: u64, now_ns: u64) {
         let latency_ns = now_ns.saturating_sub(intended_ns);
-        self.keep(Sample { intended_ns, latency_ns, good: false });
+        self.keep(OperationSample { intended_ns, latency_ns, good: false });
         self.recorder.failure(kind, error, latency_ns);
     }
 
     /// A success that saw the wrong thing is an error.
-    fn judge(&self, seen: Seen, expected_mark: u64) -> Result<(), ErrorKind> {
+    fn judge(&self, seen: Observation, expected_mark: u64) -> Result<(), ErrorKind> {
         match seen {
-            Seen::Missing if self.load.verify_values => Err(ErrorKind::MissingValue),
-            Seen::Value { length, mark } if self.load.verify_values => {
+            Observation::Missing if self.load.verify_values => Err(ErrorKind::MissingValue),
+            Observation::Value { length, mark } if self.load.verify_values => {
                 let right = length == self.workload.options().value_bytes && mark == expected_mark;
                 if right { Ok(()) } else { Err(ErrorKind::WrongValue) }
             }
-            Seen::Written | Seen::Deleted | Seen::Missing | Seen::Value { .. } => Ok(()),
+            Observation::Written | Observation::Deleted | Observation::Missing | Observation::Value { .. } => Ok(()),
         }
     }
 

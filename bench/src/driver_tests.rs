@@ -32,7 +32,7 @@ struct FakeTarget {
     silent: bool,
     /// Every slot with this remainder belongs to a link that takes nothing: remainder and number of links.
     dead_link: Option<(u64, u64)>,
-    queue: VecDeque<(u64, u64, Result<Seen, ErrorKind>)>,
+    queue: VecDeque<(u64, u64, Result<Observation, ErrorKind>)>,
     stored: BTreeMap<Vec<u8>, Vec<u8>>,
     submitted: u64,
     outstanding_peak: usize,
@@ -57,7 +57,7 @@ impl FakeTarget {
     }
 }
 
-impl Target for FakeTarget {
+impl LoadTarget for FakeTarget {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, now_ns: u64) -> Result<(), Busy> {
         let is_dead = |(link, links)| u64::from(tag as u32) % links == link;
         if self.queue.len() >= self.capacity || self.dead_link.is_some_and(is_dead) {
@@ -71,15 +71,19 @@ impl Target for FakeTarget {
             (Some(error), _) => Err(error),
             (None, OperationKind::Put) => {
                 self.stored.insert(operation.key.to_vec(), operation.value.to_vec());
-                Ok(Seen::Written)
+                Ok(Observation::Written)
             }
-            (None, OperationKind::Delete) => {
-                Ok(if self.stored.remove(operation.key.as_slice()).is_some() { Seen::Deleted } else { Seen::Missing })
+            (None, OperationKind::Delete) => Ok(if self.stored.remove(operation.key.as_slice()).is_some() {
+                Observation::Deleted
+            } else {
+                Observation::Missing
+            }),
+            (None, OperationKind::Get) => {
+                Ok(self.stored.get(operation.key.as_slice()).map_or(Observation::Missing, |value| Observation::Value {
+                    length: value.len(),
+                    mark: mark_of(value),
+                }))
             }
-            (None, OperationKind::Get) => Ok(self
-                .stored
-                .get(operation.key.as_slice())
-                .map_or(Seen::Missing, |value| Seen::Value { length: value.len(), mark: mark_of(value) })),
         };
         self.queue.push_back((done_ns, tag, result));
         self.submitted += 1;
@@ -145,9 +149,9 @@ fn workload(read_percent: u8) -> Workload {
     })
 }
 
-fn open(rate: u64, outstanding_max: usize) -> Load {
-    Load {
-        pace: Pace::Open { rate, outstanding_max },
+fn open(rate: u64, outstanding_max: usize) -> LoadSpec {
+    LoadSpec {
+        pace: Pacing::Open { rate, outstanding_max },
         warmup_ns: 1_000 * MILLISECOND,
         window_ns: 2_000 * MILLISECOND,
         timeout_ns: 1_000 * MILLISECOND,
@@ -159,7 +163,7 @@ fn open(rate: u64, outstanding_max: usize) -> Load {
     }
 }
 
-fn run(target: &mut FakeTarget, load: Load, read_percent: u8) -> (Outcome, Counter) {
+fn run(target: &mut FakeTarget, load: LoadSpec, read_percent: u8) -> (Measurement, Counter) {
     let clock = target.clock.clone();
     let mut counter = Counter::default();
     let mut workload = workload(read_percent);
@@ -245,7 +249,7 @@ fn operations_never_sent_are_overruns_with_their_waiting_time() {
 fn closed_loop_keeps_its_slots_busy() {
     let clock = FakeClock::default();
     let mut target = FakeTarget::new(&clock, MILLISECOND);
-    let load = Load { pace: Pace::Closed { outstanding: 16 }, ..open(1, 1) };
+    let load = LoadSpec { pace: Pacing::Closed { outstanding: 16 }, ..open(1, 1) };
     let (outcome, _) = run(&mut target, load, 0);
     assert_eq!(target.outstanding_peak, 16);
     assert!(outcome.achieved.abs_diff(32_000) < 400, "{}", outcome.achieved);
@@ -258,7 +262,7 @@ fn a_busy_target_delays_and_is_not_an_error() {
     let clock = FakeClock::default();
     let mut target = FakeTarget::new(&clock, MILLISECOND);
     target.capacity = 2;
-    let load = Load { pace: Pace::Closed { outstanding: 8 }, ..open(1, 1) };
+    let load = LoadSpec { pace: Pacing::Closed { outstanding: 8 }, ..open(1, 1) };
     let (outcome, _) = run(&mut target, load, 0);
     assert_eq!(outcome.recorder.errors(), 0);
     assert!(outcome.achieved.abs_diff(4_000) < 400, "{}", outcome.achieved);
@@ -291,14 +295,14 @@ fn slow_failures_are_in_the_percentiles() {
 
 #[test]
 fn a_link_that_takes_nothing_does_not_stop_the_others() {
-    for pace in [Pace::Closed { outstanding: 64 }, Pace::Open { rate: 10_000, outstanding_max: 1_024 }] {
+    for pace in [Pacing::Closed { outstanding: 64 }, Pacing::Open { rate: 10_000, outstanding_max: 1_024 }] {
         let clock = FakeClock::default();
         let mut target = FakeTarget::new(&clock, MILLISECOND);
         target.dead_link = Some((0, 4));
-        let (outcome, _) = run(&mut target, Load { pace, ..open(1, 1) }, 0);
+        let (outcome, _) = run(&mut target, LoadSpec { pace, ..open(1, 1) }, 0);
         assert_eq!(outcome.recorder.errors(), 0, "{pace:?}");
         // 48 of the 64 clients go on, at 1 ms each; the open loop has slots enough.
-        let expected = if matches!(pace, Pace::Closed { .. }) { 96_000 } else { 20_000 };
+        let expected = if matches!(pace, Pacing::Closed { .. }) { 96_000 } else { 20_000 };
         assert!(outcome.achieved.abs_diff(expected) < expected / 4, "{pace:?}: {}", outcome.achieved);
     }
 }
@@ -308,7 +312,7 @@ fn an_operation_without_an_answer_frees_its_slot_at_the_deadline() {
     let clock = FakeClock::default();
     let mut target = FakeTarget::new(&clock, MILLISECOND);
     target.silent = true;
-    let load = Load { pace: Pace::Closed { outstanding: 8 }, timeout_ns: 100 * MILLISECOND, ..open(1, 1) };
+    let load = LoadSpec { pace: Pacing::Closed { outstanding: 8 }, timeout_ns: 100 * MILLISECOND, ..open(1, 1) };
     let (outcome, _) = run(&mut target, load, 0);
     // Each of the eight clients waits 100 ms for each of its operations, over 2 s, and a turn or so longer.
     assert!((8 * 18..=8 * 20).contains(&outcome.recorder.errors()), "{}", outcome.recorder.errors());
@@ -324,7 +328,7 @@ fn a_preload_of_a_server_that_never_answers_ends() {
         let mut target = FakeTarget::new(&clock, MILLISECOND);
         (target.silent, target.capacity) = (true, capacity);
         let mut workload = workload(0);
-        let load = Load { pace: Pace::Closed { outstanding: 16 }, ..open(1, 1) };
+        let load = LoadSpec { pace: Pacing::Closed { outstanding: 16 }, ..open(1, 1) };
         let driver = Driver::new(&mut target, &clock, &mut workload, load);
         let preload = driver.preload(&mut Counter::default(), &AtomicBool::new(false)).unwrap();
         assert_eq!((preload.written, preload.failures.first()), (0, Some(&ErrorKind::Timeout)));
@@ -346,7 +350,7 @@ fn reads_are_verified_against_what_was_preloaded() {
     let clock = FakeClock::default();
     let mut target = FakeTarget::new(&clock, 10 * MICROSECOND);
     let mut workload = workload(50);
-    let mut load = Load { pace: Pace::Closed { outstanding: 16 }, verify_values: true, ..open(1, 1) };
+    let mut load = LoadSpec { pace: Pacing::Closed { outstanding: 16 }, verify_values: true, ..open(1, 1) };
     (load.warmup_ns, load.window_ns) = (MILLISECOND, 20 * MILLISECOND);
     let mut counter = Counter::default();
     let stop = AtomicBool::new(false);
@@ -365,10 +369,10 @@ fn reads_are_verified_against_what_was_preloaded() {
 
 #[test]
 fn a_run_of_so_many_operations_has_so_many() {
-    for pace in [Pace::Closed { outstanding: 7 }, Pace::Open { rate: 1_000, outstanding_max: 3 }] {
+    for pace in [Pacing::Closed { outstanding: 7 }, Pacing::Open { rate: 1_000, outstanding_max: 3 }] {
         let clock = FakeClock::default();
         let mut target = FakeTarget::new(&clock, MILLISECOND);
-        let load = Load { pace, operations_max: 100, ..open(1, 1) };
+        let load = LoadSpec { pace, operations_max: 100, ..open(1, 1) };
         let (outcome, _) = run(&mut target, load, 0);
         assert_eq!(
             (outcome.offered, outcome.recorder.operations(), outcome.recorder.errors()),
@@ -387,7 +391,7 @@ fn deletes_find_every_key_and_write_it_again() {
     let mut target = FakeTarget::new(&clock, 10 * MICROSECOND);
     let mut workload = Workload::new(WorkloadOptions { deletes: true, ..*workload(0).options() });
     let (verify_values, samples_max) = (true, 150);
-    let load = Load { window_ns: 400 * MILLISECOND, warmup_ns: 0, verify_values, samples_max, ..open(1_000, 16) };
+    let load = LoadSpec { window_ns: 400 * MILLISECOND, warmup_ns: 0, verify_values, samples_max, ..open(1_000, 16) };
     let mut counter = Counter::default();
     let stop = AtomicBool::new(false);
     Driver::new(&mut target, &clock, &mut workload, load).preload(&mut counter, &stop).unwrap();

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 /// Percentiles of a histogram in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct Latency {
+pub struct LatencyPercentiles {
     /// Median.
     pub p50: f64,
     /// 90%.
@@ -24,7 +24,7 @@ pub struct Latency {
     pub samples: u64,
 }
 
-impl Latency {
+impl LatencyPercentiles {
     /// Reads the percentiles of a histogram of nanoseconds.
     #[must_use]
     pub fn of(histogram: &Histogram<u64>) -> Self {

@@ -1,19 +1,19 @@
 //! The load generator of ringraft: open and closed loop, HDR latencies, the same load for rivals.
 //!
-//! It stands outside of the servers and looks at them as any client does.
+//! It runs outside the servers and sees them as any client does.
 //!
-//! One generator thread runs one event loop ([`driver`]) over one [`targets::Target`] at a time.
+//! One generator thread runs one event loop ([`driver`]) over one [`targets::LoadTarget`] at a time.
 //! The loop decides when an operation is due and what its latency is; a target only turns operations into bytes and
 //! bytes into completions, so that every system is measured by the same code.
 //!
 //! Invariants:
-//! - open loop: latency runs from the *intended* start, which is arithmetic and never moves ([`schedule`]);
+//! - open loop: latency runs from the *intended* start, which is computed and never moves ([`schedule`]);
 //! - nothing is unbounded: slots, socket buffers, histograms have fixed limits, and what does not fit waits in the
 //!   schedule, which takes no memory;
 //! - histograms and server figures cover the same window: from the end of the warm-up to the end of the run.
 //!
-//! What it does not do: start or stop servers (the binary's `bench` subcommand does), or compare runs of different
-//! moments: ratios are only meaningful within one report. `METHODOLOGY.md` says what the figures mean.
+//! This crate does not start or stop servers; `ringraft bench` does that. It does not compare runs from different
+//! times either: ratios are only meaningful within one report. `METHODOLOGY.md` says what the figures mean.
 
 pub mod arguments;
 pub mod clock;
@@ -41,8 +41,8 @@ pub mod verdict;
 pub mod workload;
 
 pub use arguments::{BenchArgs, Protocol, TargetName};
-pub use report::{Floor, Report};
+pub use report::{BenchReport, Floor};
 pub use run::{
-    BenchError, Cluster, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled, run_until,
+    BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled, run_until,
 };
 pub use system::ServerProcess;

@@ -211,9 +211,9 @@ fn report_of(rounds: &[&Watched], before_load: Option<BareReport>, processors: f
     let mut flushes: Vec<u64> = rounds.iter().flat_map(|seen| &seen.flushes).map(|(_, took_us)| *took_us).collect();
     flushes.sort_unstable();
     // A flush tells of the time until the next one.
-    let told = |us: &u64| (*us).max(STEP.as_micros() as u64);
-    let stalled: u64 = flushes.iter().filter(|us| **us > STALL_US).map(told).sum();
-    let all: u64 = flushes.iter().map(told).sum();
+    let at_least_a_step = |us: &u64| (*us).max(STEP.as_micros() as u64);
+    let stalled: u64 = flushes.iter().filter(|us| **us > STALL_US).map(at_least_a_step).sum();
+    let all: u64 = flushes.iter().map(at_least_a_step).sum();
     MachineReport {
         before_load,
         steal_worst_second_percent: seconds.max_by(f64::total_cmp),
@@ -241,7 +241,7 @@ mod tests {
     const MS: u64 = 1_000_000;
 
     #[test]
-    fn steal_is_told_by_its_worst_second_and_by_how_often_it_was_felt() {
+    fn steal_is_reported_by_its_worst_second_and_by_how_often_it_was_felt() {
         // Two processors over 4 s: from 1 s to 1.5 s half of their time is taken, from 3 s on a hundredth.
         let stolen_us = |at_ms: u64| at_ms.clamp(1_000, 1_500) * 1_000 + at_ms.max(3_000) * 20;
         let steal =
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn the_disk_before_the_load_is_told_as_it_was() {
+    fn the_disk_before_the_load_is_reported_as_it_was() {
         let took_us = (1..=99).chain([50_000]).collect();
         let expected = BareReport {
             flush_p50_us: 50,

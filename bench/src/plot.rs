@@ -28,7 +28,7 @@ pub struct Series<'a> {
 }
 
 /// One line of a plot over time.
-pub struct Line<'a> {
+pub struct PlotLine<'a> {
     /// Its name in the legend.
     pub name: &'a str,
     /// Seconds, and the value.
@@ -52,12 +52,12 @@ pub struct OverTime<'a> {
     /// Whether y is logarithmic.
     pub logarithmic: bool,
     /// The lines.
-    pub lines: Vec<Line<'a>>,
+    pub lines: Vec<PlotLine<'a>>,
     /// Vertical lines.
     pub moments: Vec<Moments<'a>>,
 }
 
-type Failure = Box<dyn std::error::Error>;
+type DrawError = Box<dyn std::error::Error>;
 
 const SIZE: (u32, u32) = (960, 440);
 /// Height of title and legend.
@@ -83,10 +83,10 @@ const LEAST: f64 = 1e-3;
 
 /// Draws latency by percentile; empty series are left out.
 pub fn svg(title: &str, series: &[Series<'_>]) -> Result<String, PlotError> {
-    let lines: Vec<Line<'_>> = series
+    let lines: Vec<PlotLine<'_>> = series
         .iter()
         .filter(|series| !series.histogram.is_empty())
-        .map(|series| Line { name: series.name.as_str(), points: points(series.histogram) })
+        .map(|series| PlotLine { name: series.name.as_str(), points: points(series.histogram) })
         .collect();
     let mut text = String::new();
     draw_percentiles(&mut text, title, &lines).map_err(|error| PlotError(error.to_string()))?;
@@ -101,7 +101,7 @@ pub fn over_time(plot: &OverTime<'_>) -> Result<String, PlotError> {
 }
 
 /// Draws something over the operations per second; both axes are logarithmic.
-pub fn over_rate(title: &str, y: &str, lines: &[Line<'_>]) -> Result<String, PlotError> {
+pub fn over_rate(title: &str, y: &str, lines: &[PlotLine<'_>]) -> Result<String, PlotError> {
     let mut text = String::new();
     draw_over_rate(&mut text, title, y, lines).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
@@ -122,14 +122,14 @@ fn points(histogram: &Histogram<u64>) -> Vec<(f64, f64)> {
 }
 
 /// Least and greatest value of all lines, with room above.
-fn bounds(lines: &[Line<'_>]) -> (f64, f64) {
+fn bounds(lines: &[PlotLine<'_>]) -> (f64, f64) {
     let all = || lines.iter().flat_map(|line| &line.points);
     let least = all().map(|(_, y)| *y).fold(f64::INFINITY, f64::min).clamp(LEAST, 1.0);
     let greatest = all().map(|(_, y)| *y).fold(1.0, f64::max) * 1.5;
     (least, greatest)
 }
 
-fn draw_percentiles(text: &mut String, title: &str, lines: &[Line<'_>]) -> Result<(), Failure> {
+fn draw_percentiles(text: &mut String, title: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
     let x_max = lines.iter().flat_map(|line| &line.points).map(|(x, _)| *x).fold(100.0, f64::max);
     let (y_min, y_max) = bounds(lines);
     let area = SVGBackend::with_string(text, SIZE).into_drawing_area();
@@ -142,7 +142,7 @@ fn draw_percentiles(text: &mut String, title: &str, lines: &[Line<'_>]) -> Resul
     Ok(())
 }
 
-fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[Line<'_>]) -> Result<(), Failure> {
+fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
     let rates = || lines.iter().flat_map(|line| &line.points).map(|(rate, _)| *rate);
     let (x_min, x_max) = (rates().fold(f64::INFINITY, f64::min).clamp(1.0, 1e6), rates().fold(10.0, f64::max));
     let (y_min, y_max) = bounds(lines);
@@ -156,7 +156,7 @@ fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[Line<'_>]) -
     Ok(())
 }
 
-fn draw_over_time(text: &mut String, plot: &OverTime<'_>) -> Result<(), Failure> {
+fn draw_over_time(text: &mut String, plot: &OverTime<'_>) -> Result<(), DrawError> {
     let times = plot.lines.iter().flat_map(|line| line.points.iter().map(|(x, _)| *x));
     let x_max = times.chain(plot.moments.iter().flat_map(|moments| moments.at_s.iter().copied())).fold(1.0, f64::max);
     let (y_min, y_max) = bounds(&plot.lines);
@@ -178,7 +178,12 @@ type Chart<'a, 'b, X, Y> = ChartContext<'a, SVGBackend<'b>, Cartesian2d<X, Y>>;
 type Formatter = dyn Fn(&f64) -> String;
 
 /// Title and legend, above the chart so that they hide no line of it; where the chart goes.
-fn headed<'b>(area: &Area<'b>, title: &str, lines: &[Line<'_>], moments: &[Moments<'_>]) -> Result<Area<'b>, Failure> {
+fn headed<'b>(
+    area: &Area<'b>,
+    title: &str,
+    lines: &[PlotLine<'_>],
+    moments: &[Moments<'_>],
+) -> Result<Area<'b>, DrawError> {
     area.fill(&WHITE)?;
     let (head, rest) = area.split_vertically(HEAD);
     head.draw(&Text::new(title.to_owned(), (LEFT, 10), (FONT, 17)))?;
@@ -209,7 +214,7 @@ fn mesh<X, Y>(
     x_label: &Formatter,
     y: &str,
     y_label: &Formatter,
-) -> Result<(), Failure>
+) -> Result<(), DrawError>
 where
     X: Ranged<ValueType = f64> + ValueFormatter<f64>,
     Y: Ranged<ValueType = f64> + ValueFormatter<f64>,
@@ -226,7 +231,7 @@ fn fill_over_time<Y>(
     plot: &OverTime<'_>,
     y_range: Range<f64>,
     y_label: &Formatter,
-) -> Result<(), Failure>
+) -> Result<(), DrawError>
 where
     Y: Ranged<ValueType = f64> + ValueFormatter<f64>,
 {
@@ -235,7 +240,7 @@ where
     draw_lines(&mut chart, &plot.lines)
 }
 
-fn draw_lines<X, Y>(chart: &mut Chart<'_, '_, X, Y>, lines: &[Line<'_>]) -> Result<(), Failure>
+fn draw_lines<X, Y>(chart: &mut Chart<'_, '_, X, Y>, lines: &[PlotLine<'_>]) -> Result<(), DrawError>
 where
     X: Ranged<ValueType = f64>,
     Y: Ranged<ValueType = f64>,
@@ -251,7 +256,7 @@ fn draw_moments<X, Y>(
     chart: &mut Chart<'_, '_, X, Y>,
     moments: &[Moments<'_>],
     y_range: Range<f64>,
-) -> Result<(), Failure>
+) -> Result<(), DrawError>
 where
     X: Ranged<ValueType = f64>,
     Y: Ranged<ValueType = f64>,
@@ -327,7 +332,7 @@ mod tests {
 
     #[test]
     fn draws_a_curve_over_the_rate() {
-        let lines = [Line { name: "ringraft", points: vec![(1_000.0, 0.9), (10_000.0, 1.4), (200_000.0, 40.0)] }];
+        let lines = [PlotLine { name: "ringraft", points: vec![(1_000.0, 0.9), (10_000.0, 1.4), (200_000.0, 40.0)] }];
         let text = over_rate("Latency at rising rates", "p99, ms", &lines).unwrap();
         assert!(
             ["ringraft", "p99, ms", "10,000", "operations per second"].iter().all(|part| text.contains(part)),
@@ -339,7 +344,7 @@ mod tests {
     #[test]
     fn draws_moments_with_names() {
         for logarithmic in [false, true] {
-            let lines = vec![Line { name: "p99", points: vec![(0.5, 1.0), (1.5, 20.0)] }];
+            let lines = vec![PlotLine { name: "p99", points: vec![(0.5, 1.0), (1.5, 20.0)] }];
             let moments = vec![Moments { name: "leader killed", at_s: vec![0.7, 1.9] }];
             let plot = OverTime { title: "failover", y: "latency, ms", logarithmic, lines, moments };
             let text = over_time(&plot).unwrap();

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::Sender;
 
 use crate::driver::{Observer, ProgressView};
-use crate::system::{Sample, Sampler};
+use crate::system::{ResourceSample, Sampler};
 use crate::workload::OperationKind;
 
 /// Shows progress and takes the servers' figures at the edges of the window.
@@ -22,9 +22,9 @@ pub struct RunObserver<'a> {
     /// Told when the window begins and when it ends.
     pub edge: Option<Sender<()>>,
     /// At the beginning of the window.
-    pub before: Option<Sample>,
+    pub before: Option<ResourceSample>,
     /// At its end.
-    pub after: Option<Sample>,
+    pub after: Option<ResourceSample>,
 }
 
 impl<'a> RunObserver<'a> {

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::arguments::{BenchArgs, TargetName};
-use crate::driver::{Load, Outcome, Pace};
-use crate::figures::{Latency, rounded};
+use crate::driver::{LoadSpec, Measurement, Pacing};
+use crate::figures::{LatencyPercentiles, rounded};
 use crate::host::HostFacts;
 use crate::machine::{self, BareReport, MachineReport, Watched};
 use crate::recorder::Recorder;
 use crate::steps::{self, StepsReport, Traced};
-use crate::system::{Sample, ServerProcess};
+use crate::system::{ResourceSample, ServerProcess};
 use crate::targets::TargetFacts;
 use crate::verdict::{Tail, verdict};
 use crate::workload::{KEY_BYTES, KeyDistribution, OperationKind};
@@ -23,9 +23,9 @@ use crate::workload::{KEY_BYTES, KeyDistribution, OperationKind};
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct KindReport {
     /// From the intended start.
-    pub latency_us: Latency,
+    pub latency_us: LatencyPercentiles,
     /// From the send.
-    pub service_us: Latency,
+    pub service_us: LatencyPercentiles,
 }
 
 /// One round of one system.
@@ -74,9 +74,9 @@ pub struct SystemReport {
     /// Why.
     pub errors_by_kind: BTreeMap<&'static str, u64>,
     /// From the intended start: what a user waits.
-    pub latency_us: Latency,
+    pub latency_us: LatencyPercentiles,
     /// From the send: what the system takes.
-    pub service_us: Latency,
+    pub service_us: LatencyPercentiles,
     /// Puts alone.
     pub put: Option<KindReport>,
     /// Gets alone.
@@ -224,7 +224,7 @@ impl Floor {
 
 /// The whole report.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct BenchReport {
     /// The first system.
     #[serde(flatten)]
     pub system: SystemReport,
@@ -240,7 +240,7 @@ pub struct Report {
     pub host: HostFacts,
 }
 
-impl Report {
+impl BenchReport {
     /// Every operation of every system succeeded, and there were any.
     #[must_use]
     pub fn ok(&self) -> bool {
@@ -256,13 +256,13 @@ impl Report {
 }
 
 /// One round as it was measured.
-pub struct Round {
+pub struct MeasuredRound {
     /// What the loop measured.
-    pub outcome: Outcome,
+    pub outcome: Measurement,
     /// The servers at the beginning of the window.
-    pub before: Option<Sample>,
+    pub before: Option<ResourceSample>,
     /// And at its end.
-    pub after: Option<Sample>,
+    pub after: Option<ResourceSample>,
     /// What was seen of the machine in between; none when the servers run elsewhere.
     pub watched: Option<Watched>,
     /// Its last writes and what each waited for, if the nodes told.
@@ -270,14 +270,14 @@ pub struct Round {
 }
 
 /// Sums of differences over rounds; a figure missing in one round is missing in all.
-struct Costs<'a>(&'a [Round]);
+struct Costs<'a>(&'a [MeasuredRound]);
 
 impl Costs<'_> {
-    fn delta(&self, read: impl Fn(&Sample) -> Option<u64>) -> Option<u64> {
+    fn delta(&self, read: impl Fn(&ResourceSample) -> Option<u64>) -> Option<u64> {
         self.0.iter().map(|round| delta(round, &read)).sum()
     }
 
-    fn per_op(&self, read: impl Fn(&Sample) -> Option<u64>) -> Option<f64> {
+    fn per_op(&self, read: impl Fn(&ResourceSample) -> Option<u64>) -> Option<f64> {
         per(self.delta(read)?, self.delta(|sample| Some(sample.completed))?)
     }
 
@@ -290,7 +290,7 @@ impl Costs<'_> {
 
     /// Flushes of a node's log.
     fn log_flushes_per_op(&self, node: u64) -> Option<f64> {
-        let flushed = |round: &Round| {
+        let flushed = |round: &MeasuredRound| {
             let [before, after] = round.watched.as_ref()?.log_flushes.as_slice() else { return None };
             after.get(&node)?.checked_sub(*before.get(&node)?)
         };
@@ -307,7 +307,7 @@ impl Costs<'_> {
     }
 }
 
-fn delta(round: &Round, read: impl Fn(&Sample) -> Option<u64>) -> Option<u64> {
+fn delta(round: &MeasuredRound, read: impl Fn(&ResourceSample) -> Option<u64>) -> Option<u64> {
     read(round.after.as_ref()?)?.checked_sub(read(round.before.as_ref()?)?)
 }
 
@@ -319,8 +319,8 @@ fn rate(count: u64, window_ns: u64) -> f64 {
     if window_ns == 0 { 0.0 } else { (count as f64 * 1e10 / window_ns as f64).round() / 10.0 }
 }
 
-fn round_report(round: &Round) -> RoundReport {
-    let latency = Latency::of(&round.outcome.recorder.response());
+fn round_report(round: &MeasuredRound) -> RoundReport {
+    let latency = LatencyPercentiles::of(&round.outcome.recorder.response());
     RoundReport {
         achieved_ops_s: rate(round.outcome.achieved, round.outcome.window_ns),
         errors: round.outcome.recorder.errors(),
@@ -332,7 +332,7 @@ fn round_report(round: &Round) -> RoundReport {
 
 /// What a system ran on.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Place<'a> {
+pub struct Deployment<'a> {
     /// Its processes; none: they run elsewhere.
     pub servers: &'a [ServerProcess],
     /// The machine before the load.
@@ -345,19 +345,19 @@ pub fn system_report(
     target: TargetName,
     args: &BenchArgs,
     facts: TargetFacts,
-    place: Place<'_>,
-    rounds: &[Round],
+    place: Deployment<'_>,
+    rounds: &[MeasuredRound],
     total: &Recorder,
 ) -> SystemReport {
     let costs = Costs(rounds);
-    let load: Load = args.load();
+    let load: LoadSpec = args.load();
     let (mode, clients, pipeline) = match load.pace {
-        Pace::Open { outstanding_max, .. } => ("open", outstanding_max, 1),
-        Pace::Closed { .. } => ("closed", args.clients as usize, args.pipeline as usize),
+        Pacing::Open { outstanding_max, .. } => ("open", outstanding_max, 1),
+        Pacing::Closed { .. } => ("closed", args.clients as usize, args.pipeline as usize),
     };
     let window_ns: u64 = rounds.iter().map(|round| round.outcome.window_ns).sum();
     let last = rounds.last().and_then(|round| round.after.as_ref());
-    let latency_us = Latency::of(&total.response());
+    let latency_us = LatencyPercentiles::of(&total.response());
     let steal_percent = costs.steal_percent(window_ns);
     let steps = steps::report(rounds.iter().flat_map(|round| round.traced.clone()).collect());
     let tail = Tail {
@@ -377,7 +377,7 @@ pub fn system_report(
         errors: total.errors(),
         errors_by_kind: total.errors_by_kind(),
         latency_us,
-        service_us: Latency::of(&total.service()),
+        service_us: LatencyPercentiles::of(&total.service()),
         put: kind_report(total, OperationKind::Put),
         get: kind_report(total, OperationKind::Get),
         delete: kind_report(total, OperationKind::Delete),
@@ -410,11 +410,14 @@ pub fn system_report(
 
 fn kind_report(total: &Recorder, kind: OperationKind) -> Option<KindReport> {
     let recorder = total.kind(kind);
-    let report = KindReport { latency_us: Latency::of(&recorder.response), service_us: Latency::of(&recorder.service) };
+    let report = KindReport {
+        latency_us: LatencyPercentiles::of(&recorder.response),
+        service_us: LatencyPercentiles::of(&recorder.service),
+    };
     (!recorder.response.is_empty()).then_some(report)
 }
 
-fn machine_report(rounds: &[Round], before_load: Option<BareReport>, tail: &Tail<'_>) -> Option<MachineReport> {
+fn machine_report(rounds: &[MeasuredRound], before_load: Option<BareReport>, tail: &Tail<'_>) -> Option<MachineReport> {
     let watched: Vec<&Watched> = rounds.iter().map(|round| round.watched.as_ref()).collect::<Option<_>>()?;
     let report = machine::report(&watched, before_load);
     Some(MachineReport { verdict: verdict(tail, &report), ..report })

@@ -18,43 +18,47 @@ fn args(words: &[&str]) -> BenchArgs {
     Program::try_parse_from(std::iter::once(&"bench").chain(words)).unwrap().bench
 }
 
-fn round(achieved: u64, latency_ns: u64) -> Round {
+fn round(achieved: u64, latency_ns: u64) -> MeasuredRound {
     let mut recorder = Recorder::new();
     for _ in 0..achieved {
         recorder.success(OperationKind::Put, latency_ns, latency_ns / 2);
     }
-    let before = Sample { server_cpu_us: Some(1_000), node_cpu_us: vec![Some(1_000), Some(0)], ..Sample::default() };
-    let after = Sample {
+    let before = ResourceSample {
+        server_cpu_us: Some(1_000),
+        node_cpu_us: vec![Some(1_000), Some(0)],
+        ..ResourceSample::default()
+    };
+    let after = ResourceSample {
         completed: achieved,
         server_cpu_us: Some(1_000 + achieved * 8),
         generator_cpu_us: achieved * 2,
         node_cpu_us: vec![Some(1_000 + achieved * 6), Some(achieved * 2)],
         server_rss_bytes: Some(4096),
         device: Some(DeviceCounters { writes: achieved / 2, written_bytes: achieved * 4096, flushes: 0 }),
-        ..Sample::default()
+        ..ResourceSample::default()
     };
-    let before = Sample { device: Some(DeviceCounters::default()), ..before };
+    let before = ResourceSample { device: Some(DeviceCounters::default()), ..before };
     let (samples, window_start_ns, window_ns) = (Vec::new(), 0, 1_000_000_000);
     let offered = achieved;
     let (writes, interrupted) = (VecDeque::new(), false);
-    let outcome = Outcome { recorder, offered, achieved, samples, writes, window_start_ns, window_ns, interrupted };
+    let outcome = Measurement { recorder, offered, achieved, samples, writes, window_start_ns, window_ns, interrupted };
     let log_flushes = vec![BTreeMap::from([(1, 50)]), BTreeMap::from([(1, 50 + achieved / 4), (2, 9)])];
     let watched = Some(Watched { log_flushes, ..Watched::default() });
-    Round { outcome, before: Some(before), after: Some(after), watched, traced: Vec::new() }
+    MeasuredRound { outcome, before: Some(before), after: Some(after), watched, traced: Vec::new() }
 }
 
-fn system(target: TargetName, rounds: &[Round]) -> SystemReport {
+fn system(target: TargetName, rounds: &[MeasuredRound]) -> SystemReport {
     let mut total = Recorder::new();
     for round in rounds {
         total.merge(&round.outcome.recorder);
     }
     let facts = TargetFacts { nodes: 3, groups: Some(1), connections: 8, ..TargetFacts::default() };
     let servers = [1, 2].map(|node| ServerProcess { pid: 0, node });
-    let place = Place { servers: &servers, before_load: None };
+    let place = Deployment { servers: &servers, before_load: None };
     system_report(target, &args(&["--closed"]), facts, place, rounds, &total)
 }
 
-fn report() -> Report {
+fn report() -> BenchReport {
     let system_a = system(TargetName::Ringraft, &[round(3_000, 1_000_000), round(1_000, 2_000_000)]);
     let rival = system(TargetName::Etcd, &[round(1_000, 4_000_000), round(500, 4_000_000)]);
     let ratios = vec![ratio(&system_a, &rival)];
@@ -76,7 +80,7 @@ fn report() -> Report {
         interrupted: false,
     };
     let floor = Some(Floor { flush_us: 80.0, round_trip_us: 45.0, majority_flush_us: 150.0 });
-    Report { system: system_a, rivals: vec![rival], ratios, floor, run, host: HostFacts::default() }
+    BenchReport { system: system_a, rivals: vec![rival], ratios, floor, run, host: HostFacts::default() }
 }
 
 #[test]

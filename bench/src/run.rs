@@ -17,14 +17,14 @@ use thiserror::Error;
 
 use crate::arguments::{ArgumentsError, BenchArgs, Protocol, TargetName};
 use crate::clock::MonotonicClock;
-use crate::driver::{Driver, Load};
+use crate::driver::{Driver, LoadSpec};
 use crate::machine::{self, BareReport, CountFlushes, Watched};
 use crate::plot::{PlotError, Series};
 use crate::progress::RunObserver;
 use crate::recorder::Recorder;
-use crate::report::{self, Place, Report, Round, RunFacts, SystemReport};
+use crate::report::{self, BenchReport, Deployment, MeasuredRound, RunFacts, SystemReport};
 use crate::scratch::Scratch;
-use crate::steal::{self, Thieves};
+use crate::steal::{self, StealThreads};
 use crate::steps::{self, AskTimes};
 use crate::system::{DeviceNumber, Sampler, ServerProcess, listening_processes};
 use crate::targets::etcd::{EtcdApi, EtcdTarget};
@@ -32,7 +32,7 @@ use crate::targets::redis::RedisTarget;
 use crate::targets::ringraft::RingraftTarget;
 use crate::targets::ringraft_grpc::{RingraftApi, RingraftGrpcTarget};
 use crate::targets::ringraft_http::RingraftHttpTarget;
-use crate::targets::{Target, TargetError, TargetFacts};
+use crate::targets::{LoadTarget, TargetError, TargetFacts};
 use crate::workload::{OperationKind, Workload, WorkloadOptions};
 use crate::{hgrm, host, plot, samples, table};
 
@@ -101,7 +101,7 @@ pub enum BenchError {
 
 /// The ringraft cluster of a run, as far as whoever started it knows it.
 #[derive(Clone, Copy, Default)]
-pub struct Cluster<'a> {
+pub struct ClusterUnderLoad<'a> {
     /// The processes whose CPU, memory and writes are counted; empty: those that listen locally at the endpoints, if they
     /// are all.
     pub servers: &'a [ServerProcess],
@@ -139,7 +139,7 @@ struct System<'a> {
     /// Why the figures of its processes are missing.
     uncounted: Option<String>,
     facts: TargetFacts,
-    rounds: Vec<Round>,
+    rounds: Vec<MeasuredRound>,
     total: Recorder,
     preloaded: bool,
 }
@@ -147,7 +147,7 @@ struct System<'a> {
 /// A run that has ended: its report, and what the files of `--output` are made of.
 pub struct Ended {
     /// Its figures.
-    pub report: Report,
+    pub report: BenchReport,
     /// The histograms of each system.
     totals: Vec<(TargetName, Recorder)>,
 }
@@ -188,18 +188,22 @@ pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
 }
 
 /// Runs the load that the flags describe. `servers` are the processes of the ringraft cluster and `endpoints` its
-/// addresses, as in [`Cluster`]. Writes no files: [`Ended::write`] does.
+/// addresses, as in [`ClusterUnderLoad`]. Call [`Ended::write`] to write the output files.
 pub fn run(args: &BenchArgs, servers: &[ServerProcess], endpoints: &[String]) -> Result<Ended, BenchError> {
     run_until(
         args,
-        &Cluster { servers, endpoints, ..Cluster::default() },
+        &ClusterUnderLoad { servers, endpoints, ..ClusterUnderLoad::default() },
         RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) },
     )
 }
 
 /// As [`run`], and raises `begun` when the first window begins, and ends early, with a report of what was measured until
 /// then, when `stop` becomes true.
-pub fn run_until(args: &BenchArgs, cluster: &Cluster<'_>, signals: RunSignals<'_>) -> Result<Ended, BenchError> {
+pub fn run_until(
+    args: &BenchArgs,
+    cluster: &ClusterUnderLoad<'_>,
+    signals: RunSignals<'_>,
+) -> Result<Ended, BenchError> {
     args.validate()?;
     check_rights(args)?;
     // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
@@ -248,7 +252,7 @@ pub struct Sampled {
     /// Its histograms.
     pub recorder: Recorder,
     /// Its operations, in the order in which they ended.
-    pub samples: Vec<samples::Sample>,
+    pub samples: Vec<samples::OperationSample>,
     /// Begin of the window, by the clock that was given.
     pub window_start_ns: u64,
     /// The devices below the servers' files.
@@ -266,8 +270,9 @@ pub fn run_sampled(
 ) -> Result<Sampled, BenchError> {
     args.validate()?;
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
-    let mut system = System::new(args.target, args, &Cluster { servers, endpoints, ..Cluster::default() })?;
-    let load = Load { samples_max: samples::SAMPLES_MAX, ..args.load() };
+    let mut system =
+        System::new(args.target, args, &ClusterUnderLoad { servers, endpoints, ..ClusterUnderLoad::default() })?;
+    let load = LoadSpec { samples_max: samples::SAMPLES_MAX, ..args.load() };
     system.round(args, load, 0, clock, signals).map_err(|error| error.of(system.name))?;
     let report = system.report(args);
     let outcome = system.rounds.pop().ok_or(BenchError::Interrupted)?.outcome;
@@ -300,7 +305,7 @@ impl RoundError {
 }
 
 impl<'a> System<'a> {
-    fn new(name: TargetName, args: &BenchArgs, cluster: &Cluster<'a>) -> Result<Self, BenchError> {
+    fn new(name: TargetName, args: &BenchArgs, cluster: &ClusterUnderLoad<'a>) -> Result<Self, BenchError> {
         let (servers, endpoints) = (cluster.servers, cluster.endpoints);
         let endpoints = match name {
             TargetName::Ringraft if endpoints.is_empty() => args.endpoints.clone(),
@@ -331,7 +336,7 @@ impl<'a> System<'a> {
         })
     }
 
-    fn connect(&self, args: &BenchArgs, clock: MonotonicClock) -> Result<Box<dyn Target>, TargetError> {
+    fn connect(&self, args: &BenchArgs, clock: MonotonicClock) -> Result<Box<dyn LoadTarget>, TargetError> {
         let (endpoints, connections) = (&self.endpoints, args.connections as usize);
         Ok(match self.name {
             TargetName::Ringraft => return connect_ringraft(args, endpoints, clock),
@@ -346,7 +351,7 @@ impl<'a> System<'a> {
     fn round(
         &mut self,
         args: &BenchArgs,
-        load: Load,
+        load: LoadSpec,
         round: u32,
         clock: MonotonicClock,
         signals: RunSignals<'_>,
@@ -367,13 +372,13 @@ impl<'a> System<'a> {
         }
         let mut observer = self.observer(args, label.to_owned());
         observer.begun = Some(signals.begun);
-        let load = Load { writes_max: self.ask_times.map_or(0, |_| steps::WRITES_MAX), ..load };
-        let thieves = args.steal.map(|percent| Thieves::start(percent, args.steal_seed)).transpose();
-        let thieves = thieves.map_err(RoundError::Steal)?;
+        let load = LoadSpec { writes_max: self.ask_times.map_or(0, |_| steps::WRITES_MAX), ..load };
+        let steal_threads = args.steal.map(|percent| StealThreads::start(percent, args.steal_seed)).transpose();
+        let steal_threads = steal_threads.map_err(RoundError::Steal)?;
         let (outcome, watched) = self.watched(&clock, &mut observer, |observer| {
             Driver::new(target.as_mut(), &clock, &mut workload, load).run(observer, signals.stop)
         });
-        drop(thieves);
+        drop(steal_threads);
         let outcome = outcome?;
         let (before, after) = (observer.before.take(), observer.after.take());
         let watched = watched.map(|seen| seen.within(outcome.window_start_ns, outcome.window_ns));
@@ -382,7 +387,7 @@ impl<'a> System<'a> {
         self.total.merge(&outcome.recorder);
         let traced = self.ask_times.filter(|_| !outcome.writes.is_empty());
         let traced = traced.map(|ask| steps::join(&outcome.writes, &ask(), steps::clock_began_ns(&clock)));
-        self.rounds.push(Round { outcome, before, after, watched, traced: traced.unwrap_or_default() });
+        self.rounds.push(MeasuredRound { outcome, before, after, watched, traced: traced.unwrap_or_default() });
         Ok(())
     }
 
@@ -416,7 +421,7 @@ impl<'a> System<'a> {
     fn preload(
         &mut self,
         args: &BenchArgs,
-        target: &mut dyn Target,
+        target: &mut dyn LoadTarget,
         workload: &mut Workload,
         clock: &MonotonicClock,
         stop: &AtomicBool,
@@ -432,7 +437,7 @@ impl<'a> System<'a> {
     }
 
     fn report(&self, args: &BenchArgs) -> SystemReport {
-        let place = Place { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
+        let place = Deployment { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
         report::system_report(self.name, args, self.facts.clone(), place, &self.rounds, &self.total)
     }
 }
@@ -450,7 +455,7 @@ fn connect_ringraft(
     args: &BenchArgs,
     endpoints: &[String],
     clock: MonotonicClock,
-) -> Result<Box<dyn Target>, TargetError> {
+) -> Result<Box<dyn LoadTarget>, TargetError> {
     let (connections, consistency) = (args.connections as usize, args.read_consistency);
     Ok(match args.protocol {
         Protocol::Native => {
@@ -485,12 +490,12 @@ fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
     plain.filter_map(|address| crate::targets::socket::resolve(address.trim_end_matches('/')).ok()).collect()
 }
 
-fn assemble(args: &BenchArgs, systems: &[System<'_>], started_unix_s: u64, interrupted: bool) -> Report {
+fn assemble(args: &BenchArgs, systems: &[System<'_>], started_unix_s: u64, interrupted: bool) -> BenchReport {
     let mut reports: Vec<SystemReport> = systems.iter().map(|system| system.report(args)).collect();
     let rivals = reports.split_off(1);
     let system = reports.remove(0);
     let devices = systems.iter().flat_map(|system| system.sampler.devices().iter().copied()).collect();
-    Report {
+    BenchReport {
         ratios: rivals.iter().map(|rival| report::ratio(&system, rival)).collect(),
         rivals,
         system,
@@ -517,7 +522,7 @@ fn assemble(args: &BenchArgs, systems: &[System<'_>], started_unix_s: u64, inter
 }
 
 /// `report.json`, `SYSTEM-KIND.hgrm` (from intended start), `SYSTEM-KIND-service.hgrm`, `latency.svg`.
-fn write_files(folder: &Path, report: &Report, totals: &[(TargetName, Recorder)]) -> Result<(), BenchError> {
+fn write_files(folder: &Path, report: &BenchReport, totals: &[(TargetName, Recorder)]) -> Result<(), BenchError> {
     let write = |name: &str, text: &str| {
         let path = folder.join(name);
         fs::write(&path, text).map_err(|source| BenchError::Output { path: path.display().to_string(), source })

@@ -7,7 +7,7 @@ pub const SAMPLES_MAX: usize = 10_000_000;
 
 /// One operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Sample {
+pub struct OperationSample {
     /// Intended start, nanoseconds of the run's clock.
     pub intended_ns: u64,
     /// From there to its end.
@@ -16,7 +16,7 @@ pub struct Sample {
     pub good: bool,
 }
 
-impl Sample {
+impl OperationSample {
     /// When it ended.
     #[must_use]
     pub fn ended_ns(&self) -> u64 {
@@ -43,8 +43,8 @@ pub struct Interval {
 
 /// Cuts the samples into intervals; those without operations are left out.
 #[must_use]
-pub fn intervals(samples: &[Sample], start_ns: u64, interval_ns: u64) -> Vec<Interval> {
-    let number = |sample: &Sample| sample.intended_ns.saturating_sub(start_ns) / interval_ns.max(1);
+pub fn intervals(samples: &[OperationSample], start_ns: u64, interval_ns: u64) -> Vec<Interval> {
+    let number = |sample: &OperationSample| sample.intended_ns.saturating_sub(start_ns) / interval_ns.max(1);
     let mut sorted = samples.to_vec();
     sorted.sort_unstable_by_key(|sample| (number(sample), sample.latency_ns));
     sorted
@@ -54,8 +54,8 @@ pub fn intervals(samples: &[Sample], start_ns: u64, interval_ns: u64) -> Vec<Int
 }
 
 /// Of samples in order of their latency.
-fn interval(samples: &[Sample], interval_ns: u64, number: u64) -> Interval {
-    let milliseconds = |sample: &Sample| sample.latency_ns as f64 / 1e6;
+fn interval(samples: &[OperationSample], interval_ns: u64, number: u64) -> Interval {
+    let milliseconds = |sample: &OperationSample| sample.latency_ns as f64 / 1e6;
     let at = |share: f64| {
         milliseconds(&samples[((samples.len() as f64 * share).ceil() as usize).clamp(1, samples.len()) - 1])
     };
@@ -71,16 +71,16 @@ fn interval(samples: &[Sample], interval_ns: u64, number: u64) -> Interval {
 
 /// When the first operation ended well that was meant to start at this moment or later.
 #[must_use]
-pub fn first_success_after(samples: &[Sample], at_ns: u64) -> Option<u64> {
-    samples.iter().filter(|sample| sample.good && sample.intended_ns >= at_ns).map(Sample::ended_ns).min()
+pub fn first_success_after(samples: &[OperationSample], at_ns: u64) -> Option<u64> {
+    samples.iter().filter(|sample| sample.good && sample.intended_ns >= at_ns).map(OperationSample::ended_ns).min()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn sample(intended_ms: u64, latency_ms: u64, good: bool) -> Sample {
-        Sample { intended_ns: intended_ms * 1_000_000, latency_ns: latency_ms * 1_000_000, good }
+    fn sample(intended_ms: u64, latency_ms: u64, good: bool) -> OperationSample {
+        OperationSample { intended_ns: intended_ms * 1_000_000, latency_ns: latency_ms * 1_000_000, good }
     }
 
     #[test]

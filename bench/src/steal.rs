@@ -1,12 +1,12 @@
-//! A stand-in for steal, which cannot be ordered: real-time threads that take the cores away, as a busy host does.
+//! Simulates CPU steal: real-time threads occupy the cores, as a busy host does.
 //!
 //! ```text
 //! core 0  ----####--------##-----------######----      # taken: 1 to 10 ms
 //! core 1  -##---------#######-----###------------      - left to everybody
 //! ```
 //!
-//! Invariants: a seed gives one schedule for each core; the threads belong to this process and end when [`Thieves`] is
-//! dropped, within one piece.
+//! Invariants: the seed determines the schedule of each core. The threads belong to this process. After
+//! [`StealThreads`] is dropped, they end within one piece of their schedule.
 
 use std::io;
 use std::sync::Arc;
@@ -61,24 +61,24 @@ impl Iterator for Pieces {
 }
 
 /// Threads that take a share of each core until this is dropped.
-pub struct Thieves {
+pub struct StealThreads {
     stop: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
 }
 
-impl Thieves {
+impl StealThreads {
     /// Begins to take `percent` of each core that this process may use.
     ///
     /// # Errors
     /// When the system does not allow real-time threads.
     pub fn start(percent: u8, seed: u64) -> io::Result<Self> {
         let allowed = sched_getaffinity(None)?;
-        let mut thieves = Self { stop: Arc::new(AtomicBool::new(false)), threads: Vec::new() };
+        let mut steal_threads = Self { stop: Arc::new(AtomicBool::new(false)), threads: Vec::new() };
         let (ready, readies) = mpsc::channel();
         let start = Instant::now();
         for core in (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)) {
-            let (stop, ready) = (Arc::clone(&thieves.stop), ready.clone());
-            thieves.threads.push(thread::Builder::new().name(format!("steal-{core}")).spawn(move || {
+            let (stop, ready) = (Arc::clone(&steal_threads.stop), ready.clone());
+            steal_threads.threads.push(thread::Builder::new().name(format!("steal-{core}")).spawn(move || {
                 let entered = enter(core);
                 let is_ready = entered.is_ok();
                 let _ = ready.send(entered);
@@ -91,11 +91,11 @@ impl Thieves {
         }
         drop(ready);
         readies.iter().collect::<io::Result<()>>()?;
-        Ok(thieves)
+        Ok(steal_threads)
     }
 }
 
-impl Drop for Thieves {
+impl Drop for StealThreads {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         for thread in self.threads.drain(..) {
@@ -176,9 +176,9 @@ mod tests {
             eprintln!("skipped: no real-time threads here: {error}");
             return;
         }
-        let thieves = Thieves::start(10, 1).unwrap();
-        let stop = Arc::downgrade(&thieves.stop);
-        drop(thieves);
+        let steal_threads = StealThreads::start(10, 1).unwrap();
+        let stop = Arc::downgrade(&steal_threads.stop);
+        drop(steal_threads);
         assert!(stop.upgrade().is_none(), "a thread still holds it");
     }
 }

@@ -29,7 +29,7 @@ pub type AskTimes<'a> = dyn Fn() -> Vec<(u64, Vec<EntryTimes>)> + Sync + 'a;
 
 /// One acknowledged write. Times are nanoseconds of the run's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Write {
+pub struct AcknowledgedWrite {
     /// When it was meant to start.
     pub intended_ns: u64,
     /// When it was sent.
@@ -43,7 +43,7 @@ pub struct Write {
 /// What a write waited for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Step {
+pub enum WriteStep {
     /// The load generator, which was late.
     Generator,
     /// Its way to the leader, and there for the next commit round.
@@ -62,7 +62,7 @@ pub enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct StepReport {
     /// For what.
-    pub step: Step,
+    pub step: WriteStep,
     /// Of which node.
     pub node: Option<u64>,
     /// Mean time over the writes, also those that did not wait for it, in microseconds.
@@ -95,7 +95,7 @@ pub struct StepsReport {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Traced {
     latency_ns: i64,
-    steps: Vec<(Step, Option<u64>, i64)>,
+    steps: Vec<(WriteStep, Option<u64>, i64)>,
 }
 
 /// Nanoseconds from the start of the machine, by which nodes count, to the start of the run's clock.
@@ -113,7 +113,7 @@ pub fn clock_began_ns(clock: &impl Clock) -> i64 {
 /// Joins writes with what the nodes noted.
 #[must_use]
 pub fn join<'a>(
-    writes: impl IntoIterator<Item = &'a Write>,
+    writes: impl IntoIterator<Item = &'a AcknowledgedWrite>,
     nodes: &[(u64, Vec<EntryTimes>)],
     clock_began_ns: i64,
 ) -> Vec<Traced> {
@@ -129,7 +129,7 @@ pub fn join<'a>(
             }
         }
     }
-    let traced = |write: &Write| {
+    let traced = |write: &AcknowledgedWrite| {
         let (leader, entry) = led.get(&write.entry)?;
         let at = |us: u64| us as i64 * 1_000 - clock_began_ns;
         let between = |from_us: u64, to_us: u64| (to_us as i64 - from_us as i64) * 1_000;
@@ -137,13 +137,13 @@ pub fn join<'a>(
         let disk = |node, times: &EntryTimes| {
             let busy_ns = between(times.begun_us, times.submitted_us);
             [
-                (Step::BusyDisk, Some(node), busy_ns),
-                (Step::Disk, Some(node), between(times.submitted_us, times.durable_us)),
+                (WriteStep::BusyDisk, Some(node), busy_ns),
+                (WriteStep::Disk, Some(node), between(times.submitted_us, times.durable_us)),
             ]
         };
         let mut steps = vec![
-            (Step::Generator, None, write.sent_ns as i64 - write.intended_ns as i64),
-            (Step::Round, Some(*leader), at(entry.begun_us) - write.sent_ns as i64),
+            (WriteStep::Generator, None, write.sent_ns as i64 - write.intended_ns as i64),
+            (WriteStep::Round, Some(*leader), at(entry.begun_us) - write.sent_ns as i64),
         ];
         if entry.decided_by == 0 {
             steps.extend(disk(*leader, &EntryTimes { durable_us: entry.applied_us, ..**entry }));
@@ -151,10 +151,10 @@ pub fn join<'a>(
             let follower = entry.decided_by;
             let deciding = disk(follower, followed.get(&(follower, write.entry.0, write.entry.1))?);
             let messages_ns = took_ns - deciding.iter().map(|(_, _, ns)| ns).sum::<i64>();
-            steps.push((Step::Messages, Some(follower), messages_ns));
+            steps.push((WriteStep::Messages, Some(follower), messages_ns));
             steps.extend(deciding);
         }
-        steps.push((Step::Answer, None, write.ended_ns as i64 - at(entry.applied_us)));
+        steps.push((WriteStep::Answer, None, write.ended_ns as i64 - at(entry.applied_us)));
         Some(Traced { latency_ns: write.ended_ns as i64 - write.intended_ns as i64, steps })
     };
     writes.into_iter().filter_map(traced).collect()
@@ -174,7 +174,7 @@ pub fn report(mut writes: Vec<Traced>) -> Option<StepsReport> {
 
 fn class(writes: &[Traced]) -> ClassReport {
     let mean_us = |sum_ns: i64| rounded(sum_ns as f64 / 1_000.0 / writes.len() as f64);
-    let mut sums: BTreeMap<(Step, Option<u64>), i64> = BTreeMap::new();
+    let mut sums: BTreeMap<(WriteStep, Option<u64>), i64> = BTreeMap::new();
     for (step, node, ns) in writes.iter().flat_map(|write| &write.steps) {
         *sums.entry((*step, *node)).or_default() += ns;
     }
@@ -192,7 +192,7 @@ pub fn slowest_waited_for(report: &StepsReport) -> Option<String> {
 /// For people: one line per step.
 #[must_use]
 pub fn format(report: &StepsReport) -> String {
-    let mut rows: Vec<(Step, Option<u64>)> = Vec::new();
+    let mut rows: Vec<(WriteStep, Option<u64>)> = Vec::new();
     let classes = [&report.median, &report.slowest];
     rows.extend(classes.iter().flat_map(|class| &class.steps).map(|step| (step.step, step.node)));
     rows.sort_unstable();
@@ -215,15 +215,15 @@ pub fn format(report: &StepsReport) -> String {
     text
 }
 
-fn name(step: Step, node: Option<u64>) -> String {
+fn name(step: WriteStep, node: Option<u64>) -> String {
     let node = node.unwrap_or_default();
     match step {
-        Step::Generator => String::from("the load generator sends it late"),
-        Step::Round => format!("way to node {node} (leader), and wait for its next batch"),
-        Step::Messages => format!("messages to node {node} and back"),
-        Step::BusyDisk => format!("disk of node {node} is busy with the batch before"),
-        Step::Disk => format!("disk of node {node} writes and flushes"),
-        Step::Answer => String::from("answer to the client"),
+        WriteStep::Generator => String::from("the load generator sends it late"),
+        WriteStep::Round => format!("way to node {node} (leader), and wait for its next batch"),
+        WriteStep::Messages => format!("messages to node {node} and back"),
+        WriteStep::BusyDisk => format!("disk of node {node} is busy with the batch before"),
+        WriteStep::Disk => format!("disk of node {node} writes and flushes"),
+        WriteStep::Answer => String::from("answer to the client"),
     }
 }
 
@@ -243,7 +243,7 @@ mod tests {
         let follows = vec![entry(7, [77_000, 77_040, 77_200, 0], 0)];
         let write = |index, times: [u64; 3]| {
             let [intended_ns, sent_ns, ended_ns] = times.map(|us| us * 1_000);
-            Write { intended_ns, sent_ns, ended_ns, entry: (3, index) }
+            AcknowledgedWrite { intended_ns, sent_ns, ended_ns, entry: (3, index) }
         };
         let writes = [write(7, [300, 310, 850]), write(8, [900, 900, 1_350]), write(9, [900, 900, 1_350])];
         let traced = join(&writes, &[(1, follows), (2, leads)], 1_000_000);
@@ -254,20 +254,20 @@ mod tests {
         let us =
             |write: &Traced| write.steps.iter().map(|(step, node, ns)| (*step, *node, ns / 1_000)).collect::<Vec<_>>();
         let by_follower = [
-            (Step::Generator, None, 10),
-            (Step::Round, Some(2), 190),
-            (Step::Messages, Some(1), 100),
-            (Step::BusyDisk, Some(1), 40),
-            (Step::Disk, Some(1), 160),
-            (Step::Answer, None, 50),
+            (WriteStep::Generator, None, 10),
+            (WriteStep::Round, Some(2), 190),
+            (WriteStep::Messages, Some(1), 100),
+            (WriteStep::BusyDisk, Some(1), 40),
+            (WriteStep::Disk, Some(1), 160),
+            (WriteStep::Answer, None, 50),
         ];
         assert_eq!(us(&traced[0]), by_follower);
         let by_leader = [
-            (Step::Generator, None, 0),
-            (Step::Round, Some(2), 100),
-            (Step::BusyDisk, Some(2), 50),
-            (Step::Disk, Some(2), 250),
-            (Step::Answer, None, 50),
+            (WriteStep::Generator, None, 0),
+            (WriteStep::Round, Some(2), 100),
+            (WriteStep::BusyDisk, Some(2), 50),
+            (WriteStep::Disk, Some(2), 250),
+            (WriteStep::Answer, None, 50),
         ];
         assert_eq!(us(&traced[1]), by_leader);
         let report = report(traced).expect("there are writes");
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn the_median_is_the_middle_tenth() {
-        let write = |us: i64| Traced { latency_ns: us * 1_000, steps: vec![(Step::Answer, None, us * 1_000)] };
+        let write = |us: i64| Traced { latency_ns: us * 1_000, steps: vec![(WriteStep::Answer, None, us * 1_000)] };
         let report = report((1..=1_000).rev().map(write).collect()).expect("there are writes");
         assert_eq!((report.median.mean_us, report.slowest.mean_us), (500.5, 995.5));
         assert_eq!(super::report(Vec::new()), None);

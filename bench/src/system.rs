@@ -54,7 +54,7 @@ impl DeviceNumber {
 
 /// Cumulative figures at one moment.
 #[derive(Clone, Debug, Default)]
-pub struct Sample {
+pub struct ResourceSample {
     /// Answers the generator had received.
     pub completed: u64,
     /// CPU of all server processes, µs.
@@ -124,7 +124,7 @@ impl Sampler {
 
     /// Reads everything once. `completed` is what the figures are divided by later.
     #[must_use]
-    pub fn sample(&self, completed: u64) -> Sample {
+    pub fn sample(&self, completed: u64) -> ResourceSample {
         let machine = machine_ticks();
         let cpu = |server: &ServerProcess| Some(parse_cpu_ticks(&read(server.pid, "stat")?)? * self.tick_us);
         let node_cpu_us: Vec<Option<u64>> = self.servers.iter().map(cpu).collect();
@@ -134,7 +134,7 @@ impl Sampler {
             }
             self.servers.iter().map(|server| read(server.pid)).sum()
         };
-        Sample {
+        ResourceSample {
             completed,
             server_cpu_us: node_cpu_us.iter().copied().sum::<Option<u64>>().filter(|_| !node_cpu_us.is_empty()),
             node_cpu_us,

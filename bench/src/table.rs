@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Cell, CellAlignment, Table};
 
-use crate::figures::{Latency, count, time};
-use crate::report::{NodeReport, Report, SystemReport};
+use crate::figures::{LatencyPercentiles, count, time};
+use crate::report::{BenchReport, NodeReport, SystemReport};
 use crate::steps;
 
 /// Formats a report.
 #[must_use]
-pub fn format(report: &Report) -> String {
+pub fn format(report: &BenchReport) -> String {
     let systems: Vec<&SystemReport> = std::iter::once(&report.system).chain(&report.rivals).collect();
     let mut table = Table::new();
     table.load_preset(UTF8_FULL_CONDENSED);
@@ -64,7 +64,7 @@ fn right(text: String) -> Cell {
     Cell::new(text).set_alignment(CellAlignment::Right)
 }
 
-fn head(report: &Report) -> String {
+fn head(report: &BenchReport) -> String {
     let system = &report.system;
     let run = &report.run;
     let load = if system.mode == "open" {
@@ -86,9 +86,9 @@ fn head(report: &Report) -> String {
     )
 }
 
-type Row = (&'static str, fn(&SystemReport) -> String);
+type TableRow = (&'static str, fn(&SystemReport) -> String);
 
-const ROWS: &[Row] = &[
+const ROWS: &[TableRow] = &[
     ("offered ops/s", |s| count(s.offered_ops_s)),
     ("achieved ops/s", |s| count(s.achieved_ops_s)),
     ("operations", |s| count(s.operations as f64)),
@@ -103,12 +103,12 @@ const ROWS: &[Row] = &[
     ("service p99", |s| time(s.service_us.p99)),
 ];
 
-const ROWS_BY_KIND: &[Row] = &[
+const ROWS_BY_KIND: &[TableRow] = &[
     ("put latency p50 / p99", |s| s.put.as_ref().map_or(none(), |kind| pair(&kind.latency_us))),
     ("get latency p50 / p99", |s| s.get.as_ref().map_or(none(), |kind| pair(&kind.latency_us))),
 ];
 
-const ROWS_OF_COST: &[Row] = &[
+const ROWS_OF_COST: &[TableRow] = &[
     ("server CPU us/op", |s| number(s.server_cpu_us_per_op)),
     ("generator CPU us/op", |s| number(s.generator_cpu_us_per_op)),
     ("machine CPU us/op", |s| number(s.machine_cpu_us_per_op)),
@@ -121,7 +121,7 @@ const ROWS_OF_COST: &[Row] = &[
     ("protocol", |s| s.protocol.to_owned()),
 ];
 
-fn rows(systems: &[&SystemReport]) -> Vec<Row> {
+fn rows(systems: &[&SystemReport]) -> Vec<TableRow> {
     let mixed = systems.iter().any(|system| system.put.is_some() && system.get.is_some());
     let by_kind = if mixed { ROWS_BY_KIND } else { &[] };
     ROWS.iter().chain(by_kind).chain(ROWS_OF_COST).copied().collect()
@@ -161,7 +161,7 @@ fn node(node: &NodeReport) -> String {
     format!("node {}: {} us CPU{flushes}", node.node, number(node.cpu_us_per_op))
 }
 
-fn host(report: &Report) -> String {
+fn host(report: &BenchReport) -> String {
     let host = &report.host;
     let mut text = format!(
         "{}: Linux {}, {} x {}, {:.0} GiB",
@@ -189,6 +189,6 @@ fn number(value: Option<f64>) -> String {
     value.map_or(none(), |value| if value >= 100.0 { count(value) } else { format!("{value:.2}") })
 }
 
-fn pair(latency: &Latency) -> String {
+fn pair(latency: &LatencyPercentiles) -> String {
     format!("{} / {}", time(latency.p50), time(latency.p99))
 }

@@ -3,7 +3,7 @@
 //! Invariant: the p99 is made by one operation of a hundred, so what disturbed less than a hundredth of the time is not
 //! said to explain it.
 
-use crate::figures::{Latency, time};
+use crate::figures::{LatencyPercentiles, time};
 use crate::machine::MachineReport;
 
 /// A p99 up to here needs no explanation.
@@ -21,7 +21,7 @@ const STALLS_PER_PUT: f64 = 4.0;
 #[derive(Clone, Debug)]
 pub struct Tail<'a> {
     /// From the intended start.
-    pub latency: &'a Latency,
+    pub latency: &'a LatencyPercentiles,
     /// Operations came at their rate, whatever the system did.
     pub is_open_loop: bool,
     /// Steal over the whole window.
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     fn said(p99: f64, steal: f64, machine: &MachineReport) -> Option<String> {
-        let latency = Latency { p50: 900.0, p99, ..Latency::default() };
+        let latency = LatencyPercentiles { p50: 900.0, p99, ..LatencyPercentiles::default() };
         let steal_percent = Some(steal);
         let (steal_ordered_percent, slowest_waited_for) = (None, None);
         let tail =
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn waiting_for_one_another_in_a_closed_loop_is_no_tail() {
         let said = |p50: f64, is_open_loop: bool| {
-            let latency = Latency { p50, p99: 60_000.0, ..Latency::default() };
+            let latency = LatencyPercentiles { p50, p99: 60_000.0, ..LatencyPercentiles::default() };
             let (steal_percent, steal_ordered_percent) = (Some(0.1), None);
             let slowest_waited_for = Some(String::from("disk of node 2"));
             let tail =
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn ordered_steal_is_named_first() {
-        let latency = Latency { p50: 900.0, p99: 38_200.0, ..Latency::default() };
+        let latency = LatencyPercentiles { p50: 900.0, p99: 38_200.0, ..LatencyPercentiles::default() };
         let (steal_percent, steal_ordered_percent) = (Some(0.1), Some(20));
         let slowest_waited_for = None;
         let tail =

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::recorder::ErrorKind;
 use ringraft_bench::targets::redis::RedisTarget;
-use ringraft_bench::targets::resp::{Reply, parse};
-use ringraft_bench::targets::{Completion, Seen, Target};
+use ringraft_bench::targets::resp::{RespReply, parse};
+use ringraft_bench::targets::{Completion, LoadTarget, Observation};
 use ringraft_bench::workload::{KeyDistribution, OperationKind, Workload, WorkloadOptions, mark_of};
 
 /// Reads one command; `None` at the end of the stream.
@@ -23,8 +23,8 @@ fn command(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Option<Vec<Vec<u8>>>
     loop {
         while let Some((reply, consumed)) = parse(buffer).unwrap() {
             match reply {
-                Reply::Array(count) => wanted = Some(count),
-                Reply::Bulk(Some(word)) => words.push(word.to_vec()),
+                RespReply::Array(count) => wanted = Some(count),
+                RespReply::Bulk(Some(word)) => words.push(word.to_vec()),
                 other => panic!("unexpected {other:?}"),
             }
             buffer.drain(..consumed);
@@ -137,7 +137,14 @@ fn puts_and_gets_with_answers_in_pieces() {
         target.submit(&get, tag, 0).unwrap();
     }
     let results: Vec<_> = collect(&mut target, 3).iter().map(|end| (end.tag, end.result)).collect();
-    assert_eq!(results, [(7, Ok(Seen::Written)), (8, Ok(Seen::Value { length: 40, mark })), (9, Ok(Seen::Missing))]);
+    assert_eq!(
+        results,
+        [
+            (7, Ok(Observation::Written)),
+            (8, Ok(Observation::Value { length: 40, mark })),
+            (9, Ok(Observation::Missing))
+        ]
+    );
 }
 
 #[test]
@@ -161,7 +168,7 @@ fn a_broken_connection_fails_its_operations_and_is_made_anew() {
         assert!(Instant::now() < deadline, "not connected again");
         target.poll(Duration::from_millis(5), &mut Vec::new()).unwrap();
     }
-    assert_eq!(collect(&mut target, 1)[0].result, Ok(Seen::Written));
+    assert_eq!(collect(&mut target, 1)[0].result, Ok(Observation::Written));
     assert!(server.accepted.load(Ordering::SeqCst) >= 3);
 }
 

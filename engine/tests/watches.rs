@@ -17,7 +17,7 @@ fn request(group: u32, from: u64, prefix: &str) -> WatchRequest {
 /// All changes that a watch was told; where it is to go on.
 fn changes(cluster: &Cluster, watch: u32) -> (Vec<Change>, u64) {
     let (mut all, mut last) = (Vec::new(), 0);
-    for event in cluster.answers.told.get(&watch).into_iter().flatten() {
+    for event in cluster.answers.watch_events.get(&watch).into_iter().flatten() {
         if let WatchEvent::Changes { next, items, .. } = event {
             assert!(*next >= last, "it goes back");
             last = *next;
@@ -32,7 +32,7 @@ fn changes(cluster: &Cluster, watch: u32) -> (Vec<Change>, u64) {
 
 /// How a watch ended, and the index with it.
 fn end(cluster: &Cluster, watch: u32) -> Option<(WatchEnd, u64)> {
-    match cluster.answers.told.get(&watch)?.last()? {
+    match cluster.answers.watch_events.get(&watch)?.last()? {
         WatchEvent::Ended { end, index, .. } => Some((*end, *index)),
         WatchEvent::Changes { .. } => None,
     }
@@ -109,7 +109,7 @@ fn what_is_forgotten_is_said() {
     let (mut cluster, group, leader) = started();
     write(&mut cluster, 0..100, 1_000);
     let watch = cluster.watch(leader, &request(group, 1, ""));
-    let Some((WatchEnd::Compacted, first)) = end(&cluster, watch) else { panic!("{:?}", cluster.answers.told) };
+    let Some((WatchEnd::Compacted, first)) = end(&cluster, watch) else { panic!("{:?}", cluster.answers.watch_events) };
     assert!(first > 50, "32 KiB are kept, not from {first} on");
     let watch = cluster.watch(leader, &request(group, first, ""));
     let (told, _) = changes(&cluster, watch);

@@ -106,14 +106,14 @@ pub fn ask_node(address: &str, request: &AdminRequest, patience: Duration) -> Re
 
 /// The topology as a node knows it, and the settings all nodes share.
 #[derive(Clone, Debug)]
-pub struct View {
+pub struct TopologyView {
     /// The nodes, and where each group is to be.
     pub topology: Topology,
     /// Key and value.
     pub shared: Vec<(String, String)>,
 }
 
-impl View {
+impl TopologyView {
     fn of(reply: AdminReply) -> Result<Self> {
         match reply {
             AdminReply::Topology { text, shared } => Ok(Self { topology: Topology::decode(text.as_bytes())?, shared }),
@@ -139,12 +139,12 @@ impl View {
 
 /// A look at the topology again and again: the newest that any of the nodes tells.
 #[derive(Debug)]
-pub struct Watch {
+pub struct TopologyPoller {
     endpoints: BTreeSet<String>,
-    newest: Option<View>,
+    newest: Option<TopologyView>,
 }
 
-impl Watch {
+impl TopologyPoller {
     /// Begins with these addresses; the others are learnt.
     #[must_use]
     pub fn new(endpoints: &[String]) -> Self {
@@ -155,19 +155,19 @@ impl Watch {
     ///
     /// # Errors
     /// When none of them tells one.
-    pub fn look(&mut self) -> Result<&View> {
-        let answers: Vec<(&String, Result<View>)> = thread::scope(|scope| {
-            let ask = |address: &str| ask_node(address, &AdminRequest::Topology, PATIENCE).and_then(View::of);
+    pub fn look(&mut self) -> Result<&TopologyView> {
+        let answers: Vec<(&String, Result<TopologyView>)> = thread::scope(|scope| {
+            let ask = |address: &str| ask_node(address, &AdminRequest::Topology, PATIENCE).and_then(TopologyView::of);
             let asked: Vec<_> =
                 self.endpoints.iter().map(|address| (address, scope.spawn(move || ask(address)))).collect();
-            let joined = |thread: thread::ScopedJoinHandle<'_, Result<View>>| match thread.join() {
+            let joined = |thread: thread::ScopedJoinHandle<'_, Result<TopologyView>>| match thread.join() {
                 Ok(answer) => answer,
                 Err(_) => Err(anyhow::anyhow!("panicked")),
             };
             asked.into_iter().map(|(address, thread)| (address, joined(thread))).collect()
         });
         let mut errors = Vec::new();
-        let mut seen = None::<View>;
+        let mut seen = None::<TopologyView>;
         for (address, answer) in answers {
             match answer {
                 Ok(view) if seen.as_ref().is_none_or(|seen| view.topology.epoch() > seen.topology.epoch()) => {
@@ -324,17 +324,22 @@ fn change(deadline: Instant, ask: impl Fn() -> Result<Option<AdminReply>>) -> Re
 ///
 /// # Errors
 /// When no node tells the topology for as long.
-pub fn wait_for(watch: &mut Watch, goals: &[Goal], deadline: Instant, mut tell: impl FnMut(&str)) -> Result<bool> {
-    let mut told = String::new();
+pub fn wait_for(
+    watch: &mut TopologyPoller,
+    goals: &[Goal],
+    deadline: Instant,
+    mut tell: impl FnMut(&str),
+) -> Result<bool> {
+    let mut reported = String::new();
     loop {
         match watch.look() {
             Ok(view) => {
                 let topology = &view.topology;
                 let steps: Vec<String> = goals.iter().map(|goal| goal.progress(topology)).collect();
                 let line = format!("epoch {}: {}", topology.epoch(), steps.join("; "));
-                if line != told {
+                if line != reported {
                     tell(&line);
-                    told = line;
+                    reported = line;
                 }
                 if goals.iter().all(|goal| goal.is_reached(topology)) {
                     return Ok(true);
@@ -381,16 +386,16 @@ mod tests {
         let text = String::from_utf8(three().encode()).unwrap();
         let removed = text.replace("\"removed\":[]", "\"removed\":[7]");
         for (text, id) in [(text, 4), (removed, 8)] {
-            let view = View::of(AdminReply::Topology { text, shared: Vec::new() }).unwrap();
+            let view = TopologyView::of(AdminReply::Topology { text, shared: Vec::new() }).unwrap();
             assert_eq!(view.unused_id(), id);
             assert_eq!(view.endpoints(), ["10.0.0.1:7100", "10.0.0.2:7100", "10.0.0.3:7100"]);
         }
     }
 
     #[test]
-    fn what_is_no_topology_is_told() {
+    fn an_invalid_topology_is_reported() {
         let refused = AdminReply::Refused { code: wire::AdminRefusal::NotAllowed, message: "not here".to_owned() };
-        assert_eq!(View::of(refused).unwrap_err().to_string(), "not here");
-        assert!(View::of(AdminReply::Topology { text: "{}".to_owned(), shared: Vec::new() }).is_err());
+        assert_eq!(TopologyView::of(refused).unwrap_err().to_string(), "not here");
+        assert!(TopologyView::of(AdminReply::Topology { text: "{}".to_owned(), shared: Vec::new() }).is_err());
     }
 }

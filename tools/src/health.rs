@@ -60,14 +60,14 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
             problems.push(format!("{name} does not answer: {}", silent.error));
         }
     }
-    let told = |nodes: Vec<u64>, what: &str| -> Vec<String> {
+    let listed = |nodes: Vec<u64>, what: &str| -> Vec<String> {
         nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")).collect()
     };
     let stalled = status.shards.iter().filter(|shard| shard.rest.get("disk_stalled") == Some(&Value::Bool(true)));
-    problems.extend(told(status.doubled_nodes().into_iter().collect(), "runs twice"));
-    problems.extend(told(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
-    problems.extend(told(status.full_nodes().into_iter().collect(), "has a full disk"));
-    problems.extend(told(stalled.map(|shard| shard.node).collect(), "has a disk that does not answer"));
+    problems.extend(listed(status.doubled_nodes().into_iter().collect(), "runs twice"));
+    problems.extend(listed(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
+    problems.extend(listed(status.full_nodes().into_iter().collect(), "has a full disk"));
+    problems.extend(listed(stalled.map(|shard| shard.node).collect(), "has a disk that does not answer"));
     problems
 }
 
@@ -101,8 +101,8 @@ fn of_group(group: u32, committed: Option<u64>, status: &ClusterStatus, without:
 }
 
 fn nodes(replica: &GroupStatus, name: &str) -> Vec<u64> {
-    let told = replica.rest.get(name).and_then(Value::as_array);
-    told.into_iter().flatten().filter_map(Value::as_u64).collect()
+    let listed = replica.rest.get(name).and_then(Value::as_array);
+    listed.into_iter().flatten().filter_map(Value::as_u64).collect()
 }
 
 #[cfg(test)]

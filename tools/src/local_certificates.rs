@@ -16,13 +16,13 @@ const FOLDER: &str = "tls";
 const DAYS: u32 = 3_650;
 
 /// What a certificate is made for: an id, and the addresses at which it serves.
-pub(crate) struct Node<'a> {
+pub(crate) struct CertificateSubject<'a> {
     pub(crate) id: u64,
     pub(crate) addresses: Vec<&'a String>,
 }
 
 /// Makes the authority, the certificates of these nodes, and the user whom this machine's commands are.
-pub(crate) fn create(cluster: &Path, id: &str, nodes: &[Node<'_>]) -> Result<()> {
+pub(crate) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>]) -> Result<()> {
     let (folder, made) = (cluster.join(FOLDER), cluster.join("tls.new"));
     ensure!(
         !folder.exists(),
@@ -39,7 +39,7 @@ pub(crate) fn create(cluster: &Path, id: &str, nodes: &[Node<'_>]) -> Result<()>
 }
 
 /// Makes the certificate of one more node, unless an earlier attempt to add it has left one.
-pub(crate) fn add_node(cluster: &Path, node: &Node<'_>) -> Result<()> {
+pub(crate) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<()> {
     let folder = cluster.join(FOLDER);
     if folder.join(format!("node-{}.pem", node.id)).exists() {
         return Ok(());
@@ -47,7 +47,7 @@ pub(crate) fn add_node(cluster: &Path, node: &Node<'_>) -> Result<()> {
     sign(&Authority::open(&folder)?.renewing(true), node) // of a key alone nobody has made use
 }
 
-fn sign(authority: &Authority, node: &Node<'_>) -> Result<()> {
+fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
     let hosts = node.addresses.iter().filter_map(|address| address.rsplit_once(':'));
     let hosts = hosts.map(|(host, _)| host.trim_matches(['[', ']'])).chain(["localhost"]);
     let mut hosts: Vec<String> = hosts.map(String::from).collect();

@@ -46,7 +46,7 @@ pub struct Shape {
     /// HTTP and gRPC of each node.
     pub http: Http,
     /// Where each node runs; empty: all of them on loopback.
-    pub hosts: Vec<Host>,
+    pub hosts: Vec<NamespaceHost>,
     /// Further arguments of every node, as `ringraft node` takes them.
     pub node_arguments: Vec<String>,
     /// Whether all connections are TLS, with certificates of the cluster's own authority.
@@ -55,7 +55,7 @@ pub struct Shape {
 
 /// A network namespace that stands for a machine.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub struct NamespaceHost {
     /// Its name, as `ip netns` lists it.
     pub namespace: String,
     /// Its IP address.
@@ -115,8 +115,11 @@ pub struct NodeEntry {
 }
 
 impl NodeEntry {
-    fn for_certificate(&self) -> local_certificates::Node<'_> {
-        local_certificates::Node { id: self.id, addresses: self.addresses.iter().chain(&self.http).collect() }
+    fn for_certificate(&self) -> local_certificates::CertificateSubject<'_> {
+        local_certificates::CertificateSubject {
+            id: self.id,
+            addresses: self.addresses.iter().chain(&self.http).collect(),
+        }
     }
 
     /// Id and first address, as `--peers` takes them.

@@ -15,7 +15,7 @@ use ringraft_engine::topology::Topology;
 use ringraft_net::wire::AdminRequest;
 use rustix::process::Signal;
 
-use crate::admin::{self, Changed, Goal, Watch};
+use crate::admin::{self, Changed, Goal, TopologyPoller};
 use crate::local_cluster::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape};
 use crate::ports;
 
@@ -91,7 +91,7 @@ impl LocalCluster {
     /// # Errors
     /// When the cluster does not take it in, or it is not complete in time.
     pub fn add_node(&mut self, replaced: Option<u64>, patience: Duration, tell: impl FnMut(&str)) -> Result<u64> {
-        let mut watch = Watch::new(&self.file().endpoints());
+        let mut watch = TopologyPoller::new(&self.file().endpoints());
         let view = watch.look()?;
         check_replaced(&view.topology, replaced)?;
         let (id, shards) = (self.unused_id(view.unused_id()), self.file().shards);
@@ -150,23 +150,23 @@ impl LocalCluster {
             Changed::Refused(reply) => bail!("node {id} cannot be removed: {reply:?}"),
         }
         let deadline = Instant::now() + patience;
-        self.complete(&mut Watch::new(&endpoints), &[Goal::Removed(id)], None, deadline, tell)?;
+        self.complete(&mut TopologyPoller::new(&endpoints), &[Goal::Removed(id)], None, deadline, tell)?;
         self.end(id)
     }
 
     fn complete(
         &mut self,
-        watch: &mut Watch,
+        watch: &mut TopologyPoller,
         goals: &[Goal],
         started: Option<u64>,
         deadline: Instant,
         mut tell: impl FnMut(&str),
     ) -> Result<()> {
-        let mut told = String::new();
+        let mut reported = String::new();
         let mut tell_once = |line: &str| {
-            if line != told {
+            if line != reported {
                 tell(line);
-                told = line.to_owned();
+                reported = line.to_owned();
             }
         };
         loop {

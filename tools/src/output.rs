@@ -28,10 +28,10 @@ thread_local! {
 }
 
 /// It was said that standard output does not take what became of a change: once is enough.
-static IS_TOLD: AtomicBool = AtomicBool::new(false);
+static IS_REPORTED: AtomicBool = AtomicBool::new(false);
 
 /// What unwinds the stack when standard output cannot be written: the exit code.
-struct End(u8);
+struct OutputFailed(u8);
 
 /// `std::print`, but a closed pipe ends the command quietly.
 #[macro_export]
@@ -96,10 +96,10 @@ pub fn checked(written: io::Result<()>) {
         return;
     }
     if error.kind() == ErrorKind::BrokenPipe {
-        resume_unwind(Box::new(End(READER_GONE)));
+        resume_unwind(Box::new(OutputFailed(READER_GONE)));
     }
     if TELLS_OF_A_CHANGE.get() {
-        if !IS_TOLD.swap(true, Ordering::Relaxed) {
+        if !IS_REPORTED.swap(true, Ordering::Relaxed) {
             eprintln!(
                 "ringraft: cannot write to standard output: {error}; the exit code says whether the change was made"
             );
@@ -107,14 +107,16 @@ pub fn checked(written: io::Result<()>) {
         return;
     }
     eprintln!("ringraft: cannot write to standard output: {error}");
-    resume_unwind(Box::new(End(UNWRITABLE)));
+    resume_unwind(Box::new(OutputFailed(UNWRITABLE)));
 }
 
 /// Runs a command to its end, also when that end is [`checked`]'s.
 pub fn ending(command: impl FnOnce() -> ExitCode) -> ExitCode {
-    catch_unwind(AssertUnwindSafe(command)).unwrap_or_else(|panic: Box<dyn Any + Send>| match panic.downcast::<End>() {
-        Ok(end) => ExitCode::from(end.0),
-        Err(panic) => resume_unwind(panic),
+    catch_unwind(AssertUnwindSafe(command)).unwrap_or_else(|panic: Box<dyn Any + Send>| {
+        match panic.downcast::<OutputFailed>() {
+            Ok(end) => ExitCode::from(end.0),
+            Err(panic) => resume_unwind(panic),
+        }
     })
 }
 
@@ -153,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_keeps_its_exit_code_when_it_cannot_be_told() {
+    fn a_change_keeps_its_exit_code_when_it_cannot_be_reported() {
         let full = || checked(Err(ErrorKind::StorageFull.into()));
         let code = |code: ExitCode| format!("{code:?}");
         let changed = ending(|| {

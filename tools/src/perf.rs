@@ -86,7 +86,7 @@ pub struct Recording {
 
 /// What is recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Looks {
+pub enum RecordMode {
     /// Samples of running threads.
     OnCpu,
     /// And every time that a thread stops or goes on: much more to write, and to read.
@@ -105,7 +105,7 @@ pub fn is_node(pid: u32) -> bool {
 /// When `perf` may not look at the processes, when one of them ends, or when `stop` is raised.
 pub fn record(
     processes: Vec<Process>,
-    looks: Looks,
+    looks: RecordMode,
     duration: Duration,
     data: &Path,
     stop: &AtomicBool,
@@ -115,7 +115,7 @@ pub fn record(
     let threads = processes.iter().flat_map(|process| threads(process.pid)).collect();
     let mut command = Command::new("perf");
     command.args(["record", "-q", "-N", "--call-graph", "fp", "-e", RUNS]);
-    if looks == Looks::OnAndOffCpu {
+    if looks == RecordMode::OnAndOffCpu {
         command.args(["-e", STOPS, "--switch-events"]);
     }
     command.args(["-F", &FREQUENCY.to_string(), "-p", &pids.join(","), "-o"]).arg(data);
@@ -176,7 +176,7 @@ pub fn read(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<Stac
     command.args(["script", "--show-switch-events", "--no-inline", "-F", "comm,pid,tid,time,event,ip,sym", "-i"]);
     let mut script = command.arg(data).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let output = script.stdout.take().context("`perf script` has no output")?;
-    let mut reader = Reader::new(recording);
+    let mut reader = PerfScriptReader::new(recording);
     for line in BufReader::new(output).split(b'\n') {
         if stop.load(Ordering::Relaxed) {
             script.kill()?;
@@ -197,11 +197,11 @@ struct Event {
     thread: u32,
     comm: String,
     at_us: u64,
-    kind: Kind,
+    kind: SampleKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum SampleKind {
     Runs,
     /// The stack of a thread that is about to stop running.
     Stops,
@@ -227,11 +227,11 @@ impl Event {
             comm.push(word);
         };
         let kind = match (words.nth(1)?, words.next(), words.next()) {
-            ("PERF_RECORD_SWITCH", Some("IN"), _) => Kind::In,
-            ("PERF_RECORD_SWITCH", Some("OUT"), how) => Kind::Out { preempted: how == Some("preempt") },
+            ("PERF_RECORD_SWITCH", Some("IN"), _) => SampleKind::In,
+            ("PERF_RECORD_SWITCH", Some("OUT"), how) => SampleKind::Out { preempted: how == Some("preempt") },
             (event, ..) => match event.trim_end_matches(':') {
-                RUNS => Kind::Runs,
-                STOPS => Kind::Stops,
+                RUNS => SampleKind::Runs,
+                STOPS => SampleKind::Stops,
                 _ => return None,
             },
         };
@@ -246,7 +246,7 @@ fn microseconds(seconds: &str) -> Option<u64> {
 }
 
 /// Reads the output of `perf script` line by line.
-struct Reader {
+struct PerfScriptReader {
     processes: HashMap<u32, String>,
     threads: HashMap<u32, String>,
     /// The sample whose frames come in, the innermost first.
@@ -259,7 +259,7 @@ struct Reader {
     stacks: Stacks,
 }
 
-impl Reader {
+impl PerfScriptReader {
     fn new(recording: Recording) -> Self {
         Self {
             processes: recording.processes.into_iter().map(|process| (process.pid, process.name)).collect(),
@@ -282,8 +282,8 @@ impl Reader {
         let began_us = *self.began_us.get_or_insert(event.at_us);
         self.stacks.duration = Duration::from_micros(event.at_us.saturating_sub(began_us));
         match event.kind {
-            Kind::Runs | Kind::Stops => self.event = Some(event),
-            Kind::Out { preempted } => {
+            SampleKind::Runs | SampleKind::Stops => self.event = Some(event),
+            SampleKind::Out { preempted } => {
                 if let Some((stack, since)) = self.stopped.get_mut(&event.thread) {
                     *since = Some(event.at_us);
                     if preempted {
@@ -291,7 +291,7 @@ impl Reader {
                     }
                 }
             }
-            Kind::In => {
+            SampleKind::In => {
                 if let Some((stack, Some(since))) = self.stopped.remove(&event.thread) {
                     *self.stacks.off_cpu.entry(stack).or_default() += event.at_us.saturating_sub(since);
                 }
@@ -313,7 +313,7 @@ impl Reader {
         frames.extend([self.thread_name(&event), self.process_name(event.pid)]);
         frames.reverse();
         let stack = frames.join(";");
-        if event.kind == Kind::Runs {
+        if event.kind == SampleKind::Runs {
             *self.stacks.on_cpu.entry(stack).or_default() += 1;
             self.stacks.whole += u64::from(is_whole);
         } else {
@@ -380,7 +380,7 @@ a line of another kind
     fn samples_become_stacks_of_running_and_of_waiting() {
         let processes = [Process { pid: 7, name: String::from("node 1") }];
         let threads = HashMap::from([(8, String::from("shard-0-2"))]);
-        let mut reader = Reader::new(Recording { processes: processes.to_vec(), threads });
+        let mut reader = PerfScriptReader::new(Recording { processes: processes.to_vec(), threads });
         SCRIPT.lines().for_each(|line| reader.line(line));
         let stacks = reader.finish();
         let running = "node 1;shard-0-2;__clone3;ringraft::turn<[u8, 4]>;syscall;schedule_[k]";
@@ -398,7 +398,7 @@ a line of another kind
             (event.comm.as_str(), event.pid, event.thread, event.at_us),
             ("tokio 1/2 worker", 12, 34, 5_000_007)
         );
-        assert_eq!(event.kind, Kind::Runs);
+        assert_eq!(event.kind, SampleKind::Runs);
         for line in ["", "a", "a 1/2", "a 1/2 3.0:", "a 1/2 x.000000: cpu-clock:", "a 1/2 3.000000: another:"] {
             assert_eq!(Event::parse(line), None, "{line}");
         }

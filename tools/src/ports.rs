@@ -26,7 +26,7 @@ const BLOCK: u32 = 256;
 
 /// The blocks of this process.
 #[derive(Debug)]
-struct Taken {
+struct ReservedPorts {
     /// Their names; what they hold is given back when the process ends.
     names: Vec<UnixDatagram>,
     /// What is left of the newest one.
@@ -34,7 +34,7 @@ struct Taken {
     end: u32,
 }
 
-static TAKEN: Mutex<Taken> = Mutex::new(Taken { names: Vec::new(), next: 0, end: 0 });
+static TAKEN: Mutex<ReservedPorts> = Mutex::new(ReservedPorts { names: Vec::new(), next: 0, end: 0 });
 
 /// The first of `count` consecutive free loopback ports, `count` from 1 to 256.
 ///
@@ -55,7 +55,7 @@ pub fn free_run(count: u16) -> io::Result<u16> {
     }
 }
 
-fn take_block(taken: &mut Taken, count: u32) -> io::Result<()> {
+fn take_block(taken: &mut ReservedPorts, count: u32) -> io::Result<()> {
     let highest = ephemeral_start().clamp(LOWEST + 4_096, 65_536);
     let blocks = (highest - LOWEST) / BLOCK;
     let error = |message| Err(io::Error::new(io::ErrorKind::AddrInUse, message));
@@ -152,8 +152,8 @@ mod tests {
 
     #[test]
     fn a_block_belongs_to_one_process_and_nobody_else_is_in_it() {
-        let mut mine = Taken { names: Vec::new(), next: 0, end: 0 };
-        let mut others = Taken { names: Vec::new(), next: 0, end: 0 };
+        let mut mine = ReservedPorts { names: Vec::new(), next: 0, end: 0 };
+        let mut others = ReservedPorts { names: Vec::new(), next: 0, end: 0 };
         take_block(&mut mine, 1).unwrap();
         take_block(&mut others, 256).unwrap();
         assert_ne!(mine.next, others.next);
@@ -162,7 +162,7 @@ mod tests {
         let freed = mine.next;
         let running = TcpListener::bind((Ipv4Addr::LOCALHOST, freed as u16 + 17)).unwrap();
         drop(mine);
-        let mut next = Taken { names: Vec::new(), next: 0, end: 0 };
+        let mut next = ReservedPorts { names: Vec::new(), next: 0, end: 0 };
         take_block(&mut next, 1).unwrap();
         assert_ne!(next.next, freed);
         drop(running);

@@ -34,7 +34,7 @@ pub struct NodeProtection {
 
 /// What an operator should do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct Recommendation {
     /// In words, with the command or setting.
     pub text: String,
     /// Whether something is half-done or about to end; else it can wait.
@@ -44,7 +44,7 @@ pub struct Step {
 /// The nodes that answered, in the order of their ids.
 #[must_use]
 pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
-    let told = status.shards.iter().filter(|shard| shard.shard == 0).map(|shard| {
+    let reported = status.shards.iter().filter(|shard| shard.shard == 0).map(|shard| {
         let number = |name: &str| shard.rest.get(name).and_then(serde_json::Value::as_u64).unwrap_or(0);
         NodeProtection {
             node: shard.node,
@@ -55,15 +55,15 @@ pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
             access_enforced: shard.rest.get("access_enforced").is_some_and(|enforced| enforced == true),
         }
     });
-    let mut nodes: Vec<NodeProtection> = told.collect();
+    let mut nodes: Vec<NodeProtection> = reported.collect();
     nodes.sort_by_key(|node| node.node);
     nodes
 }
 
 /// The first thing to do, `now` after 1970; `None`: the cluster is secured, and each user has rights of his own.
 #[must_use]
-pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) -> Option<Step> {
-    let pressing = |text: String| Some(Step { text, is_pressing: true });
+pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) -> Option<Recommendation> {
+    let pressing = |text: String| Some(Recommendation { text, is_pressing: true });
     let ends_soon = |node: &&NodeProtection| {
         node.certificate_ends_s > 0 && Duration::from_secs(node.certificate_ends_s) < now + ENDS_SOON
     };
@@ -92,14 +92,14 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
             "require" => format!("if all clients have their credentials, set tls = require on {behind}"),
             _ => format!("set tls = {next} on {behind}"),
         };
-        return Some(Step { text, is_pressing: highest > 0 });
+        return Some(Recommendation { text, is_pressing: highest > 0 });
     }
     if !all_answered {
         return pressing(String::from(
             "some nodes did not answer: start them, or find out why they do not, and look again",
         ));
     }
-    (!nodes.iter().all(|node| node.access_enforced)).then(|| Step {
+    (!nodes.iter().all(|node| node.access_enforced)).then(|| Recommendation {
         text: String::from(
             "every user may do everything: create users with rights of their own, and run `ringraft access on` \
              (tools/SECURITY.md)",
@@ -145,7 +145,7 @@ mod tests {
     fn a_cluster_is_led_from_open_to_secured() {
         let (text, is_pressing) = step(&[node(1, "off", 3), node(2, "off", 0)]);
         assert!(text.contains("set tls = accept on one node after the other") && !is_pressing, "{text}");
-        let told = [
+        let reported = [
             (["accept", "off", "off"], 0, "set tls = accept on node 2, 3"),
             (["accept", "accept", "accept"], 4, "set tls = prefer on node 1, 2, 3"),
             (["prefer", "accept", "prefer"], 4, "set tls = prefer on node 2"),
@@ -156,7 +156,7 @@ mod tests {
                 "if all clients have their credentials, set tls = require on node 1, 2",
             ),
         ];
-        for (modes, plain, expected) in told {
+        for (modes, plain, expected) in reported {
             let [first, second, third] = modes;
             let (text, is_pressing) = step(&[node(1, first, plain), node(2, second, 0), node(3, third, 0)]);
             assert!(text.contains(expected) && is_pressing, "{modes:?}: {text}");

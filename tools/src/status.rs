@@ -63,7 +63,7 @@ impl GroupStatus {
 
 /// What stands in the place of a status that a shard does not tell.
 #[derive(Deserialize)]
-struct Refused {
+struct StatusRefusal {
     error: String,
 }
 
@@ -127,16 +127,16 @@ impl ClusterStatus {
     /// Nodes that more than one process speaks as, by what the others hear.
     #[must_use]
     pub fn doubled_nodes(&self) -> BTreeSet<u64> {
-        let told = self.shards.iter().filter_map(|shard| shard.rest.get("doubled_nodes")?.as_array());
-        told.flatten().filter_map(Value::as_u64).collect()
+        let reported = self.shards.iter().filter_map(|shard| shard.rest.get("doubled_nodes")?.as_array());
+        reported.flatten().filter_map(Value::as_u64).collect()
     }
 
     /// New nodes that take no part yet, each with the nodes that it has not met.
     #[must_use]
     pub fn newcomers(&self) -> BTreeMap<u64, Vec<u64>> {
         let missing = |shard: &ShardStatus| {
-            let told = shard.rest.get("missing_founders")?.as_array()?;
-            let nodes: Vec<u64> = told.iter().filter_map(Value::as_u64).collect();
+            let reported = shard.rest.get("missing_founders")?.as_array()?;
+            let nodes: Vec<u64> = reported.iter().filter_map(Value::as_u64).collect();
             (!nodes.is_empty()).then_some((shard.node, nodes))
         };
         self.shards.iter().filter_map(missing).collect()
@@ -159,13 +159,13 @@ impl ClusterStatus {
             let known = lost.entry((number("node"), number("group"))).or_insert((first, last));
             *known = (known.0.min(first), known.1.max(last));
         }
-        let told = lost.into_iter().map(|((node, group), (first, last))| {
+        let reported = lost.into_iter().map(|((node, group), (first, last))| {
             format!(
                 "node {node} lost entries {first} to {last} of group {group} after it had acknowledged them: its disk does not \
                  keep flushed writes; repair that, or replace the node"
             )
         });
-        told.collect()
+        reported.collect()
     }
 
     /// One sentence for an error message.
@@ -189,7 +189,7 @@ impl ClusterStatus {
 /// When it does not answer in time or answers something else.
 pub fn shard(address: &str) -> Result<ShardStatus> {
     let text = probe::status_json(address)?;
-    if let Ok(Refused { error }) = serde_json::from_str(&text) {
+    if let Ok(StatusRefusal { error }) = serde_json::from_str(&text) {
         bail!("{error}");
     }
     serde_json::from_str(&text).with_context(|| format!("{address} answered with a status this version does not know"))

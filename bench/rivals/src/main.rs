@@ -25,17 +25,17 @@ use ringraft_wal::{SnapshotMark, Wal, WalConfig, WalIdentity};
 
 /// One load: so many groups, each with a batch of so many entries of so many bytes.
 #[derive(Clone, Copy)]
-struct Load {
+struct LogWorkload {
     groups: u32,
     entries: u64,
     bytes: usize,
 }
 
-const LOADS: [Load; 4] = [
-    Load { groups: 1, entries: 1, bytes: 160 },
-    Load { groups: 1, entries: 64, bytes: 160 },
-    Load { groups: 16, entries: 16, bytes: 160 },
-    Load { groups: 4, entries: 16, bytes: 4096 },
+const LOADS: [LogWorkload; 4] = [
+    LogWorkload { groups: 1, entries: 1, bytes: 160 },
+    LogWorkload { groups: 1, entries: 64, bytes: 160 },
+    LogWorkload { groups: 16, entries: 16, bytes: 160 },
+    LogWorkload { groups: 4, entries: 16, bytes: 4096 },
 ];
 
 struct Entries;
@@ -67,14 +67,14 @@ fn cpu_seconds() -> f64 {
 }
 
 #[derive(Clone, Copy)]
-struct Outcome {
+struct LogMeasurement {
     entries_per_s: f64,
     batches_per_s: f64,
     cpu_us_per_entry: f64,
 }
 
-fn outcome(entries: u64, batches: u64, elapsed: Duration, cpu: f64) -> Outcome {
-    Outcome {
+fn outcome(entries: u64, batches: u64, elapsed: Duration, cpu: f64) -> LogMeasurement {
+    LogMeasurement {
         entries_per_s: entries as f64 / elapsed.as_secs_f64(),
         batches_per_s: batches as f64 / elapsed.as_secs_f64(),
         cpu_us_per_entry: cpu * 1e6 / entries.max(1) as f64,
@@ -102,7 +102,7 @@ impl Rival {
         Self { engine: Arc::new(engine), next: vec![1; groups as usize] }
     }
 
-    fn run(&mut self, load: Load, slice: Duration) -> Outcome {
+    fn run(&mut self, load: LogWorkload, slice: Duration) -> LogMeasurement {
         let stop = AtomicBool::new(false);
         let written = AtomicU64::new(0);
         let (start, cpu) = (Instant::now(), cpu_seconds());
@@ -166,7 +166,7 @@ impl Signal {
 }
 
 /// Our WAL: one executor for all groups.
-struct Ours {
+struct RingraftWal {
     wal: Wal<GlommioDisk>,
     disk: GlommioDisk,
     completions: DiskCompletions,
@@ -175,8 +175,8 @@ struct Ours {
     payload: Vec<u8>,
 }
 
-impl Ours {
-    async fn new(directory: &Path, load: Load) -> Self {
+impl RingraftWal {
+    async fn new(directory: &Path, load: LogWorkload) -> Self {
         let config = WalConfig { cache_bytes_max: 8 << 20, ..WalConfig::default() };
         let config = config.validate(WalIdentity::default()).expect("valid");
         let signal = Rc::new(Signal::default());
@@ -200,7 +200,7 @@ impl Ours {
         }
     }
 
-    async fn run(&mut self, load: Load, slice: Duration) -> Outcome {
+    async fn run(&mut self, load: LogWorkload, slice: Duration) -> LogMeasurement {
         let (start, cpu) = (Instant::now(), cpu_seconds());
         let mut durables = Vec::new();
         let mut idle: Vec<u32> = (0..load.groups).collect();
@@ -247,10 +247,10 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-async fn compare(load: Load, rounds: usize, slice: Duration, directory: &Path) -> String {
+async fn compare(load: LogWorkload, rounds: usize, slice: Duration, directory: &Path) -> String {
     let scratch = tempfile::tempdir_in(directory).expect("a scratch folder");
     let mut rival = Rival::new(&scratch.path().join("raft-engine"), load.groups);
-    let mut ours = Ours::new(&scratch.path().join("wal"), load).await;
+    let mut ours = RingraftWal::new(&scratch.path().join("wal"), load).await;
     let mut results = Vec::new();
     for _ in 0..rounds {
         results.push((rival.run(load, slice), ours.run(load, slice).await));
@@ -260,7 +260,7 @@ async fn compare(load: Load, rounds: usize, slice: Duration, directory: &Path) -
     println!("{:<14} {:>12} {:>12} {:>14}", "", "entries/s", "batches/s", "CPU us/entry");
     let mut json = Vec::new();
     for (name, pick) in [("raft-engine", 0), ("ringraft-wal", 1)] {
-        let of = |outcome: &(Outcome, Outcome)| if pick == 0 { outcome.0 } else { outcome.1 };
+        let of = |outcome: &(LogMeasurement, LogMeasurement)| if pick == 0 { outcome.0 } else { outcome.1 };
         let entries = median(results.iter().map(|result| of(result).entries_per_s));
         let batches = median(results.iter().map(|result| of(result).batches_per_s));
         let cpu = median(results.iter().map(|result| of(result).cpu_us_per_entry));

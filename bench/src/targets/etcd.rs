@@ -5,7 +5,7 @@
 
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget, kind_of};
-use super::{Seen, TargetFacts};
+use super::{Observation, TargetFacts};
 use crate::recorder::ErrorKind;
 use crate::workload::mark_of;
 
@@ -73,25 +73,25 @@ struct MemberListResponse {
 }
 
 impl Api for EtcdApi {
-    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
         let answer: Result<PutResponse, _> = unary(channel, "/etcdserverpb.KV/Put", PutRequest { key, value }).await;
-        answer.map(|_| Seen::Written).map_err(|status| kind_of(&status))
+        answer.map(|_| Observation::Written).map_err(|status| kind_of(&status))
     }
 
-    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let answer: Result<RangeResponse, _> = unary(channel, "/etcdserverpb.KV/Range", RangeRequest { key }).await;
         let answer = answer.map_err(|status| kind_of(&status))?;
-        Ok(answer
-            .kvs
-            .first()
-            .map_or(Seen::Missing, |found| Seen::Value { length: found.value.len(), mark: mark_of(&found.value) }))
+        Ok(answer.kvs.first().map_or(Observation::Missing, |found| Observation::Value {
+            length: found.value.len(),
+            mark: mark_of(&found.value),
+        }))
     }
 
-    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let request = DeleteRangeRequest { key };
         let answer: Result<DeleteRangeResponse, _> = unary(channel, "/etcdserverpb.KV/DeleteRange", request).await;
         let answer = answer.map_err(|status| kind_of(&status))?;
-        Ok(if answer.deleted > 0 { Seen::Deleted } else { Seen::Missing })
+        Ok(if answer.deleted > 0 { Observation::Deleted } else { Observation::Missing })
     }
 
     /// Version and number of members.

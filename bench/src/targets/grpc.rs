@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use tonic::codegen::http::Uri;
 
 use super::channel::Channel;
-use super::{Busy, Completion, Seen, Target, TargetError, TargetFacts};
+use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind};
@@ -36,27 +36,27 @@ pub trait Api: Copy + Send + 'static {
         channel: Channel,
         key: Vec<u8>,
         value: Vec<u8>,
-    ) -> impl Future<Output = Result<Seen, ErrorKind>> + Send;
+    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
 
     /// Reads a key.
-    fn get(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Seen, ErrorKind>> + Send;
+    fn get(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
 
     /// Deletes a key.
-    fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Seen, ErrorKind>> + Send;
+    fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
 
     /// Asks for what the report says of the system.
     fn ask(self, channel: Channel, facts: &mut TargetFacts) -> impl Future<Output = Result<(), tonic::Status>> + Send;
 }
 
 /// What request tasks hand back to the loop. The lock is never contended: all of it runs on one thread.
-struct Shared {
+struct TaskResults {
     completions: Mutex<Vec<Completion>>,
     arrived: Notify,
     clock: MonotonicClock,
 }
 
-impl Shared {
-    fn complete(&self, tag: u64, result: Result<Seen, ErrorKind>) {
+impl TaskResults {
+    fn complete(&self, tag: u64, result: Result<Observation, ErrorKind>) {
         let completion = Completion { tag, at_ns: self.clock.now(), result, entry: None };
         self.completions.lock().unwrap_or_else(PoisonError::into_inner).push(completion);
         self.arrived.notify_one();
@@ -68,7 +68,7 @@ impl Shared {
 }
 
 /// An operation that has not begun.
-struct Call {
+struct QueuedCall {
     kind: OperationKind,
     key: Vec<u8>,
     value: Vec<u8>,
@@ -80,9 +80,9 @@ pub struct GrpcTarget<A> {
     api: A,
     runtime: Runtime,
     channels: Vec<Channel>,
-    shared: Arc<Shared>,
+    shared: Arc<TaskResults>,
     /// Calls that begin with the next poll.
-    queued: Vec<Call>,
+    queued: Vec<QueuedCall>,
     /// Longest time of a call.
     timeout: Duration,
     /// A timerfd. tokio's only safe door for a descriptor that one waits for and reads is that of a pipe.
@@ -113,7 +113,7 @@ impl<A: Api> GrpcTarget<A> {
             api.ask(channels[0].clone(), &mut facts).await.map_err(failed)?;
             Ok::<_, TargetError>(channels)
         })?;
-        let shared = Arc::new(Shared { completions: Mutex::default(), arrived: Notify::new(), clock });
+        let shared = Arc::new(TaskResults { completions: Mutex::default(), arrived: Notify::new(), clock });
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags).map_err(std::io::Error::from)?;
         let timer = {
@@ -126,8 +126,8 @@ impl<A: Api> GrpcTarget<A> {
 
 impl<A: Api> GrpcTarget<A> {
     /// Begins calls, on the runtime; gives their list back, empty.
-    fn begin(&self, mut queued: Vec<Call>) -> Vec<Call> {
-        for Call { kind, key, value, tag } in queued.drain(..) {
+    fn begin(&self, mut queued: Vec<QueuedCall>) -> Vec<QueuedCall> {
+        for QueuedCall { kind, key, value, tag } in queued.drain(..) {
             let channel = self.channels[(tag as u32) as usize % self.channels.len()].clone();
             let (api, shared, timeout) = (self.api, Arc::clone(&self.shared), self.timeout);
             tokio::spawn(async move {
@@ -170,7 +170,10 @@ pub(super) fn kind_of(status: &tonic::Status) -> ErrorKind {
 }
 
 /// A call that is given up after some time, so that those without an answer do not gather.
-async fn within(timeout: Duration, call: impl Future<Output = Result<Seen, ErrorKind>>) -> Result<Seen, ErrorKind> {
+async fn within(
+    timeout: Duration,
+    call: impl Future<Output = Result<Observation, ErrorKind>>,
+) -> Result<Observation, ErrorKind> {
     tokio::time::timeout(timeout, call).await.unwrap_or(Err(ErrorKind::Timeout))
 }
 
@@ -201,10 +204,10 @@ fn arm(timer: &Receiver, timeout: Duration) -> std::io::Result<()> {
     Ok(())
 }
 
-impl<A: Api> Target for GrpcTarget<A> {
+impl<A: Api> LoadTarget for GrpcTarget<A> {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, _now_ns: u64) -> Result<(), Busy> {
         let (key, value) = (operation.key.to_vec(), operation.value.to_vec());
-        self.queued.push(Call { kind: operation.kind, key, value, tag });
+        self.queued.push(QueuedCall { kind: operation.kind, key, value, tag });
         Ok(())
     }
 

@@ -31,7 +31,7 @@ pub struct Busy;
 
 /// What a successful operation saw.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum Observation {
     /// A put was acknowledged.
     Written,
     /// A key that existed was deleted; one that did not is `Missing`.
@@ -55,7 +55,7 @@ pub struct Completion {
     /// When its answer had arrived, nanoseconds of the run's clock.
     pub at_ns: u64,
     /// What it saw, or why it failed.
-    pub result: Result<Seen, ErrorKind>,
+    pub result: Result<Observation, ErrorKind>,
     /// Group and index of the log entry that a ringraft write became, where the protocol tells.
     pub entry: Option<(u32, u64)>,
 }
@@ -108,7 +108,7 @@ pub struct TargetFacts {
 }
 
 /// A system under load.
-pub trait Target {
+pub trait LoadTarget {
     /// Queues an operation. Its completion carries `tag`; connections are chosen by tag.
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, now_ns: u64) -> Result<(), Busy>;
 

@@ -9,8 +9,8 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::socket::{Connection, Poller};
-use super::{Busy, Completion, Seen, Target, TargetError, TargetFacts};
+use super::socket::{BufferedSocket, Poller};
+use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind};
@@ -21,7 +21,7 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 const RECONNECT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// What an answer says, and how many bytes it took.
-pub type Parsed = (Result<Seen, ErrorKind>, usize);
+pub type Parsed = (Result<Observation, ErrorKind>, usize);
 
 /// The bytes of the answer are none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +42,10 @@ pub trait Wire {
     fn answer(&self, kind: OperationKind, input: &[u8]) -> Result<Option<Parsed>, Malformed>;
 }
 
-struct Link {
+struct Pipeline {
     address: SocketAddr,
     /// `None` while broken; while it is mended, one that is being made.
-    connection: Option<Connection>,
+    connection: Option<BufferedSocket>,
     /// Broken, and what it had outstanding is failed; takes nothing until it is made anew.
     mending: bool,
     /// Requests sent and not answered, oldest first.
@@ -61,7 +61,7 @@ pub struct PipelinedTarget<W> {
     clock: MonotonicClock,
     poller: Poller,
     ready: Vec<u64>,
-    links: Vec<Link>,
+    links: Vec<Pipeline>,
     /// Links with output to send in this turn.
     dirty: Vec<usize>,
     /// Links that broke, also outside of `poll`, until they are mended.
@@ -81,30 +81,30 @@ impl<W: Wire> PipelinedTarget<W> {
         let mut links = Vec::with_capacity(connections);
         for token in 0..connections as u64 {
             let address = addresses[token as usize % addresses.len()];
-            let connection = Connection::connect(address, CONNECT_TIMEOUT)
+            let connection = BufferedSocket::connect(address, CONNECT_TIMEOUT)
                 .map_err(|error| TargetError::Connect { address: address.to_string(), reason: error.to_string() })?;
             poller.add(&connection, token)?;
             let (waiting, next_at) = (VecDeque::with_capacity(1024), Instant::now());
             let connection = Some(connection);
-            links.push(Link { address, connection, mending: false, waiting, dirty: false, next_at });
+            links.push(Pipeline { address, connection, mending: false, waiting, dirty: false, next_at });
         }
         let facts = TargetFacts { nodes: 1, connections, ..TargetFacts::default() };
         let (ready, dirty, broken) = (Vec::new(), Vec::new(), Vec::new());
         Ok(Self { wire, clock, poller, ready, links, dirty, broken, facts })
     }
 
-    /// Asks on the first connection, before any load: sends `question` and calls `read` with what has come, which says
-    /// how many bytes it is done with and whether that is all.
+    /// Sends one request on the first connection, before any load. `read` gets the bytes received so far. It returns
+    /// how many of them it consumed, and whether the reply is complete.
     pub(super) fn ask(
         &mut self,
-        question: impl FnOnce(&mut Vec<u8>),
+        write_request: impl FnOnce(&mut Vec<u8>),
         mut read: impl FnMut(&[u8]) -> Result<(usize, bool), String>,
     ) -> Result<(), String> {
         let Some(connection) = self.links.first_mut().and_then(|link| link.connection.as_mut()) else {
             return Err("no connection".to_owned());
         };
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        question(connection.output());
+        write_request(connection.output());
         connection.flush(&self.poller, 0).map_err(|error| error.to_string())?;
         let mut ready = Vec::new();
         loop {
@@ -150,7 +150,7 @@ impl<W: Wire> PipelinedTarget<W> {
     /// A connection that is being made has news: it is made, or cannot be.
     fn receive_mending(&mut self, number: usize) {
         let link = &mut self.links[number];
-        match link.connection.as_ref().map(Connection::established) {
+        match link.connection.as_ref().map(BufferedSocket::established) {
             Some(Ok(true)) => {
                 link.mending = false;
                 self.broken.retain(|&broken| broken != number);
@@ -188,7 +188,7 @@ impl<W: Wire> PipelinedTarget<W> {
                 link.retry();
                 continue;
             }
-            let begun = Connection::begin(link.address).and_then(|mut connection| {
+            let begun = BufferedSocket::begin(link.address).and_then(|mut connection| {
                 self.poller.add_connecting(&mut connection, number as u64)?;
                 Ok(connection)
             });
@@ -203,7 +203,7 @@ impl<W: Wire> PipelinedTarget<W> {
     }
 }
 
-impl Link {
+impl Pipeline {
     /// Closes what there is of a connection; another one is begun after a pause.
     fn retry(&mut self) {
         self.connection = None;
@@ -211,7 +211,7 @@ impl Link {
     }
 }
 
-impl<W: Wire> Target for PipelinedTarget<W> {
+impl<W: Wire> LoadTarget for PipelinedTarget<W> {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, _now_ns: u64) -> Result<(), Busy> {
         let number = (tag as u32) as usize % self.links.len();
         let link = &mut self.links[number];
@@ -296,7 +296,7 @@ mod tests {
     }
 
     /// One put over the link; `None`: it takes nothing now.
-    fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Seen, ErrorKind>> {
+    fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Observation, ErrorKind>> {
         let operation = Operation { kind: OperationKind::Put, key: b"key-000000000001", value: b"value" };
         target.submit(&operation, link, 0).ok()?;
         let (deadline, mut ends) = (Instant::now() + PATIENCE, Vec::new());
@@ -316,19 +316,19 @@ mod tests {
         // The second server hangs up, and nobody takes the connections that it gets then: its system lets them wait.
         SockRef::from(&bad).listen(0).unwrap();
         drop(bad.accept().unwrap());
-        let waiting: Vec<Connection> = (0..4).map(|_| Connection::begin(addresses[1]).unwrap()).collect();
+        let waiting: Vec<BufferedSocket> = (0..4).map(|_| BufferedSocket::begin(addresses[1]).unwrap()).collect();
         assert!(TcpStream::connect_timeout(&addresses[1], Duration::from_millis(50)).is_err(), "its queue is not full");
         let deadline = Instant::now() + PATIENCE;
         while !(target.links[1].mending && target.links[1].connection.is_some()) {
             assert!(Instant::now() < deadline, "it is not mended");
-            assert_eq!(put(&mut target, 0), Some(Ok(Seen::Written)));
+            assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
         }
         assert!(put(&mut target, 1).is_none());
-        assert_eq!(put(&mut target, 0), Some(Ok(Seen::Written)));
+        assert_eq!(put(&mut target, 0), Some(Ok(Observation::Written)));
         drop(waiting);
         answer_all(bad);
         let deadline = Instant::now() + PATIENCE;
-        while put(&mut target, 1) != Some(Ok(Seen::Written)) {
+        while put(&mut target, 1) != Some(Ok(Observation::Written)) {
             assert!(Instant::now() < deadline, "not connected again");
             target.poll(Duration::from_millis(1), &mut Vec::new()).unwrap();
         }

@@ -4,9 +4,9 @@
 //! `always` compare a memory cache with a durable store.
 
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
-use super::resp::{self, Reply};
+use super::resp::{self, RespReply};
 use super::socket::resolve;
-use super::{Seen, TargetError};
+use super::{Observation, TargetError};
 use crate::clock::MonotonicClock;
 use crate::recorder::ErrorKind;
 use crate::workload::{OperationKind, mark_of};
@@ -78,14 +78,14 @@ fn leader_of_all(nodes: &str) -> Option<&str> {
     line.split(' ').nth(1)?.split('@').next()
 }
 
-fn judge(reply: Reply<'_>) -> Result<Seen, ErrorKind> {
+fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
     match reply {
-        Reply::Simple(b"OK") => Ok(Seen::Written),
-        Reply::Bulk(None) | Reply::Integer(0) => Ok(Seen::Missing),
-        Reply::Integer(1) => Ok(Seen::Deleted),
-        Reply::Bulk(Some(value)) => Ok(Seen::Value { length: value.len(), mark: mark_of(value) }),
-        Reply::Error(_) => Err(ErrorKind::ServerError),
-        Reply::Simple(_) | Reply::Integer(_) | Reply::Array(_) => Err(ErrorKind::Protocol),
+        RespReply::Simple(b"OK") => Ok(Observation::Written),
+        RespReply::Bulk(None) | RespReply::Integer(0) => Ok(Observation::Missing),
+        RespReply::Integer(1) => Ok(Observation::Deleted),
+        RespReply::Bulk(Some(value)) => Ok(Observation::Value { length: value.len(), mark: mark_of(value) }),
+        RespReply::Error(_) => Err(ErrorKind::ServerError),
+        RespReply::Simple(_) | RespReply::Integer(_) | RespReply::Array(_) => Err(ErrorKind::Protocol),
     }
 }
 
@@ -123,8 +123,8 @@ fn ask(target: &mut RedisTarget, command: &[&[u8]], replies: usize) -> Result<Ve
             let Some((reply, bytes)) = parsed else { return Ok((consumed, false)) };
             consumed += bytes;
             words.push(match reply {
-                Reply::Simple(text) | Reply::Bulk(Some(text)) => String::from_utf8_lossy(text).into_owned(),
-                Reply::Error(text) => {
+                RespReply::Simple(text) | RespReply::Bulk(Some(text)) => String::from_utf8_lossy(text).into_owned(),
+                RespReply::Error(text) => {
                     let text = String::from_utf8_lossy(text).into_owned();
                     // A managed Redis may refuse CONFIG; one that wants a password refuses everything.
                     if text.starts_with("NOAUTH") {
@@ -133,8 +133,8 @@ fn ask(target: &mut RedisTarget, command: &[&[u8]], replies: usize) -> Result<Ve
                     words.clear();
                     return Ok((consumed, true));
                 }
-                Reply::Integer(_) | Reply::Bulk(None) => String::new(),
-                Reply::Array(_) => "array".to_owned(),
+                RespReply::Integer(_) | RespReply::Bulk(None) => String::new(),
+                RespReply::Array(_) => "array".to_owned(),
             });
         }
         Ok((consumed, true))

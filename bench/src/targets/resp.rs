@@ -14,7 +14,7 @@ const LINE_BYTES_MAX: usize = 64 * 1024;
 
 /// One reply, borrowed from the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reply<'a> {
+pub enum RespReply<'a> {
     /// `+OK`
     Simple(&'a [u8]),
     /// `-ERR ...`
@@ -33,7 +33,7 @@ pub enum Reply<'a> {
 pub struct RespError;
 
 /// Parses the first reply and says how many bytes it took.
-pub fn parse(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, RespError> {
+pub fn parse(input: &[u8]) -> Result<Option<(RespReply<'_>, usize)>, RespError> {
     let Some(&kind) = input.first() else { return Ok(None) };
     if !b"+-:$*".contains(&kind) {
         return Err(RespError);
@@ -50,18 +50,18 @@ pub fn parse(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, RespError> {
     let line = &input[1..line_end];
     let consumed = line_end + 2;
     let reply = match kind {
-        b'+' => Reply::Simple(line),
-        b'-' => Reply::Error(line),
-        b':' => Reply::Integer(number(line)?),
-        b'*' => Reply::Array(number(line)?.max(0) as usize),
+        b'+' => RespReply::Simple(line),
+        b'-' => RespReply::Error(line),
+        b':' => RespReply::Integer(number(line)?),
+        b'*' => RespReply::Array(number(line)?.max(0) as usize),
         _ => return bulk(input, number(line)?, consumed),
     };
     Ok(Some((reply, consumed)))
 }
 
-fn bulk(input: &[u8], length: i64, begin: usize) -> Result<Option<(Reply<'_>, usize)>, RespError> {
+fn bulk(input: &[u8], length: i64, begin: usize) -> Result<Option<(RespReply<'_>, usize)>, RespError> {
     if length == -1 {
-        return Ok(Some((Reply::Bulk(None), begin)));
+        return Ok(Some((RespReply::Bulk(None), begin)));
     }
     let length = usize::try_from(length).map_err(|_| RespError)?;
     if length > BULK_BYTES_MAX {
@@ -72,7 +72,7 @@ fn bulk(input: &[u8], length: i64, begin: usize) -> Result<Option<(Reply<'_>, us
     if terminator != b"\r\n" {
         return Err(RespError);
     }
-    Ok(Some((Reply::Bulk(Some(&input[begin..end])), end + 2)))
+    Ok(Some((RespReply::Bulk(Some(&input[begin..end])), end + 2)))
 }
 
 fn number(line: &[u8]) -> Result<i64, RespError> {
@@ -120,16 +120,16 @@ mod tests {
 
     const STREAM: &[u8] = b"+OK\r\n$5\r\nhe\r\no\r\n$-1\r\n-ERR no\r\n:-42\r\n*2\r\n$0\r\n\r\n+\r\n";
 
-    fn expected() -> Vec<Reply<'static>> {
+    fn expected() -> Vec<RespReply<'static>> {
         vec![
-            Reply::Simple(b"OK"),
-            Reply::Bulk(Some(b"he\r\no")),
-            Reply::Bulk(None),
-            Reply::Error(b"ERR no"),
-            Reply::Integer(-42),
-            Reply::Array(2),
-            Reply::Bulk(Some(b"")),
-            Reply::Simple(b""),
+            RespReply::Simple(b"OK"),
+            RespReply::Bulk(Some(b"he\r\no")),
+            RespReply::Bulk(None),
+            RespReply::Error(b"ERR no"),
+            RespReply::Integer(-42),
+            RespReply::Array(2),
+            RespReply::Bulk(Some(b"")),
+            RespReply::Simple(b""),
         ]
     }
 

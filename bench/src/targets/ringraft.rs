@@ -15,8 +15,8 @@ use ringraft_client::{Action, ClientError, ConnectionId, Core, Options, Results,
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef};
 
-use super::socket::{Connection, Poller, resolve};
-use super::{Busy, Completion, Seen, Target, TargetError, TargetFacts};
+use super::socket::{BufferedSocket, Poller, resolve};
+use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind, mark_of};
@@ -27,16 +27,16 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 const TICK: Duration = Duration::from_millis(5);
 const IN_FLIGHT_MAX: usize = 16_384;
 
-struct Socket {
+struct ShardSocket {
     id: ConnectionId,
-    connection: Connection,
+    connection: BufferedSocket,
     connecting: bool,
 }
 
 /// One client with its sockets, found by the places of their ids.
-struct Client {
+struct NativeClient {
     core: Core,
-    sockets: Vec<Option<Socket>>,
+    sockets: Vec<Option<ShardSocket>>,
     tls: Tls,
 }
 
@@ -45,7 +45,7 @@ pub struct RingraftTarget {
     clock: MonotonicClock,
     poller: Poller,
     ready: Vec<u64>,
-    clients: Vec<Client>,
+    clients: Vec<NativeClient>,
     /// How fresh reads are.
     consistency: Consistency,
     /// Operations which the core refused as malformed.
@@ -76,7 +76,7 @@ impl RingraftTarget {
                 ..Options::default()
             };
             let core = Core::new(options).map_err(|error| failed(&addresses, &error.to_string()))?;
-            clients.push(Client { core, sockets: Vec::new(), tls: tls.clone() });
+            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone() });
         }
         let (ready, refused) = (Vec::new(), Vec::new());
         let mut target = Self { clock, poller: Poller::new()?, ready, clients, consistency, refused };
@@ -120,13 +120,13 @@ fn token_of(number: usize, place: usize) -> u64 {
     (number as u64) << 32 | place as u64
 }
 
-impl Client {
+impl NativeClient {
     /// Does what the core wants done, and sends what it wants sent.
     fn act(&mut self, number: usize, poller: &Poller, now_us: u64) {
         while let Some(action) = self.core.poll_action() {
             match action {
                 Action::Connect { connection: id, address } => {
-                    let begun = address.resolve().and_then(Connection::begin).and_then(|mut connection| {
+                    let begun = address.resolve().and_then(BufferedSocket::begin).and_then(|mut connection| {
                         if let Some(session) = self.tls.dialing(None)? {
                             connection.secure(session);
                         }
@@ -134,7 +134,7 @@ impl Client {
                         Ok(connection)
                     });
                     match begun {
-                        Ok(connection) => self.place(id, Socket { id, connection, connecting: true }),
+                        Ok(connection) => self.place(id, ShardSocket { id, connection, connecting: true }),
                         Err(_) => self.core.disconnected(id, now_us),
                     }
                 }
@@ -146,7 +146,7 @@ impl Client {
         }
     }
 
-    fn place(&mut self, id: ConnectionId, socket: Socket) {
+    fn place(&mut self, id: ConnectionId, socket: ShardSocket) {
         if self.sockets.len() <= id.place() {
             self.sockets.resize_with(id.place() + 1, || None);
         }
@@ -215,15 +215,15 @@ impl Client {
     }
 }
 
-fn judge(result: &Result<Results<'_>, ClientError>) -> Result<Seen, ErrorKind> {
+fn judge(result: &Result<Results<'_>, ClientError>) -> Result<Observation, ErrorKind> {
     match result {
-        Ok(Results::One(OperationResultRef::Put { .. })) => Ok(Seen::Written),
+        Ok(Results::One(OperationResultRef::Put { .. })) => Ok(Observation::Written),
         Ok(Results::One(OperationResultRef::Value(None) | OperationResultRef::Deleted { existed: false })) => {
-            Ok(Seen::Missing)
+            Ok(Observation::Missing)
         }
-        Ok(Results::One(OperationResultRef::Deleted { existed: true })) => Ok(Seen::Deleted),
+        Ok(Results::One(OperationResultRef::Deleted { existed: true })) => Ok(Observation::Deleted),
         Ok(Results::One(OperationResultRef::Value(Some(value)))) => {
-            Ok(Seen::Value { length: value.len(), mark: mark_of(value) })
+            Ok(Observation::Value { length: value.len(), mark: mark_of(value) })
         }
         Ok(_) => Err(ErrorKind::Protocol),
         Err(error) => Err(kind_of(error)),
@@ -242,7 +242,7 @@ fn kind_of(error: &ClientError) -> ErrorKind {
     }
 }
 
-impl Target for RingraftTarget {
+impl LoadTarget for RingraftTarget {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, now_ns: u64) -> Result<(), Busy> {
         let number = (tag as u32) as usize % self.clients.len();
         let client = &mut self.clients[number];

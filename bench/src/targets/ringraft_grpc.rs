@@ -7,7 +7,7 @@ use ringraft_net::wire::Consistency;
 
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget, kind_of};
-use super::{Seen, TargetFacts};
+use super::{Observation, TargetFacts};
 use crate::recorder::ErrorKind;
 use crate::workload::mark_of;
 
@@ -70,22 +70,22 @@ struct ClusterStatusResponse {
 }
 
 impl Api for RingraftApi {
-    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
         let answer: Result<PutResponse, _> = unary(channel, "/kv.v1.KVService/Put", PutRequest { key, value }).await;
-        answer.map(|_| Seen::Written).map_err(|status| kind_of(&status))
+        answer.map(|_| Observation::Written).map_err(|status| kind_of(&status))
     }
 
-    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let request = GetRequest { key, consistency: number_of(self.consistency) };
         let answer: Result<GetResponse, _> = unary(channel, "/kv.v1.KVService/Get", request).await;
         let GetResponse { found, value } = answer.map_err(|status| kind_of(&status))?;
-        Ok(if found { Seen::Value { length: value.len(), mark: mark_of(&value) } } else { Seen::Missing })
+        Ok(if found { Observation::Value { length: value.len(), mark: mark_of(&value) } } else { Observation::Missing })
     }
 
-    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Seen, ErrorKind> {
+    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let answer: Result<DeleteResponse, _> = unary(channel, "/kv.v1.KVService/Delete", DeleteRequest { key }).await;
         let answer = answer.map_err(|status| kind_of(&status))?;
-        Ok(if answer.existed { Seen::Deleted } else { Seen::Missing })
+        Ok(if answer.existed { Observation::Deleted } else { Observation::Missing })
     }
 
     /// Number of nodes and groups.

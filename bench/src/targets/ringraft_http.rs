@@ -8,7 +8,7 @@ use ringraft_net::wire::Consistency;
 use super::http1::{self, Response};
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::socket::resolve;
-use super::{Seen, TargetError};
+use super::{Observation, TargetError};
 use crate::clock::MonotonicClock;
 use crate::recorder::ErrorKind;
 use crate::workload::{OperationKind, mark_of};
@@ -63,10 +63,10 @@ impl RingraftHttpTarget {
 
 fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, String> {
     let mut status = serde_json::Value::Null;
-    let question = |output: &mut Vec<u8>| {
+    let write_request = |output: &mut Vec<u8>| {
         output.extend_from_slice(b"GET /cluster/status HTTP/1.1\r\nhost: ringraft\r\n\r\n");
     };
-    target.ask(question, |input| {
+    target.ask(write_request, |input| {
         let Some((response, consumed)) = http1::parse(input).map_err(|error| error.to_string())? else {
             return Ok((0, false));
         };
@@ -82,15 +82,15 @@ fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, Stri
 /// In the answer to a delete that found nothing.
 const ABSENT: &[u8] = b"\"existed\":false";
 
-fn judge(kind: OperationKind, response: Response<'_>) -> Result<Seen, ErrorKind> {
+fn judge(kind: OperationKind, response: Response<'_>) -> Result<Observation, ErrorKind> {
     match response.status {
-        200 | 201 if kind == OperationKind::Put => Ok(Seen::Written),
+        200 | 201 if kind == OperationKind::Put => Ok(Observation::Written),
         200 if kind == OperationKind::Delete => {
             let was_there = !response.body.windows(ABSENT.len()).any(|part| part == ABSENT);
-            Ok(if was_there { Seen::Deleted } else { Seen::Missing })
+            Ok(if was_there { Observation::Deleted } else { Observation::Missing })
         }
-        200 => Ok(Seen::Value { length: response.body.len(), mark: mark_of(response.body) }),
-        404 if kind == OperationKind::Get => Ok(Seen::Missing),
+        200 => Ok(Observation::Value { length: response.body.len(), mark: mark_of(response.body) }),
+        404 if kind == OperationKind::Get => Ok(Observation::Missing),
         307 => Err(ErrorKind::NotLeader),
         400 | 405 | 413 | 415 => Err(ErrorKind::BadRequest),
         429 => Err(ErrorKind::Overloaded),

@@ -51,13 +51,13 @@ impl Poller {
     }
 
     /// Adds a connection under a token.
-    pub fn add(&self, connection: &Connection, token: u64) -> io::Result<()> {
+    pub fn add(&self, connection: &BufferedSocket, token: u64) -> io::Result<()> {
         epoll::add(&self.epoll, &connection.socket, epoll::EventData::new_u64(token), epoll::EventFlags::IN)?;
         Ok(())
     }
 
     /// Adds a connection that is being made under a token: it is woken when it is made or has failed.
-    pub fn add_connecting(&self, connection: &mut Connection, token: u64) -> io::Result<()> {
+    pub fn add_connecting(&self, connection: &mut BufferedSocket, token: u64) -> io::Result<()> {
         let flags = epoll::EventFlags::IN | epoll::EventFlags::OUT;
         epoll::add(&self.epoll, &connection.socket, epoll::EventData::new_u64(token), flags)?;
         connection.waits_for_writable = true;
@@ -65,7 +65,7 @@ impl Poller {
     }
 
     /// Asks to be woken also when the connection takes more output, or no longer.
-    fn set_writable(&self, connection: &Connection, token: u64, writable: bool) -> io::Result<()> {
+    fn set_writable(&self, connection: &BufferedSocket, token: u64, writable: bool) -> io::Result<()> {
         let mut flags = epoll::EventFlags::IN;
         flags.set(epoll::EventFlags::OUT, writable);
         epoll::modify(&self.epoll, &connection.socket, epoll::EventData::new_u64(token), flags)?;
@@ -82,7 +82,7 @@ struct Secured {
 }
 
 /// One nonblocking connection with its buffers. Closing it takes it out of its poller.
-pub struct Connection {
+pub struct BufferedSocket {
     socket: TcpStream,
     input: Vec<u8>,
     input_begin: usize,
@@ -93,7 +93,7 @@ pub struct Connection {
     secured: Option<Box<Secured>>,
 }
 
-impl Connection {
+impl BufferedSocket {
     /// Connects within a timeout, without delay for small messages.
     pub fn connect(address: SocketAddr, timeout: Duration) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.cloexec(), Some(Protocol::TCP))?;
@@ -102,7 +102,7 @@ impl Connection {
         Self::of(socket)
     }
 
-    /// Begins to connect; [`Connection::established`] tells when that is done. Its owner keeps the time.
+    /// Starts to connect. [`Self::established`] reports when that is done. The caller enforces the timeout.
     pub fn begin(address: SocketAddr) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.cloexec(), Some(Protocol::TCP))?;
         socket.set_nonblocking(true)?;
@@ -138,7 +138,7 @@ impl Connection {
         }
     }
 
-    /// Goes on in TLS when the connection is made; [`Connection::greeted`] tells when that stands.
+    /// Starts TLS on the established connection. [`Self::greeted`] reports when the handshake is complete.
     pub fn secure(&mut self, session: Session) {
         let (wire, plain, unsent) = (ReceiveBuffer::new(), ReceiveBuffer::new(), SendBuffer::new());
         self.secured = Some(Box::new(Secured { session, wire, plain, unsent }));

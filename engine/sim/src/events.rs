@@ -9,7 +9,7 @@ use std::collections::BinaryHeap;
 
 use ringraft_engine::node::SenderId;
 
-use crate::nemesis::{Action, Undo};
+use crate::nemesis::{FaultAction, Undo};
 use crate::network::{LinkId, Side};
 
 /// Something that happens at a moment.
@@ -56,7 +56,7 @@ pub(crate) enum Event {
     /// Somebody looks at the users and their rights.
     Users,
     /// An action of a scenario.
-    Act(Action),
+    Act(FaultAction),
     /// The end of a fault.
     Undo { undo: Undo, epoch: u32 },
     /// Everything is compared.
@@ -93,13 +93,13 @@ impl Ord for Scheduled {
 
 /// The queue and the time.
 #[derive(Debug, Default)]
-pub(crate) struct Events {
+pub(crate) struct EventQueue {
     now_us: u64,
     order: u64,
     heap: BinaryHeap<Scheduled>,
 }
 
-impl Events {
+impl EventQueue {
     /// The moment it is.
     pub(crate) fn now_us(&self) -> u64 {
         self.now_us
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn events_come_by_time_and_then_in_the_order_they_were_scheduled() {
-        let mut events = Events::default();
+        let mut events = EventQueue::default();
         for (at_us, client) in [(30, 0), (10, 1), (30, 2), (20, 3), (10, 4)] {
             events.at(at_us, Event::ClientAsk { client, generation: 0 });
         }

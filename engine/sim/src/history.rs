@@ -1,9 +1,10 @@
-//! What clients asked and what they were told: the input of every check of client-visible behaviour.
+//! The clients' requests and replies: the input of every check of client-visible behaviour.
 //!
-//! Written by the simulator's clients and by the chaos runner's, read by `linearizability` and the exactly-once checker.
+//! The clients of the simulator and of the chaos runner write it. `linearizability` and the exactly-once checker read
+//! it.
 //!
-//! Relations: `invoked <= returned`; one `Call` per request as the caller meant it, however often it was retried; calls of
-//! one client may overlap.
+//! Invariants: `invoked <= returned`. There is one `ClientCall` per logical request, however often it was retried.
+//! Calls of one client may overlap.
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 
@@ -11,12 +12,12 @@ use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// In any order.
-    pub calls: Vec<Call>,
+    pub calls: Vec<ClientCall>,
 }
 
 /// One request of a client, from invocation to answer.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct ClientCall {
     /// Which client, from 0.
     pub client: u32,
     /// When it was handed to the client library, on the one clock of the run (microseconds, or finer: only the order counts).

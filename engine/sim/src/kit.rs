@@ -86,7 +86,7 @@ impl TestShard {
     ///
     /// # Errors
     /// The shard closes the connection.
-    pub fn hear_client(&mut self, frames: &[u8]) -> Result<(), String> {
+    pub fn receive_from_client(&mut self, frames: &[u8]) -> Result<(), String> {
         let mut received = ReceiveBuffer::new();
         received.extend(frames);
         self.shard.client_bytes(self.client, &mut received)?;
@@ -104,7 +104,7 @@ pub struct Answers {
     /// Of operators' questions.
     pub admin_replies: BTreeMap<u32, AdminReply>,
     /// Of watches, in their order.
-    pub told: BTreeMap<u32, Vec<WatchEvent>>,
+    pub watch_events: BTreeMap<u32, Vec<WatchEvent>>,
 }
 
 impl Answers {
@@ -135,7 +135,7 @@ impl Answers {
                 }
                 FrameKind::WatchEvent => {
                     let event = wire::view_watch_event(parsed.head).map_err(|error| text(&error))?;
-                    self.told.entry(number).or_default().push(event);
+                    self.watch_events.entry(number).or_default().push(event);
                     true
                 }
                 other => return Err(format!("a client got a frame of kind {other:?}")),

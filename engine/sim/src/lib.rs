@@ -43,12 +43,12 @@ mod world;
 
 pub use checkers::Violation;
 pub use plan::Fault;
-pub use run::Outcome;
+pub use run::RunOutcome;
 pub use statistics::Statistics;
 pub use trace::TraceMode;
 
 /// Runs one seed.
 #[must_use]
-pub fn run_seed(seed: u64, mode: TraceMode) -> Outcome {
-    runner::caught(|| run::run(plan::Plan::draw(seed), &[], mode))
+pub fn run_seed(seed: u64, mode: TraceMode) -> RunOutcome {
+    runner::caught(|| run::run(plan::RunPlan::draw(seed), &[], mode))
 }

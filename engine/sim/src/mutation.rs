@@ -60,7 +60,7 @@ pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     STARTS.into_iter().flat_map(|first| search(first, seeds_max, jobs).violations).collect()
 }
 
-fn search(first: u64, seeds_max: u64, jobs: usize) -> crate::runner::Summary {
+fn search(first: u64, seeds_max: u64, jobs: usize) -> crate::runner::CampaignSummary {
     let behind = first + seeds_max;
     let search = Campaign { first, behind, within: None, jobs, keep_going: false };
     campaign(&search, |seed| run_seed(seed, TraceMode::Hash), |_, _| {})

@@ -3,8 +3,8 @@
 //! What a fault does is in `faults.rs`; scenarios name the same actions by hand.
 //! Invariant: nothing here looks at anything but the plan, its own stream and who leads: two runs of a seed draw alike.
 
-use crate::disk::{Damage, Ending};
-use crate::plan::{Fault, Plan};
+use crate::disk::{BlockDamage, ProcessEnding};
+use crate::plan::{Fault, RunPlan};
 use crate::random::Random;
 
 /// A crash that waits for something to happen in a node.
@@ -49,7 +49,7 @@ impl Trap {
 
 /// What the operator may be told to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wish {
+pub(crate) enum OperatorTask {
     Add,
     Remove,
     Replace,
@@ -59,7 +59,7 @@ pub(crate) enum Wish {
 
 /// Which node an action is meant for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum FaultTarget {
     /// This one, from 0.
     Node(usize),
     /// Whoever leads the group now.
@@ -75,51 +75,51 @@ pub(crate) enum Target {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cut {
     /// Two sides; the node's own side is the minority.
-    Halves(Target),
+    Halves(FaultTarget),
     /// One node alone.
-    Isolate(Target),
+    Isolate(FaultTarget),
     /// Each node reaches only its neighbours.
     Ring,
     /// Two nodes reach each other only through the third.
-    Bridge(Target),
+    Bridge(FaultTarget),
     /// Nothing reaches the node; what it sends arrives.
-    Deaf(Target),
+    Deaf(FaultTarget),
     /// Nothing the node sends arrives; it hears everybody.
-    Mute(Target),
+    Mute(FaultTarget),
     /// One way between two nodes.
     OneWay(usize, usize),
     /// The clients do not reach the node, the other nodes do.
-    Clients(Target),
+    Clients(FaultTarget),
 }
 
 /// One fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
+pub(crate) enum FaultAction {
     Crash {
-        target: Target,
-        ending: Ending,
+        target: FaultTarget,
+        ending: ProcessEnding,
         down_us: u64,
     },
     CrashAll {
-        ending: Ending,
+        ending: ProcessEnding,
         down_us: u64,
     },
     Trap {
-        target: Target,
+        target: FaultTarget,
         trap: Trap,
-        ending: Ending,
+        ending: ProcessEnding,
         down_us: u64,
     },
     Pause {
-        target: Target,
+        target: FaultTarget,
         for_us: u64,
     },
     Stop {
-        target: Target,
+        target: FaultTarget,
         down_us: u64,
     },
     Rolling {
-        ending: Ending,
+        ending: ProcessEnding,
         gap_us: u64,
     },
     Cut {
@@ -127,12 +127,12 @@ pub(crate) enum Action {
         for_us: u64,
     },
     Flap {
-        target: Target,
+        target: FaultTarget,
         period_us: u64,
         times: u32,
     },
     Slow {
-        target: Target,
+        target: FaultTarget,
         slow_us: u64,
         for_us: u64,
     },
@@ -147,7 +147,7 @@ pub(crate) enum Action {
         for_us: u64,
     },
     Sever {
-        target: Target,
+        target: FaultTarget,
     },
     CorruptBytes {
         per_million: u32,
@@ -158,49 +158,49 @@ pub(crate) enum Action {
         for_us: u64,
     },
     Stall {
-        target: Target,
+        target: FaultTarget,
         for_us: u64,
     },
     StallForEver {
-        target: Target,
+        target: FaultTarget,
     },
     SlowDisk {
-        target: Target,
+        target: FaultTarget,
         slow_us: u64,
         for_us: u64,
     },
     WriteErrors {
-        target: Target,
+        target: FaultTarget,
         count: u32,
     },
     ReadErrors {
-        target: Target,
+        target: FaultTarget,
         count: u32,
     },
     CreateErrors {
-        target: Target,
+        target: FaultTarget,
         count: u32,
     },
     SnapshotErrors {
-        target: Target,
+        target: FaultTarget,
         count: u32,
     },
     Full {
-        target: Target,
+        target: FaultTarget,
         for_us: u64,
     },
     FullEverywhere {
         for_us: u64,
     },
     Damage {
-        target: Target,
-        damage: Damage,
+        target: FaultTarget,
+        damage: BlockDamage,
     },
     Wipe {
-        target: Target,
+        target: FaultTarget,
     },
     DeadDisk {
-        target: Target,
+        target: FaultTarget,
     },
     Overload {
         for_us: u64,
@@ -225,7 +225,7 @@ pub(crate) enum Action {
     /// The node's disk lies: the power fails, and the end of the log was only in its cache. `aside_us`: so long the disks of
     /// some others stand still before, so that they do not have what is lost.
     Lie {
-        target: Target,
+        target: FaultTarget,
         aside_us: u64,
         down_us: u64,
     },
@@ -235,7 +235,7 @@ pub(crate) enum Action {
         down_us: u64,
     },
     /// The operator is to add, remove or replace a node.
-    Change(Wish),
+    Change(OperatorTask),
 }
 
 /// What happens to frames between peers that travel on their own.
@@ -266,45 +266,45 @@ pub(crate) enum Undo {
 }
 
 /// Draws one action of a class.
-pub(crate) fn draw(fault: Fault, plan: &Plan, random: &mut Random) -> Action {
+pub(crate) fn draw(fault: Fault, plan: &RunPlan, random: &mut Random) -> FaultAction {
     let (nodes, groups, clients) = (plan.nodes, plan.groups, plan.load.clients);
     let target = draw_target(nodes, groups, random);
     let down_us = random.magnitude(plan.away_us.0, plan.away_us.1);
     let for_us = random.magnitude(50_000, 6_000_000);
-    let ending = if random.chance(500_000) { Ending::Killed } else { Ending::PowerLost };
+    let ending = if random.chance(500_000) { ProcessEnding::Killed } else { ProcessEnding::PowerLost };
     let first = random.below(nodes as u64) as usize;
     let other = (first + 1 + random.below((nodes as u64 - 1).max(1)) as usize) % nodes;
     match fault {
-        Fault::Kill => Action::Crash { target, ending: Ending::Killed, down_us },
-        Fault::PowerLoss => Action::Crash { target, ending: Ending::PowerLost, down_us },
-        Fault::PowerLossOfAll => Action::CrashAll { ending, down_us: down_us / 4 },
-        Fault::Trap => Action::Trap { target, trap: *random.pick(&Trap::ALL), ending, down_us },
-        Fault::Pause => Action::Pause { target, for_us: random.magnitude(50_000, 8_000_000) },
-        Fault::GracefulStop => Action::Stop { target, down_us },
-        Fault::RollingRestart => Action::Rolling { ending, gap_us: random.magnitude(100_000, 3_000_000) },
+        Fault::Kill => FaultAction::Crash { target, ending: ProcessEnding::Killed, down_us },
+        Fault::PowerLoss => FaultAction::Crash { target, ending: ProcessEnding::PowerLost, down_us },
+        Fault::PowerLossOfAll => FaultAction::CrashAll { ending, down_us: down_us / 4 },
+        Fault::Trap => FaultAction::Trap { target, trap: *random.pick(&Trap::ALL), ending, down_us },
+        Fault::Pause => FaultAction::Pause { target, for_us: random.magnitude(50_000, 8_000_000) },
+        Fault::GracefulStop => FaultAction::Stop { target, down_us },
+        Fault::RollingRestart => FaultAction::Rolling { ending, gap_us: random.magnitude(100_000, 3_000_000) },
         Fault::Partition => {
             let cuts = [Cut::Halves(target), Cut::Isolate(target), Cut::Ring, Cut::Bridge(target)];
-            Action::Cut { cut: *random.pick(&cuts), for_us }
+            FaultAction::Cut { cut: *random.pick(&cuts), for_us }
         }
         Fault::OneWayPartition => {
             let cuts = [Cut::Deaf(target), Cut::Mute(target), Cut::OneWay(first, other)];
-            Action::Cut { cut: *random.pick(&cuts), for_us }
+            FaultAction::Cut { cut: *random.pick(&cuts), for_us }
         }
-        Fault::ClientsCut => Action::Cut { cut: Cut::Clients(target), for_us },
+        Fault::ClientsCut => FaultAction::Cut { cut: Cut::Clients(target), for_us },
         Fault::Flapping => {
             let period_us = random.magnitude(20_000, 1_500_000);
-            Action::Flap { target, period_us, times: random.between(2, 12) as u32 }
+            FaultAction::Flap { target, period_us, times: random.between(2, 12) as u32 }
         }
         Fault::Slow if random.chance(500_000) => {
-            Action::SlowEverything { slow_us: random.magnitude(5_000, 400_000), for_us }
+            FaultAction::SlowEverything { slow_us: random.magnitude(5_000, 400_000), for_us }
         }
-        Fault::Slow => Action::Slow { target, slow_us: random.magnitude(5_000, 2_000_000), for_us },
+        Fault::Slow => FaultAction::Slow { target, slow_us: random.magnitude(5_000, 2_000_000), for_us },
         Fault::LateAnswers => {
             let group = random.below(u64::from(groups)) as u32;
-            Action::LateAnswers { group, for_us: random.magnitude(500_000, 5_000_000) }
+            FaultAction::LateAnswers { group, for_us: random.magnitude(500_000, 5_000_000) }
         }
-        Fault::Sever => Action::Sever { target },
-        Fault::CorruptBytes => Action::CorruptBytes { per_million: random.magnitude(500, 50_000) as u32, for_us },
+        Fault::Sever => FaultAction::Sever { target },
+        Fault::CorruptBytes => FaultAction::CorruptBytes { per_million: random.magnitude(500, 50_000) as u32, for_us },
         Fault::Datagrams => {
             let hazard = Hazard {
                 lost_per_million: random.below(300_000) as u32,
@@ -312,81 +312,81 @@ pub(crate) fn draw(fault: Fault, plan: &Plan, random: &mut Random) -> Action {
                 late_per_million: random.below(300_000) as u32,
                 late_us: random.magnitude(1_000, 3_000_000),
             };
-            Action::Datagrams { hazard, for_us }
+            FaultAction::Datagrams { hazard, for_us }
         }
-        Fault::Overload => Action::Overload { for_us: for_us / 2 },
+        Fault::Overload => FaultAction::Overload { for_us: for_us / 2 },
         Fault::Transfer => {
             let group = random.below(u64::from(groups)) as u32;
-            Action::Transfer { group, to: random.below(nodes as u64 + 1) }
+            FaultAction::Transfer { group, to: random.below(nodes as u64 + 1) }
         }
-        Fault::InsideChange => draw_inside_change(Target::Changing, plan, random),
-        Fault::ClientRestart => Action::RestartClient { client: random.below(clients as u64) as usize },
+        Fault::InsideChange => draw_inside_change(FaultTarget::Changing, plan, random),
+        Fault::ClientRestart => FaultAction::RestartClient { client: random.below(clients as u64) as usize },
         _ => draw_disk_fault(fault, target, for_us, random),
     }
 }
 
 /// Draws what happens to somebody on whom a change of members depends.
-pub(crate) fn draw_inside_change(target: Target, plan: &Plan, random: &mut Random) -> Action {
+pub(crate) fn draw_inside_change(target: FaultTarget, plan: &RunPlan, random: &mut Random) -> FaultAction {
     let down_us = random.magnitude(plan.away_us.0, plan.away_us.1);
     let for_us = random.magnitude(50_000, 6_000_000);
-    let ending = if random.chance(500_000) { Ending::Killed } else { Ending::PowerLost };
+    let ending = if random.chance(500_000) { ProcessEnding::Killed } else { ProcessEnding::PowerLost };
     match random.below(9) {
-        0 | 1 => Action::Crash { target, ending, down_us },
-        2 => Action::Cut { cut: Cut::Isolate(target), for_us },
-        3 => Action::Cut { cut: Cut::Halves(target), for_us },
-        4 => Action::Pause { target, for_us },
-        5 => Action::Trap { target, trap: *random.pick(&Trap::ALL), ending, down_us },
-        6 | 7 => Action::Mislead { for_us: 2_000_000 + for_us },
-        _ => Action::CrashAll { ending, down_us: down_us / 4 },
+        0 | 1 => FaultAction::Crash { target, ending, down_us },
+        2 => FaultAction::Cut { cut: Cut::Isolate(target), for_us },
+        3 => FaultAction::Cut { cut: Cut::Halves(target), for_us },
+        4 => FaultAction::Pause { target, for_us },
+        5 => FaultAction::Trap { target, trap: *random.pick(&Trap::ALL), ending, down_us },
+        6 | 7 => FaultAction::Mislead { for_us: 2_000_000 + for_us },
+        _ => FaultAction::CrashAll { ending, down_us: down_us / 4 },
     }
 }
 
-fn draw_disk_fault(fault: Fault, target: Target, for_us: u64, random: &mut Random) -> Action {
+fn draw_disk_fault(fault: Fault, target: FaultTarget, for_us: u64, random: &mut Random) -> FaultAction {
     let count = random.between(1, 3) as u32;
     match fault {
         Fault::DiskStall => {
-            Action::Stall { target, for_us: *random.pick(&[300_000, 1_000_000, 4_000_000, 10_000_000]) }
+            FaultAction::Stall { target, for_us: *random.pick(&[300_000, 1_000_000, 4_000_000, 10_000_000]) }
         }
-        Fault::DiskSlow => Action::SlowDisk { target, slow_us: random.magnitude(1_000, 200_000), for_us },
-        Fault::WriteError if random.chance(200_000) => Action::CreateErrors { target, count },
-        Fault::WriteError if random.chance(200_000) => Action::SnapshotErrors { target, count },
-        Fault::WriteError => Action::WriteErrors { target, count },
-        Fault::ReadError => Action::ReadErrors { target, count },
-        Fault::DiskFull if random.chance(300_000) => Action::FullEverywhere { for_us },
-        Fault::DiskFull => Action::Full { target, for_us },
+        Fault::DiskSlow => FaultAction::SlowDisk { target, slow_us: random.magnitude(1_000, 200_000), for_us },
+        Fault::WriteError if random.chance(200_000) => FaultAction::CreateErrors { target, count },
+        Fault::WriteError if random.chance(200_000) => FaultAction::SnapshotErrors { target, count },
+        Fault::WriteError => FaultAction::WriteErrors { target, count },
+        Fault::ReadError => FaultAction::ReadErrors { target, count },
+        Fault::DiskFull if random.chance(300_000) => FaultAction::FullEverywhere { for_us },
+        Fault::DiskFull => FaultAction::Full { target, for_us },
         Fault::Damage => {
             let kinds = [
-                Damage::BitFlip,
-                Damage::BitFlip,
-                Damage::Zeroed,
-                Damage::Misdirected,
-                Damage::MetaLost,
-                Damage::MetaOld,
-                Damage::FileCut,
-                Damage::SnapshotBitFlip,
+                BlockDamage::BitFlip,
+                BlockDamage::BitFlip,
+                BlockDamage::Zeroed,
+                BlockDamage::Misdirected,
+                BlockDamage::MetaLost,
+                BlockDamage::MetaOld,
+                BlockDamage::FileCut,
+                BlockDamage::SnapshotBitFlip,
             ];
-            Action::Damage { target, damage: *random.pick(&kinds) }
+            FaultAction::Damage { target, damage: *random.pick(&kinds) }
         }
         // What a leader that is cut off adds to its log is replaced later, which a disk may lose (`lies.rs`).
         Fault::LyingDisk if random.chance(400_000) => {
             let for_us = random.magnitude(1_000_000, 4_000_000);
-            Action::Cut { cut: Cut::Isolate(Target::Leader(0)), for_us }
+            FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Leader(0)), for_us }
         }
         Fault::LyingDisk => {
             let aside_us = if random.chance(700_000) { random.magnitude(50_000, 2_000_000) } else { 0 };
-            Action::Lie { target, aside_us, down_us: random.magnitude(1_000, 200_000) }
+            FaultAction::Lie { target, aside_us, down_us: random.magnitude(1_000, 200_000) }
         }
-        Fault::Wipe => Action::Wipe { target },
-        Fault::DeadDisk => Action::DeadDisk { target },
-        _ => Action::StallForEver { target },
+        Fault::Wipe => FaultAction::Wipe { target },
+        Fault::DeadDisk => FaultAction::DeadDisk { target },
+        _ => FaultAction::StallForEver { target },
     }
 }
 
-fn draw_target(nodes: usize, groups: u32, random: &mut Random) -> Target {
+fn draw_target(nodes: usize, groups: u32, random: &mut Random) -> FaultTarget {
     let group = random.below(u64::from(groups)) as u32;
     match random.below(4) {
-        0 | 1 => Target::Leader(group),
-        2 => Target::Follower(group),
-        _ => Target::Node(random.below(nodes as u64) as usize),
+        0 | 1 => FaultTarget::Leader(group),
+        2 => FaultTarget::Follower(group),
+        _ => FaultTarget::Node(random.below(nodes as u64) as usize),
     }
 }

@@ -41,7 +41,7 @@ pub(crate) enum Party {
 
 /// What comes out of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum Delivery {
     /// The dialer wants a connection.
     Open,
     /// The acceptor takes it.
@@ -54,30 +54,30 @@ pub(crate) enum Part {
 
 /// One direction; named by the side that receives.
 #[derive(Debug, Default)]
-struct Stream {
-    parts: VecDeque<(u64, Part)>,
+struct SimStream {
+    parts: VecDeque<(u64, Delivery)>,
     last_us: u64,
     bytes: usize,
     /// Bytes that arrived and nobody has read.
     unread: usize,
     scheduled: bool,
     /// Since when nobody acknowledges what is sent.
-    unheard_since_us: Option<u64>,
+    unacknowledged_since_us: Option<u64>,
 }
 
 /// One connection.
 #[derive(Debug)]
-pub(crate) struct Link {
+pub(crate) struct SimLink {
     pub(crate) dialer: Party,
     /// Where it was dialed to; the incarnation is filled in when it is accepted.
     pub(crate) acceptor: Party,
     dialer_left: bool,
     acceptor_left: bool,
-    to_dialer: Stream,
-    to_acceptor: Stream,
+    to_dialer: SimStream,
+    to_acceptor: SimStream,
 }
 
-impl Link {
+impl SimLink {
     pub(crate) fn party(&self, side: Side) -> Party {
         match side {
             Side::Dialer => self.dialer,
@@ -85,7 +85,7 @@ impl Link {
         }
     }
 
-    fn stream(&mut self, receiver: Side) -> &mut Stream {
+    fn stream(&mut self, receiver: Side) -> &mut SimStream {
         match receiver {
             Side::Dialer => &mut self.to_dialer,
             Side::Acceptor => &mut self.to_acceptor,
@@ -102,7 +102,7 @@ impl Link {
 
 /// How long bytes take.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Latency {
+pub(crate) struct NetworkLatency {
     /// At least.
     pub(crate) min_us: u64,
     /// And so much more on average.
@@ -111,7 +111,7 @@ pub(crate) struct Latency {
 
 /// The way from one host to another.
 #[derive(Clone, Copy, Debug, Default)]
-struct Way {
+struct NetworkPath {
     /// Number of faults that block it now.
     blocked: u32,
     slow_until_us: u64,
@@ -124,7 +124,7 @@ struct Way {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
     /// It is there.
-    Part(Part),
+    Part(Delivery),
     /// The way is blocked; look again then.
     Later(u64),
     /// Nobody acknowledged for too long: the sender's system gives the connection up.
@@ -146,11 +146,11 @@ pub(crate) const SOCKET_BYTES: usize = 128 << 10;
 /// All connections and ways.
 #[derive(Debug)]
 pub(crate) struct Network {
-    links: BTreeMap<LinkId, Link>,
+    links: BTreeMap<LinkId, SimLink>,
     next_link: u64,
-    ways: Vec<Way>,
+    ways: Vec<NetworkPath>,
     hosts: usize,
-    latency: Latency,
+    latency: NetworkLatency,
     random: Random,
     /// Frames outside of any connection: (from node, bytes).
     datagrams: BTreeMap<u64, (usize, Vec<u8>)>,
@@ -158,11 +158,11 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    pub(crate) fn new(hosts: usize, latency: Latency, random: Random) -> Self {
+    pub(crate) fn new(hosts: usize, latency: NetworkLatency, random: Random) -> Self {
         Self {
             links: BTreeMap::new(),
             next_link: 1,
-            ways: vec![Way::default(); hosts * hosts],
+            ways: vec![NetworkPath::default(); hosts * hosts],
             hosts,
             latency,
             random,
@@ -171,13 +171,13 @@ impl Network {
         }
     }
 
-    pub(crate) fn link(&self, link: LinkId) -> Option<&Link> {
+    pub(crate) fn link(&self, link: LinkId) -> Option<&SimLink> {
         self.links.get(&link)
     }
 
     /// The connections an end of which is this party, or any incarnation of it.
     pub(crate) fn links_of(&self, of: impl Fn(Party) -> bool) -> Vec<(LinkId, Side)> {
-        let sides = |(id, link): (&LinkId, &Link)| {
+        let sides = |(id, link): (&LinkId, &SimLink)| {
             let ends = [(Side::Dialer, link.dialer), (Side::Acceptor, link.acceptor)];
             let id = *id;
             let mine: Vec<_> = ends
@@ -194,17 +194,17 @@ impl Network {
     pub(crate) fn dial(&mut self, dialer: Party, acceptor: Party, now_us: u64) -> (LinkId, Option<Due>) {
         let id = LinkId(self.next_link);
         self.next_link += 1;
-        let (to_dialer, to_acceptor) = (Stream::default(), Stream::default());
-        let link = Link { dialer, acceptor, dialer_left: false, acceptor_left: false, to_dialer, to_acceptor };
+        let (to_dialer, to_acceptor) = (SimStream::default(), SimStream::default());
+        let link = SimLink { dialer, acceptor, dialer_left: false, acceptor_left: false, to_dialer, to_acceptor };
         self.links.insert(id, link);
-        let due = self.push(id, Side::Acceptor, Part::Open, now_us);
+        let due = self.push(id, Side::Acceptor, Delivery::Open, now_us);
         (id, due)
     }
 
     /// The listening side takes a connection under its present incarnation.
     pub(crate) fn accept(&mut self, link: LinkId, acceptor: Party, now_us: u64) -> Option<Due> {
         self.links.get_mut(&link)?.acceptor = acceptor;
-        self.push(link, Side::Dialer, Part::Opened, now_us)
+        self.push(link, Side::Dialer, Delivery::Opened, now_us)
     }
 
     /// Sends bytes to the other side.
@@ -212,7 +212,7 @@ impl Network {
         if bytes.is_empty() {
             return None;
         }
-        self.push(link, from.other(), Part::Bytes(bytes), now_us)
+        self.push(link, from.other(), Delivery::Bytes(bytes), now_us)
     }
 
     /// How many of so many bytes the socket takes at once.
@@ -237,7 +237,7 @@ impl Network {
 
     /// One side closes: the other reads what was sent before, then the end. What was on its way here is lost.
     pub(crate) fn leave(&mut self, link: LinkId, side: Side, now_us: u64) -> Option<Due> {
-        let due = self.push(link, side.other(), Part::End, now_us);
+        let due = self.push(link, side.other(), Delivery::End, now_us);
         self.vanish(link, side);
         due
     }
@@ -280,23 +280,26 @@ impl Network {
             stream.parts.truncate(kept);
             stream.bytes = stream.parts.iter().map(|(_, part)| part_bytes(part)).sum();
         }
-        [Side::Dialer, Side::Acceptor].into_iter().filter_map(|side| self.push(id, side, Part::End, now_us)).collect()
+        [Side::Dialer, Side::Acceptor]
+            .into_iter()
+            .filter_map(|side| self.push(id, side, Delivery::End, now_us))
+            .collect()
     }
 
-    fn push(&mut self, id: LinkId, receiver: Side, part: Part, now_us: u64) -> Option<Due> {
+    fn push(&mut self, id: LinkId, receiver: Side, part: Delivery, now_us: u64) -> Option<Due> {
         let (from, to) = self.hosts_of(id, receiver)?;
         let delay_us = self.delay_us(from, to, now_us);
         let link = self.links.get_mut(&id)?;
         if link.has_left(receiver) {
             // Its system answers with a reset, which the sender reads as the end.
             let sender = receiver.other();
-            if link.has_left(sender) || part == Part::End {
+            if link.has_left(sender) || part == Delivery::End {
                 return None;
             }
-            return self.push(id, sender, Part::End, now_us + delay_us);
+            return self.push(id, sender, Delivery::End, now_us + delay_us);
         }
         let stream = link.stream(receiver);
-        if stream.parts.back().is_some_and(|(_, last)| *last == Part::End) {
+        if stream.parts.back().is_some_and(|(_, last)| *last == Delivery::End) {
             return None; // nothing follows the end
         }
         let at_us = (now_us + delay_us).max(stream.last_us);
@@ -339,7 +342,7 @@ impl Network {
     pub(crate) fn arrive(&mut self, id: LinkId, receiver: Side, unreachable: bool, now_us: u64) -> Arrival {
         let Some((from, to)) = self.hosts_of(id, receiver) else { return Arrival::Nothing };
         let blocked = unreachable || self.is_blocked(from, to);
-        let unheard = blocked || self.is_blocked(to, from);
+        let is_cut = blocked || self.is_blocked(to, from);
         let again_us = now_us + 200_000 + self.random.below(400_000); // sent again, as TCP does
         let Some(link) = self.links.get_mut(&id) else { return Arrival::Nothing };
         let stream = link.stream(receiver);
@@ -347,13 +350,13 @@ impl Network {
         if stream.parts.front().is_none_or(|(at_us, _)| *at_us > now_us) {
             return Arrival::Nothing;
         }
-        if unheard {
-            let since_us = *stream.unheard_since_us.get_or_insert(now_us);
+        if is_cut {
+            let since_us = *stream.unacknowledged_since_us.get_or_insert(now_us);
             if now_us - since_us >= USER_TIMEOUT_US {
                 return Arrival::GivenUp;
             }
         } else {
-            stream.unheard_since_us = None;
+            stream.unacknowledged_since_us = None;
         }
         if blocked {
             stream.scheduled = true;
@@ -368,8 +371,8 @@ impl Network {
     pub(crate) fn give_up(&mut self, id: LinkId, receiver: Side, now_us: u64) -> Option<Due> {
         let stream = self.links.get_mut(&id)?.stream(receiver);
         let at_us = now_us + USER_TIMEOUT_US;
-        *stream = Stream { last_us: at_us, scheduled: true, ..Stream::default() };
-        stream.parts.push_back((at_us, Part::End));
+        *stream = SimStream { last_us: at_us, scheduled: true, ..SimStream::default() };
+        stream.parts.push_back((at_us, Delivery::End));
         Some((id, receiver, at_us))
     }
 
@@ -384,7 +387,7 @@ impl Network {
         Some((id, receiver, at_us))
     }
 
-    fn way(&mut self, from: usize, to: usize) -> &mut Way {
+    fn way(&mut self, from: usize, to: usize) -> &mut NetworkPath {
         &mut self.ways[from * self.hosts + to]
     }
 
@@ -412,7 +415,7 @@ impl Network {
 
     /// Everything goes through again.
     pub(crate) fn heal(&mut self) {
-        self.ways.fill(Way::default());
+        self.ways.fill(NetworkPath::default());
     }
 
     /// Keeps a frame that travels on its own and says when it arrives.
@@ -438,9 +441,9 @@ impl Network {
     }
 }
 
-fn part_bytes(part: &Part) -> usize {
+fn part_bytes(part: &Delivery) -> usize {
     match part {
-        Part::Bytes(bytes) => bytes.len(),
-        Part::Open | Part::Opened | Part::End => 0,
+        Delivery::Bytes(bytes) => bytes.len(),
+        Delivery::Open | Delivery::Opened | Delivery::End => 0,
     }
 }

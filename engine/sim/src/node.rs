@@ -1,4 +1,4 @@
-//! One simulated node: what outlives its process (disks, clock, power) and the process itself.
+//! One simulated node: its process and the parts that outlive it (disks, clock, power).
 //!
 //! ```text
 //!   Down --start--> Opening --opened--> Running <--pause, resume--> Paused
@@ -6,9 +6,9 @@
 //!     +----------------+----- crash, stop, fatal error, power loss ----+
 //! ```
 //!
-//! Invariants: there is a process in `Running` and `Paused`, and in `Opening` when the first of its shards is open; every start
-//! has another incarnation, and an event of an earlier one is ignored. `Host` holds what the tasks of a production executor
-//! hold, and decides as little.
+//! Invariants: a process exists in `Running` and `Paused`, and in `Opening` once its first shard is open. Every start
+//! gets a new incarnation, and events for earlier ones are ignored. `SimHost` holds the same state as the tasks of a
+//! production executor and, like them, makes no decisions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,14 +22,14 @@ use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_wal::DiskCompletion;
 
-use crate::disk::{Buffer, Ending, Medium, SimDisk};
+use crate::disk::{Buffer, Medium, ProcessEnding, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
-use crate::network::{LinkId, Part, Side};
+use crate::network::{Delivery, LinkId, Side};
 
 /// What a node is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum SimNodeState {
     Down,
     Opening,
     Running,
@@ -71,7 +71,7 @@ pub(crate) struct DiskTrouble {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SetTrap {
     pub(crate) trap: Trap,
-    pub(crate) ending: Ending,
+    pub(crate) ending: ProcessEnding,
     pub(crate) down_us: u64,
     /// What it waits for has happened.
     pub(crate) tripped: bool,
@@ -80,15 +80,15 @@ pub(crate) struct SetTrap {
 /// What happened to a paused process and waits for it.
 #[derive(Debug)]
 pub(crate) enum Deferred {
-    Part(LinkId, Side, Part),
+    Part(LinkId, Side, Delivery),
     Event(Event),
 }
 
 /// One node.
-pub(crate) struct Node {
+pub(crate) struct SimNode {
     pub(crate) media: Vec<Medium>,
     pub(crate) trouble: DiskTrouble,
-    pub(crate) state: State,
+    pub(crate) state: SimNodeState,
     pub(crate) incarnation: u32,
     pub(crate) process: Option<Process>,
     pub(crate) powered: bool,
@@ -132,7 +132,7 @@ pub(crate) struct Node {
     pub(crate) removed: bool,
 }
 
-impl Node {
+impl SimNode {
     pub(crate) fn new(
         media: Vec<Medium>,
         tick_us: u64,
@@ -154,7 +154,7 @@ impl Node {
             removed: false,
             media,
             trouble: DiskTrouble::default(),
-            state: State::Down,
+            state: SimNodeState::Down,
             incarnation: 0,
             process: None,
             powered: true,
@@ -187,7 +187,7 @@ impl Node {
     }
 
     /// A shard of the running process.
-    pub(crate) fn host(&mut self, incarnation: u32, shard: usize) -> Option<&mut Host> {
+    pub(crate) fn host(&mut self, incarnation: u32, shard: usize) -> Option<&mut SimHost> {
         if self.incarnation != incarnation {
             return None;
         }
@@ -195,7 +195,7 @@ impl Node {
     }
 
     /// A shard of the running process, and what the shards share.
-    pub(crate) fn host_and_board(&mut self, shard: usize) -> Option<(&mut Host, &mut NodeBoard)> {
+    pub(crate) fn host_and_board(&mut self, shard: usize) -> Option<(&mut SimHost, &mut NodeBoard)> {
         let process = self.process.as_mut()?;
         Some((process.hosts[shard].as_mut()?, &mut process.board))
     }
@@ -224,14 +224,14 @@ impl Node {
 
     /// Whether it runs, is not paused and its disk moves.
     pub(crate) fn is_well(&self) -> bool {
-        self.state == State::Running && self.trouble.stalled_until_us != u64::MAX
+        self.state == SimNodeState::Running && self.trouble.stalled_until_us != u64::MAX
     }
 }
 
 /// A process: its shards' executors.
 pub(crate) struct Process {
     /// By shard; none that is still opened, or has ended.
-    pub(crate) hosts: Vec<Option<Host>>,
+    pub(crate) hosts: Vec<Option<SimHost>>,
     pub(crate) board: NodeBoard,
     /// Somebody starts it again so long after its end.
     pub(crate) restart_us: Option<u64>,
@@ -265,7 +265,7 @@ pub(crate) struct Keeper {
 }
 
 /// One shard's executor.
-pub(crate) struct Host {
+pub(crate) struct SimHost {
     pub(crate) server: ShardServer<SimDisk, LinkId>,
     pub(crate) turn_scheduled: bool,
     /// A tick came due while the process stood still.
@@ -273,7 +273,7 @@ pub(crate) struct Host {
     /// The shard wants a turn then, by the node's clock.
     pub(crate) alarm_us: Option<u64>,
     pub(crate) completions: Vec<DiskCompletion<Buffer>>,
-    pub(crate) accepted: BTreeMap<LinkId, Accepted>,
+    pub(crate) accepted: BTreeMap<LinkId, InboundLink>,
     pub(crate) dialed: BTreeMap<LinkId, Dialed>,
     /// Of connections whose sockets had no room for all that was to be sent.
     pub(crate) writers: BTreeMap<LinkId, Writer>,
@@ -288,7 +288,7 @@ pub(crate) struct Writer {
     pub(crate) parcel: Option<(Parcel<LinkId>, usize)>,
 }
 
-impl Host {
+impl SimHost {
     pub(crate) fn new(server: ShardServer<SimDisk, LinkId>) -> Self {
         Self {
             server,
@@ -325,7 +325,7 @@ impl Host {
 }
 
 /// A connection that somebody made.
-pub(crate) struct Accepted {
+pub(crate) struct InboundLink {
     pub(crate) guest: Guest<LinkId>,
     pub(crate) received: ReceiveBuffer,
     /// Bytes that came since the server last took any.

@@ -15,12 +15,12 @@ use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
 use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 
-use crate::network::Latency;
+use crate::network::NetworkLatency;
 use crate::random::Random;
 
 mod members;
 
-pub(crate) use members::Members;
+pub(crate) use members::MembershipChurn;
 
 /// The address clients and peers know a shard by.
 pub(crate) fn address(node: usize, shard: usize) -> String {
@@ -123,7 +123,7 @@ impl Fault {
 
 /// What the clients do.
 #[derive(Clone, Debug)]
-pub(crate) struct Load {
+pub(crate) struct ClientLoad {
     pub(crate) clients: usize,
     /// Pause between two requests of a client, on average.
     pub(crate) pause_us: u64,
@@ -184,14 +184,14 @@ pub(crate) struct DiskPace {
 
 /// Everything that is fixed when a run begins.
 #[derive(Clone, Debug)]
-pub(crate) struct Plan {
+pub(crate) struct RunPlan {
     pub(crate) seed: u64,
     /// Nodes there ever are: those that found the cluster, then those that may join it.
     pub(crate) nodes: usize,
     pub(crate) founders: usize,
     pub(crate) replication_factor: u32,
     /// How nodes come and go; none: they do not.
-    pub(crate) members: Option<Members>,
+    pub(crate) members: Option<MembershipChurn>,
     /// Time between two reports of nodes to each other.
     pub(crate) report_us: u64,
     pub(crate) shards: u16,
@@ -211,7 +211,7 @@ pub(crate) struct Plan {
     pub(crate) connections_max: usize,
     pub(crate) reply_bytes_max: usize,
     pub(crate) peer_queue_bytes_max: usize,
-    pub(crate) latency: Latency,
+    pub(crate) latency: NetworkLatency,
     pub(crate) disk: DiskPace,
     /// How long each node's disk takes, in hundredths of that.
     pub(crate) disk_percent: Vec<u64>,
@@ -224,7 +224,7 @@ pub(crate) struct Plan {
     /// A write waits so long for others at most.
     pub(crate) commit_delay_max_us: u64,
     pub(crate) large_round: LargeRound,
-    pub(crate) load: Load,
+    pub(crate) load: ClientLoad,
     pub(crate) calendar: Calendar,
     /// So many of a million requests are followed by a command.
     pub(crate) commands_per_million: u32,
@@ -244,7 +244,7 @@ const SECOND_US: u64 = 1_000_000;
 /// Groups of a plan with many: most of them sleep, and their heartbeats share frames.
 const MANY_GROUPS: u32 = 40;
 
-impl Plan {
+impl RunPlan {
     /// The plan of a seed.
     pub(crate) fn draw(seed: u64) -> Self {
         let random = &mut Random::stream(seed, "plan");
@@ -257,7 +257,7 @@ impl Plan {
         plan.proposals_max = *random.pick(&[6, 40, 1_000]);
         plan.peer_queue_bytes_max = *random.pick(&[64 << 10, 1 << 20]);
         plan.limits.sessions_max = if random.chance(100_000) { 4 } else { 1_000 };
-        plan.latency = Latency { min_us: random.magnitude(20, 2_000), jitter_us: random.magnitude(20, 4_000) };
+        plan.latency = NetworkLatency { min_us: random.magnitude(20, 2_000), jitter_us: random.magnitude(20, 4_000) };
         plan.disk = DiskPace {
             write_us: random.magnitude(40, 8_000),
             read_us: random.magnitude(40, 4_000),
@@ -338,7 +338,7 @@ impl Plan {
             connections_max: 64,
             reply_bytes_max: 256 << 10,
             peer_queue_bytes_max: 1 << 20,
-            latency: Latency { min_us: 100, jitter_us: 100 },
+            latency: NetworkLatency { min_us: 100, jitter_us: 100 },
             disk: DiskPace { write_us: 200, read_us: 200, create_us: 10 * MILLISECOND_US },
             disk_percent: vec![100; nodes],
             open_us: 100 * MILLISECOND_US,
@@ -346,7 +346,7 @@ impl Plan {
             turn_us: 20,
             commit_delay_max_us: 3_000,
             large_round: LargeRound::default(),
-            load: Load {
+            load: ClientLoad {
                 clients: 4,
                 pause_us: 40 * MILLISECOND_US,
                 outstanding_max: 4,
@@ -461,8 +461,8 @@ fn draw_wal(random: &mut Random) -> WalConfig {
     }
 }
 
-fn draw_load(random: &mut Random) -> Load {
-    Load {
+fn draw_load(random: &mut Random) -> ClientLoad {
+    ClientLoad {
         clients: random.between(3, 10) as usize,
         pause_us: random.magnitude(15 * MILLISECOND_US, 300 * MILLISECOND_US),
         outstanding_max: random.magnitude(1, 12) as usize,
@@ -488,7 +488,7 @@ fn draw_load(random: &mut Random) -> Load {
 }
 
 /// Leases are held where they allow for the drift of the clocks; elsewhere reads that ask for them ask a majority.
-fn draw_reads(plan: &mut Plan) {
+fn draw_reads(plan: &mut RunPlan) {
     let random = &mut Random::stream(plan.seed, "reads");
     plan.load.reads = *random.pick(&[[1, 0, 0], [1, 1, 1], [1, 1, 1], [0, 1, 0], [0, 3, 1], [0, 0, 1]]);
     let bound_ms = random.magnitude(1, 5_000) as u32;
@@ -499,7 +499,7 @@ fn draw_reads(plan: &mut Plan) {
     plan.consensus.lease_drift_percent = if leases { drift_percent + spare_percent } else { 100 };
 }
 
-fn draw_snapshots(plan: &mut Plan, random: &mut Random) {
+fn draw_snapshots(plan: &mut RunPlan, random: &mut Random) {
     plan.snapshots = SnapshotSettings {
         log_bytes: random.magnitude(2 << 10, 1 << 20),
         state_percent: *random.pick(&[0, 50, 200]),
@@ -517,7 +517,7 @@ fn chunk_bytes(bytes: u32) -> ChunkBytes {
     ChunkBytes::new(bytes).expect("a chunk is whole blocks")
 }
 
-fn draw_consensus(plan: &mut Plan, random: &mut Random) {
+fn draw_consensus(plan: &mut RunPlan, random: &mut Random) {
     if random.chance(500_000) {
         plan.tick_us = *random.pick(&[10 * MILLISECOND_US, 25 * MILLISECOND_US, 50 * MILLISECOND_US]);
         plan.consensus.election_ticks_min = random.between(8, 20) as u32;

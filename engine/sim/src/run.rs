@@ -18,9 +18,9 @@ use crate::checkers::{Checked, Violation, commands, disk_logs};
 use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::linearizability;
-use crate::nemesis::Action;
+use crate::nemesis::FaultAction;
 use crate::node::{Lost, Process};
-use crate::plan::Plan;
+use crate::plan::RunPlan;
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::World;
@@ -28,7 +28,7 @@ use crate::world::load::{self, Freshness};
 
 /// What a run found.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub struct RunOutcome {
     /// What does not hold, if anything.
     pub violation: Option<Violation>,
     /// Hash of everything that happened.
@@ -52,7 +52,7 @@ const STEP_US: u64 = 50_000;
 
 /// Runs a plan with the nemesis, or with the actions of a scenario.
 #[must_use]
-pub(crate) fn run(plan: Plan, script: &[(u64, Action)], mode: TraceMode) -> Outcome {
+pub(crate) fn run(plan: RunPlan, script: &[(u64, FaultAction)], mode: TraceMode) -> RunOutcome {
     let mut world = World::new(plan, mode);
     let violation = phases(&mut world, script).err();
     if let Some(violation) = &violation {
@@ -64,16 +64,21 @@ pub(crate) fn run(plan: Plan, script: &[(u64, Action)], mode: TraceMode) -> Outc
     statistics.simulated_us = world.now_us();
     statistics.events = world.trace.events();
     statistics.entries = world.checkers.archive().count();
-    Outcome { violation, trace_hash: world.trace.digest(), lines: world.trace.lines().cloned().collect(), statistics }
+    RunOutcome {
+        violation,
+        trace_hash: world.trace.digest(),
+        lines: world.trace.lines().cloned().collect(),
+        statistics,
+    }
 }
 
-fn phases(world: &mut World, script: &[(u64, Action)]) -> Checked {
+fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     begin(world, script);
     let faults_until_us = world.plan.faults_until_us;
     world.run_until(faults_until_us)?;
     world.heal()?;
     world.run_until(faults_until_us + CALM_US)?;
-    world.asking = false;
+    world.clients_active = false;
     end_of_calls(world)?;
     world.settle()?;
     converge(world, false)?;
@@ -83,7 +88,7 @@ fn phases(world: &mut World, script: &[(u64, Action)]) -> Checked {
     compare(world)
 }
 
-fn begin(world: &mut World, script: &[(u64, Action)]) {
+fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     for node in 0..world.plan.founders {
         let delay_us = world.streams.host.below(100_000);
         world.start_after(node, delay_us);
@@ -257,7 +262,7 @@ fn probe_once(world: &mut World, asked: Vec<Vec<Operation>>) -> Result<Vec<Vec<O
 /// Reads the logs back from the disks, replays what was committed and compares everything that was said with it.
 fn compare(world: &mut World) -> Checked {
     let archive = world.checkers.archive();
-    let sound = |node: &crate::node::Node| node.is_well() && node.lost != Some(Lost::Damaged);
+    let sound = |node: &crate::node::SimNode| node.is_well() && node.lost != Some(Lost::Damaged);
     let mut sound_nodes = 0;
     for (place, node) in world.nodes.iter_mut().enumerate().filter(|(_, node)| sound(node)) {
         sound_nodes += 1;

@@ -10,7 +10,7 @@ use std::sync::{Mutex, Once};
 use std::time::{Duration, Instant};
 
 use crate::checkers::Violation;
-use crate::run::Outcome;
+use crate::run::RunOutcome;
 use crate::statistics::Statistics;
 
 thread_local! {
@@ -22,7 +22,7 @@ thread_local! {
 static HOOK: Once = Once::new();
 
 /// Runs `run`; a panic in it becomes a violation.
-pub(crate) fn caught(run: impl FnOnce() -> Outcome) -> Outcome {
+pub(crate) fn caught(run: impl FnOnce() -> RunOutcome) -> RunOutcome {
     HOOK.call_once(|| {
         let usual = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
@@ -38,7 +38,7 @@ pub(crate) fn caught(run: impl FnOnce() -> Outcome) -> Outcome {
     QUIET.set(false);
     result.unwrap_or_else(|_| {
         let text = PANIC.take().unwrap_or_else(|| String::from("a panic without a message"));
-        Outcome {
+        RunOutcome {
             violation: Some(Violation::new("no panic", text)),
             trace_hash: 0,
             lines: Vec::new(),
@@ -64,7 +64,7 @@ pub struct Campaign {
 
 /// What a campaign found.
 #[derive(Clone, Debug, Default)]
-pub struct Summary {
+pub struct CampaignSummary {
     /// Seeds run.
     pub seeds: u64,
     /// Seeds that found something, in order.
@@ -78,13 +78,13 @@ pub struct Summary {
 /// Runs the seeds of a campaign; `run` is one run of a seed, `progress` hears of every seed that ended.
 pub fn campaign(
     campaign: &Campaign,
-    run: impl Fn(u64) -> Outcome + Sync,
-    progress: impl Fn(u64, &Outcome) + Sync,
-) -> Summary {
+    run: impl Fn(u64) -> RunOutcome + Sync,
+    progress: impl Fn(u64, &RunOutcome) + Sync,
+) -> CampaignSummary {
     let begin = Instant::now();
     let next = AtomicU64::new(campaign.first);
     let stop = AtomicBool::new(false);
-    let found = Mutex::new(Summary::default());
+    let found = Mutex::new(CampaignSummary::default());
     std::thread::scope(|scope| {
         for _ in 0..campaign.jobs.max(1) {
             scope.spawn(|| {

@@ -4,15 +4,15 @@
 //! same phases and checks as a drawn run, and must besides have served a given share of its calls, with so many snapshots.
 
 use crate::checkers::Violation;
-use crate::disk::{Damage, Ending};
-use crate::nemesis::{Action, Cut, Hazard, Target, Trap, Wish};
-use crate::plan::Plan;
-use crate::run::{self, Outcome};
+use crate::disk::{BlockDamage, ProcessEnding};
+use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap};
+use crate::plan::RunPlan;
+use crate::run::{self, RunOutcome};
 use crate::trace::TraceMode;
 
 const SECOND_US: u64 = 1_000_000;
 const MILLISECOND_US: u64 = 1_000;
-const LEADER: Target = Target::Leader(0);
+const LEADER: FaultTarget = FaultTarget::Leader(0);
 
 /// One named schedule.
 #[derive(Clone, Copy)]
@@ -25,19 +25,19 @@ pub struct Scenario {
     pub done_percent_min: u64,
     /// So many snapshots of leaders may be installed at most.
     pub installed_max: u64,
-    plan: fn(u64) -> Plan,
-    script: fn() -> Vec<(u64, Action)>,
+    plan: fn(u64) -> RunPlan,
+    script: fn() -> Vec<(u64, FaultAction)>,
 }
 
-fn three(seed: u64) -> Plan {
-    Plan::calm(seed, 3, 1, 2)
+fn three(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 1, 2)
 }
 
-fn five(seed: u64) -> Plan {
-    Plan::calm(seed, 5, 1, 2)
+fn five(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 5, 1, 2)
 }
 
-fn skewed(seed: u64) -> Plan {
+fn skewed(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     plan.node_tick_us = vec![plan.tick_us * 9 / 10, plan.tick_us, plan.tick_us * 11 / 10];
     plan.consensus.lease_drift_percent = 20;
@@ -45,7 +45,7 @@ fn skewed(seed: u64) -> Plan {
 }
 
 /// Clocks at the drift that leases allow for, elections in quick succession, everybody reads what is written most.
-fn leased(seed: u64) -> Plan {
+fn leased(seed: u64) -> RunPlan {
     let mut plan = skewed(seed);
     plan.consensus.lease_drift_percent = 19;
     plan.consensus.election_ticks_max = 30;
@@ -58,23 +58,23 @@ fn leased(seed: u64) -> Plan {
 }
 
 /// Everybody writes a few keys and reads them from whoever leads, or believes to.
-fn watched(seed: u64) -> Plan {
+fn watched(seed: u64) -> RunPlan {
     let mut plan = leased(seed);
     plan.load.reads = [1, 0, 0];
     plan
 }
 
 /// Three nodes of five groups, and three that may join.
-fn with_spares(seed: u64) -> Plan {
-    Plan::calm(seed, 3, 1, 5).with_spares(3)
+fn with_spares(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 1, 5).with_spares(3)
 }
 
 /// Machines to replace every founder, and the first one of those again.
-fn with_many_spares(seed: u64) -> Plan {
-    Plan::calm(seed, 3, 2, 4).with_spares(4)
+fn with_many_spares(seed: u64) -> RunPlan {
+    RunPlan::calm(seed, 3, 2, 4).with_spares(4)
 }
 
-fn busy(seed: u64) -> Plan {
+fn busy(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     plan.proposals_max = 12;
     plan.load.clients = 10;
@@ -83,14 +83,14 @@ fn busy(seed: u64) -> Plan {
     plan
 }
 
-fn small_cache(seed: u64) -> Plan {
+fn small_cache(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     plan.wal.cache_bytes_max = 0;
     plan.load.pause_us = 10 * MILLISECOND_US;
     plan
 }
 
-fn slow_reads(seed: u64) -> Plan {
+fn slow_reads(seed: u64) -> RunPlan {
     let mut plan = small_cache(seed);
     plan.disk.read_us = 40 * MILLISECOND_US;
     plan.load.clients = 6;
@@ -98,8 +98,8 @@ fn slow_reads(seed: u64) -> Plan {
 }
 
 /// A state that takes half a second to send, and a log that is gone sooner unless somebody keeps it.
-fn snapshots_under_load(seed: u64) -> Plan {
-    let mut plan = Plan::calm(seed, 3, 1, 1);
+fn snapshots_under_load(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
     plan.snapshots.log_bytes = 8 << 10;
     plan.snapshots.state_percent = 0;
     plan.snapshots.send_bytes_per_tick = 8 << 10;
@@ -113,179 +113,206 @@ fn snapshots_under_load(seed: u64) -> Plan {
 }
 
 /// `count` times the same, `gap_us` apart, from `from_us` on.
-fn again(from_us: u64, gap_us: u64, count: u64, action: Action) -> Vec<(u64, Action)> {
+fn again(from_us: u64, gap_us: u64, count: u64, action: FaultAction) -> Vec<(u64, FaultAction)> {
     (0..count).map(|time| (from_us + time * gap_us, action)).collect()
 }
 
-const fn at(seconds: u64, action: Action) -> (u64, Action) {
+const fn at(seconds: u64, action: FaultAction) -> (u64, FaultAction) {
     (seconds * SECOND_US, action)
 }
 
-fn pause_leader_replay_old_acks() -> Vec<(u64, Action)> {
+fn pause_leader_replay_old_acks() -> Vec<(u64, FaultAction)> {
     let hazard =
         Hazard { lost_per_million: 0, doubled_per_million: 500_000, late_per_million: 700_000, late_us: 4 * SECOND_US };
-    let mut script = vec![(2 * SECOND_US, Action::Datagrams { hazard, for_us: 9 * SECOND_US })];
-    script.extend(again(3 * SECOND_US, 3 * SECOND_US, 3, Action::Pause { target: LEADER, for_us: 2 * SECOND_US }));
+    let mut script = vec![(2 * SECOND_US, FaultAction::Datagrams { hazard, for_us: 9 * SECOND_US })];
+    script.extend(again(3 * SECOND_US, 3 * SECOND_US, 3, FaultAction::Pause { target: LEADER, for_us: 2 * SECOND_US }));
     script
 }
 
-fn isolated_leaders() -> Vec<(u64, Action)> {
-    again(2 * SECOND_US, 2 * SECOND_US, 8, Action::Cut { cut: Cut::Isolate(LEADER), for_us: 1_500 * MILLISECOND_US })
+fn isolated_leaders() -> Vec<(u64, FaultAction)> {
+    again(
+        2 * SECOND_US,
+        2 * SECOND_US,
+        8,
+        FaultAction::Cut { cut: Cut::Isolate(LEADER), for_us: 1_500 * MILLISECOND_US },
+    )
 }
 
-fn paused_leaders() -> Vec<(u64, Action)> {
-    again(2 * SECOND_US, 2 * SECOND_US, 8, Action::Pause { target: LEADER, for_us: 1_300 * MILLISECOND_US })
+fn paused_leaders() -> Vec<(u64, FaultAction)> {
+    again(2 * SECOND_US, 2 * SECOND_US, 8, FaultAction::Pause { target: LEADER, for_us: 1_300 * MILLISECOND_US })
 }
 
-fn crash_all_under_load() -> Vec<(u64, Action)> {
-    let crash = Action::CrashAll { ending: Ending::PowerLost, down_us: 300 * MILLISECOND_US };
+fn crash_all_under_load() -> Vec<(u64, FaultAction)> {
+    let crash = FaultAction::CrashAll { ending: ProcessEnding::PowerLost, down_us: 300 * MILLISECOND_US };
     again(3 * SECOND_US, 2 * SECOND_US, 4, crash)
 }
 
-fn crash_leaders_inside_writes() -> Vec<(u64, Action)> {
+fn crash_leaders_inside_writes() -> Vec<(u64, FaultAction)> {
     let traps = [Trap::WriteSubmitted, Trap::WriteDone, Trap::Elected, Trap::SegmentStarted, Trap::BeforeSend];
-    let trap = |trap| Action::Trap { target: LEADER, trap, ending: Ending::PowerLost, down_us: 500 * MILLISECOND_US };
+    let trap = |trap| FaultAction::Trap {
+        target: LEADER,
+        trap,
+        ending: ProcessEnding::PowerLost,
+        down_us: 500 * MILLISECOND_US,
+    };
     (2..).zip(traps).map(|(second, kind)| at(2 * second, trap(kind))).collect()
 }
 
-fn stall_leader_disk() -> Vec<(u64, Action)> {
-    let stall = |for_us| Action::Stall { target: LEADER, for_us };
+fn stall_leader_disk() -> Vec<(u64, FaultAction)> {
+    let stall = |for_us| FaultAction::Stall { target: LEADER, for_us };
     vec![at(3, stall(SECOND_US)), at(5, stall(5 * SECOND_US))]
 }
 
-fn stall_follower_disk() -> Vec<(u64, Action)> {
-    vec![at(2, Action::Stall { target: Target::Follower(0), for_us: 10 * SECOND_US })]
+fn stall_follower_disk() -> Vec<(u64, FaultAction)> {
+    vec![at(2, FaultAction::Stall { target: FaultTarget::Follower(0), for_us: 10 * SECOND_US })]
 }
 
-fn disk_stalls_for_ever() -> Vec<(u64, Action)> {
-    vec![at(4, Action::StallForEver { target: LEADER })]
+fn disk_stalls_for_ever() -> Vec<(u64, FaultAction)> {
+    vec![at(4, FaultAction::StallForEver { target: LEADER })]
 }
 
-fn corrupt_minority() -> Vec<(u64, Action)> {
-    let damage = |damage| Action::Damage { target: Target::Node(1), damage };
-    let crash = Action::Crash { target: Target::Node(1), ending: Ending::Killed, down_us: 200 * MILLISECOND_US };
-    vec![at(4, damage(Damage::BitFlip)), at(5, damage(Damage::Misdirected)), at(6, crash)]
+fn corrupt_minority() -> Vec<(u64, FaultAction)> {
+    let damage = |damage| FaultAction::Damage { target: FaultTarget::Node(1), damage };
+    let crash = FaultAction::Crash {
+        target: FaultTarget::Node(1),
+        ending: ProcessEnding::Killed,
+        down_us: 200 * MILLISECOND_US,
+    };
+    vec![at(4, damage(BlockDamage::BitFlip)), at(5, damage(BlockDamage::Misdirected)), at(6, crash)]
 }
 
-fn wiped_node_stays_away() -> Vec<(u64, Action)> {
-    vec![at(4, Action::Wipe { target: LEADER })]
+fn wiped_node_stays_away() -> Vec<(u64, FaultAction)> {
+    vec![at(4, FaultAction::Wipe { target: LEADER })]
 }
 
-fn disk_fills_and_empties() -> Vec<(u64, Action)> {
+fn disk_fills_and_empties() -> Vec<(u64, FaultAction)> {
     vec![
-        at(3, Action::FullEverywhere { for_us: 4 * SECOND_US }),
-        at(9, Action::Full { target: LEADER, for_us: SECOND_US }),
+        at(3, FaultAction::FullEverywhere { for_us: 4 * SECOND_US }),
+        at(9, FaultAction::Full { target: LEADER, for_us: SECOND_US }),
     ]
 }
 
-fn disk_hangs_while_full() -> Vec<(u64, Action)> {
-    vec![at(3, Action::FullEverywhere { for_us: 4 * SECOND_US }), at(6, Action::StallForEver { target: LEADER })]
+fn disk_hangs_while_full() -> Vec<(u64, FaultAction)> {
+    vec![
+        at(3, FaultAction::FullEverywhere { for_us: 4 * SECOND_US }),
+        at(6, FaultAction::StallForEver { target: LEADER }),
+    ]
 }
 
-fn one_way() -> Vec<(u64, Action)> {
-    let cut = |cut| Action::Cut { cut, for_us: 3 * SECOND_US };
+fn one_way() -> Vec<(u64, FaultAction)> {
+    let cut = |cut| FaultAction::Cut { cut, for_us: 3 * SECOND_US };
     vec![at(3, cut(Cut::Deaf(LEADER))), at(8, cut(Cut::Mute(LEADER)))]
 }
 
-fn late_answers() -> Vec<(u64, Action)> {
-    again(2 * SECOND_US, 5 * SECOND_US, 3, Action::LateAnswers { group: 0, for_us: 1_500 * MILLISECOND_US })
+fn late_answers() -> Vec<(u64, FaultAction)> {
+    again(2 * SECOND_US, 5 * SECOND_US, 3, FaultAction::LateAnswers { group: 0, for_us: 1_500 * MILLISECOND_US })
 }
 
-fn bridge() -> Vec<(u64, Action)> {
-    vec![at(3, Action::Cut { cut: Cut::Bridge(Target::Follower(0)), for_us: 7 * SECOND_US })]
+fn bridge() -> Vec<(u64, FaultAction)> {
+    vec![at(3, FaultAction::Cut { cut: Cut::Bridge(FaultTarget::Follower(0)), for_us: 7 * SECOND_US })]
 }
 
-fn flapping() -> Vec<(u64, Action)> {
-    vec![at(3, Action::Flap { target: Target::Follower(0), period_us: 400 * MILLISECOND_US, times: 9 })]
+fn flapping() -> Vec<(u64, FaultAction)> {
+    vec![at(3, FaultAction::Flap { target: FaultTarget::Follower(0), period_us: 400 * MILLISECOND_US, times: 9 })]
 }
 
-fn clients_cut_from_leader() -> Vec<(u64, Action)> {
-    vec![at(4, Action::Cut { cut: Cut::Clients(LEADER), for_us: 3 * SECOND_US })]
+fn clients_cut_from_leader() -> Vec<(u64, FaultAction)> {
+    vec![at(4, FaultAction::Cut { cut: Cut::Clients(LEADER), for_us: 3 * SECOND_US })]
 }
 
-fn overload() -> Vec<(u64, Action)> {
-    vec![at(4, Action::Overload { for_us: 4 * SECOND_US })]
+fn overload() -> Vec<(u64, FaultAction)> {
+    vec![at(4, FaultAction::Overload { for_us: 4 * SECOND_US })]
 }
 
-fn rolling_restart() -> Vec<(u64, Action)> {
-    vec![at(3, Action::Rolling { ending: Ending::Killed, gap_us: SECOND_US })]
+fn rolling_restart() -> Vec<(u64, FaultAction)> {
+    vec![at(3, FaultAction::Rolling { ending: ProcessEnding::Killed, gap_us: SECOND_US })]
 }
 
-fn graceful_stops() -> Vec<(u64, Action)> {
-    again(3 * SECOND_US, 4 * SECOND_US, 2, Action::Stop { target: LEADER, down_us: 100 * MILLISECOND_US })
+fn graceful_stops() -> Vec<(u64, FaultAction)> {
+    again(3 * SECOND_US, 4 * SECOND_US, 2, FaultAction::Stop { target: LEADER, down_us: 100 * MILLISECOND_US })
 }
 
 /// Leadership is asked for by every node in turn.
-fn transfers() -> Vec<(u64, Action)> {
-    let ask = |turn: u64| (2 * SECOND_US + turn * 250 * MILLISECOND_US, Action::Transfer { group: 0, to: turn % 4 });
+fn transfers() -> Vec<(u64, FaultAction)> {
+    let ask =
+        |turn: u64| (2 * SECOND_US + turn * 250 * MILLISECOND_US, FaultAction::Transfer { group: 0, to: turn % 4 });
     (0..36).map(ask).collect()
 }
 
 /// The node that is to lead is killed: before it hears of it, with its vote half written, when it has just won.
-fn transfers_to_a_node_that_dies() -> Vec<(u64, Action)> {
-    let (ending, down_us) = (Ending::Killed, 100 * MILLISECOND_US);
+fn transfers_to_a_node_that_dies() -> Vec<(u64, FaultAction)> {
+    let (ending, down_us) = (ProcessEnding::Killed, 100 * MILLISECOND_US);
     let mut script = Vec::new();
     for turn in 0..9 {
         let at_us = 2 * SECOND_US + turn * 1_200 * MILLISECOND_US;
-        let target = Target::Node(turn as usize % 3);
+        let target = FaultTarget::Node(turn as usize % 3);
         let death = match turn / 3 {
-            0 => (at_us + 100, Action::Crash { target, ending, down_us }),
-            1 => (at_us - 1, Action::Trap { target, trap: Trap::Voted, ending, down_us }),
-            _ => (at_us - 1, Action::Trap { target, trap: Trap::Elected, ending, down_us }),
+            0 => (at_us + 100, FaultAction::Crash { target, ending, down_us }),
+            1 => (at_us - 1, FaultAction::Trap { target, trap: Trap::Voted, ending, down_us }),
+            _ => (at_us - 1, FaultAction::Trap { target, trap: Trap::Elected, ending, down_us }),
         };
-        script.extend([death, (at_us, Action::Transfer { group: 0, to: turn % 3 + 1 })]);
+        script.extend([death, (at_us, FaultAction::Transfer { group: 0, to: turn % 3 + 1 })]);
     }
     script
 }
 
-fn grow_and_shrink() -> Vec<(u64, Action)> {
-    let wishes = [Wish::Add, Wish::Add, Wish::Add, Wish::Remove, Wish::Remove, Wish::Remove];
-    (1..).zip(wishes).map(|(turn, wish)| at(2 * turn, Action::Change(wish))).collect()
+fn grow_and_shrink() -> Vec<(u64, FaultAction)> {
+    let tasks = [
+        OperatorTask::Add,
+        OperatorTask::Add,
+        OperatorTask::Add,
+        OperatorTask::Remove,
+        OperatorTask::Remove,
+        OperatorTask::Remove,
+    ];
+    (1..).zip(tasks).map(|(turn, task)| at(2 * turn, FaultAction::Change(task))).collect()
 }
 
-fn replace_everybody() -> Vec<(u64, Action)> {
-    (1..=4).map(|turn| at(2 * turn, Action::Change(Wish::Replace))).collect()
+fn replace_everybody() -> Vec<(u64, FaultAction)> {
+    (1..=4).map(|turn| at(2 * turn, FaultAction::Change(OperatorTask::Replace))).collect()
 }
 
 /// Machines burn while others lose their power.
-fn replace_burnt_nodes() -> Vec<(u64, Action)> {
-    let mut script: Vec<(u64, Action)> =
-        (1..=3).map(|turn| at(4 * turn - 2, Action::Change(Wish::ReplaceBurnt))).collect();
-    let crash = Action::CrashAll { ending: Ending::PowerLost, down_us: 200 * MILLISECOND_US };
+fn replace_burnt_nodes() -> Vec<(u64, FaultAction)> {
+    let mut script: Vec<(u64, FaultAction)> =
+        (1..=3).map(|turn| at(4 * turn - 2, FaultAction::Change(OperatorTask::ReplaceBurnt))).collect();
+    let crash = FaultAction::CrashAll { ending: ProcessEnding::PowerLost, down_us: 200 * MILLISECOND_US };
     script.extend(again(3 * SECOND_US, 3 * SECOND_US, 3, crash));
     script
 }
 
 /// Whoever a change depends on is killed or cut off, again and again.
-fn faults_inside_changes() -> Vec<(u64, Action)> {
-    let target = Target::Changing;
-    let crash = Action::Crash { target, ending: Ending::PowerLost, down_us: 300 * MILLISECOND_US };
-    let cut = Action::Cut { cut: Cut::Isolate(target), for_us: 900 * MILLISECOND_US };
-    let mut script = vec![at(2, Action::Change(Wish::Add)), at(3, Action::Change(Wish::Replace))];
-    script.extend([at(5, Action::Change(Wish::Remove)), at(6, Action::Change(Wish::Add))]);
+fn faults_inside_changes() -> Vec<(u64, FaultAction)> {
+    let target = FaultTarget::Changing;
+    let crash = FaultAction::Crash { target, ending: ProcessEnding::PowerLost, down_us: 300 * MILLISECOND_US };
+    let cut = FaultAction::Cut { cut: Cut::Isolate(target), for_us: 900 * MILLISECOND_US };
+    let mut script =
+        vec![at(2, FaultAction::Change(OperatorTask::Add)), at(3, FaultAction::Change(OperatorTask::Replace))];
+    script.extend([at(5, FaultAction::Change(OperatorTask::Remove)), at(6, FaultAction::Change(OperatorTask::Add))]);
     script.extend(again(2_300 * MILLISECOND_US, 1_400 * MILLISECOND_US, 7, crash));
     script.extend(again(3 * SECOND_US, 1_400 * MILLISECOND_US, 7, cut));
     script
 }
 
-fn lagging_follower() -> Vec<(u64, Action)> {
-    let away = Action::Crash { target: Target::Follower(0), ending: Ending::Killed, down_us: 6 * SECOND_US };
+fn lagging_follower() -> Vec<(u64, FaultAction)> {
+    let away =
+        FaultAction::Crash { target: FaultTarget::Follower(0), ending: ProcessEnding::Killed, down_us: 6 * SECOND_US };
     vec![at(2, away)]
 }
 
-fn paused_follower() -> Vec<(u64, Action)> {
-    vec![at(3, Action::Pause { target: Target::Follower(0), for_us: 3 * SECOND_US })]
+fn paused_follower() -> Vec<(u64, FaultAction)> {
+    vec![at(3, FaultAction::Pause { target: FaultTarget::Follower(0), for_us: 3 * SECOND_US })]
 }
 
-fn damaged_bytes() -> Vec<(u64, Action)> {
-    vec![at(2, Action::CorruptBytes { per_million: 20_000, for_us: 8 * SECOND_US })]
+fn damaged_bytes() -> Vec<(u64, FaultAction)> {
+    vec![at(2, FaultAction::CorruptBytes { per_million: 20_000, for_us: 8 * SECOND_US })]
 }
 
 const fn scenario(
     name: &'static str,
     done_percent_min: u64,
-    plan: fn(u64) -> Plan,
-    script: fn() -> Vec<(u64, Action)>,
+    plan: fn(u64) -> RunPlan,
+    script: fn() -> Vec<(u64, FaultAction)>,
     about: &'static str,
 ) -> Scenario {
     Scenario { name, about, done_percent_min, installed_max: u64::MAX, plan, script }
@@ -411,7 +438,7 @@ pub const SCENARIOS: &[Scenario] = &[
 
 /// Runs a scenario.
 #[must_use]
-pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> Outcome {
+pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> RunOutcome {
     let mut outcome = crate::runner::caught(|| run::run((scenario.plan)(seed), &(scenario.script)(), mode));
     let (calls, done) = (outcome.statistics.calls, outcome.statistics.done);
     if outcome.violation.is_none() && done * 100 < calls * scenario.done_percent_min {

@@ -356,7 +356,7 @@ impl Cluster {
     fn client_frame(&mut self, node: u64, frame: &[u8]) {
         let target = &mut self.nodes[node as usize - 1];
         target.show_clock();
-        target.hear_client(frame).expect("a good frame");
+        target.receive_from_client(frame).expect("a good frame");
     }
 
     pub(crate) fn ask(&mut self, node: u64, request: &Request) -> Option<Outcome> {
@@ -394,7 +394,7 @@ impl Cluster {
     /// Asks what an operator asks; the reply is among the answers.
     pub(crate) fn administrate(&mut self, node: u64, request: &AdminRequest) -> u32 {
         let (correlation, frame) = self.answers.ask(|out, number| _ = request.append_frame(out, number));
-        self.nodes[node as usize - 1].hear_client(&frame).expect("a good frame");
+        self.nodes[node as usize - 1].receive_from_client(&frame).expect("a good frame");
         correlation
     }
 

@@ -295,7 +295,7 @@ impl Town {
     fn send(&mut self, id: u64, shard: u16, write: impl FnOnce(&mut Vec<u8>, u32)) -> u32 {
         let (correlation, frame) = self.answers.ask(write);
         let process = self.node(id).process.as_mut().expect("it runs");
-        process.shards[usize::from(shard)].hear_client(&frame).expect("a good frame");
+        process.shards[usize::from(shard)].receive_from_client(&frame).expect("a good frame");
         correlation
     }
 

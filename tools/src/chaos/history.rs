@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
-use ringraft_sim::history::{Call, CallOutcome, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, History};
 use ringraft_sim::linearizability;
 use serde_json::{Value, json};
 
@@ -16,7 +16,7 @@ const SHOWN_BYTES: usize = 32;
 
 /// What a history consists of.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
-pub struct Counts {
+pub struct HistoryCounts {
     /// Calls.
     pub calls: u64,
     /// Those that were done.
@@ -27,7 +27,7 @@ pub struct Counts {
     pub unknown: u64,
 }
 
-impl Counts {
+impl HistoryCounts {
     /// Counts.
     #[must_use]
     pub fn of(history: &History) -> Self {
@@ -93,7 +93,7 @@ pub fn save(history: &History, folder: &Path) -> Result<()> {
     written.and_then(|()| out.flush()).with_context(|| format!("cannot write {}", path.display()))
 }
 
-fn call_json(call: &Call) -> Value {
+fn call_json(call: &ClientCall) -> Value {
     let operations: Vec<Value> = call.operations.iter().map(operation_json).collect();
     let mut object = json!({ "client": call.client, "invoked": call.invoked, "operations": operations });
     if call.consistency == Consistency::Stale {
@@ -162,8 +162,8 @@ mod tests {
 
     use super::*;
 
-    fn put(invoked: u64, returned: u64, outcome: CallOutcome) -> Call {
-        Call {
+    fn put(invoked: u64, returned: u64, outcome: CallOutcome) -> ClientCall {
+        ClientCall {
             client: 0,
             invoked,
             operations: vec![Operation::Put { key: b"k".to_vec(), value: b"v".to_vec() }],
@@ -182,7 +182,7 @@ mod tests {
         let history = History { calls };
         assert_eq!(longest_gap(&history, 0, 100), 60);
         assert_eq!(longest_gap(&history, 65, 100), 30);
-        assert_eq!(Counts::of(&history), Counts { calls: 3, done: 2, failed: 0, unknown: 1 });
+        assert_eq!(HistoryCounts::of(&history), HistoryCounts { calls: 3, done: 2, failed: 0, unknown: 1 });
     }
 
     #[test]

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 /// One step.
 #[derive(Clone, Debug, Serialize)]
-pub struct Step {
+pub struct JournalEntry {
     /// Since the scenario began.
     pub elapsed_ms: u64,
     /// What was done or seen.
@@ -19,7 +19,7 @@ pub struct Step {
 pub struct Journal {
     start: Instant,
     on_standard_error: bool,
-    steps: Vec<Step>,
+    steps: Vec<JournalEntry>,
 }
 
 impl Journal {
@@ -36,7 +36,7 @@ impl Journal {
         // A reader that went away does not stop the run, which has things to put in order.
         let _ =
             if self.on_standard_error { writeln!(io::stderr(), "{line}") } else { writeln!(io::stdout(), "{line}") };
-        self.steps.push(Step { elapsed_ms: milliseconds(elapsed), text });
+        self.steps.push(JournalEntry { elapsed_ms: milliseconds(elapsed), text });
     }
 
     /// Since it began.
@@ -47,7 +47,7 @@ impl Journal {
 
     /// All lines.
     #[must_use]
-    pub fn steps(&self) -> &[Step] {
+    pub fn steps(&self) -> &[JournalEntry] {
         &self.steps
     }
 }

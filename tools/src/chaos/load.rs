@@ -17,7 +17,7 @@ use rand::{Rng, SeedableRng};
 use ringraft_client::tokio::Client;
 use ringraft_client::{ClientError, Options};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
-use ringraft_sim::history::{Call, CallOutcome, Ended, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, Ended, History};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
@@ -51,7 +51,7 @@ pub struct LoadOptions {
 
 /// What the clients and the scenario share.
 #[derive(Debug)]
-struct Shared {
+struct LoadState {
     epoch: Instant,
     stop: AtomicBool,
     /// Writes acknowledged.
@@ -62,7 +62,7 @@ struct Shared {
     first_after_mark: AtomicU64,
 }
 
-impl Shared {
+impl LoadState {
     fn now(&self) -> u64 {
         u64::try_from(self.epoch.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
@@ -77,18 +77,18 @@ impl Shared {
 
 /// A load that runs on a thread of its own.
 #[derive(Debug)]
-pub struct Load {
-    shared: Arc<Shared>,
+pub struct BackgroundLoad {
+    shared: Arc<LoadState>,
     endpoints: Vec<String>,
     options: LoadOptions,
-    thread: Option<JoinHandle<Result<Vec<Call>>>>,
+    thread: Option<JoinHandle<Result<Vec<ClientCall>>>>,
 }
 
-impl Load {
+impl BackgroundLoad {
     /// Starts clients. They live in the network namespace of the calling thread.
     #[must_use]
     pub fn start(endpoints: &[String], options: LoadOptions) -> Self {
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(LoadState {
             epoch: Instant::now(),
             stop: AtomicBool::new(false),
             acknowledged: AtomicU64::new(0),
@@ -159,7 +159,7 @@ impl Load {
     }
 }
 
-impl Drop for Load {
+impl Drop for BackgroundLoad {
     fn drop(&mut self) {
         // The thread ends when its last call does; nobody waits for a history that nobody wants.
         self.shared.stop.store(true, Ordering::Relaxed);
@@ -170,7 +170,7 @@ fn runtime() -> Result<Runtime> {
     Builder::new_current_thread().enable_all().build().context("cannot start a runtime")
 }
 
-fn run(shared: &Arc<Shared>, endpoints: &[String], options: LoadOptions) -> Result<Vec<Call>> {
+fn run(shared: &Arc<LoadState>, endpoints: &[String], options: LoadOptions) -> Result<Vec<ClientCall>> {
     runtime()?.block_on(async {
         let mut tasks = JoinSet::new();
         for client in 0..options.clients {
@@ -198,13 +198,13 @@ async fn connect(endpoints: &[String], seed: u64, sessions: bool) -> Result<Clie
 
 /// Does one call and records it.
 async fn call(
-    shared: &Shared,
+    shared: &LoadState,
     client: &Client,
     number: u32,
     operations: Vec<Operation>,
     consistency: Consistency,
     patience: Duration,
-) -> Result<Call> {
+) -> Result<ClientCall> {
     let invoked = shared.now();
     let answer = client.request_within(operations.clone(), consistency, Some(patience)).await;
     let returned = shared.now();
@@ -222,12 +222,12 @@ async fn call(
         // Nothing a fault may cause.
         Err(error) => return Err(error).with_context(|| format!("client {number} was told about {operations:?}")),
     };
-    Ok(Call { client: number, invoked, operations, consistency, ended: Some(Ended { returned, outcome }) })
+    Ok(ClientCall { client: number, invoked, operations, consistency, ended: Some(Ended { returned, outcome }) })
 }
 
 /// One client.
 struct Worker {
-    shared: Arc<Shared>,
+    shared: Arc<LoadState>,
     client: u32,
     options: LoadOptions,
     random: SmallRng,
@@ -239,13 +239,13 @@ struct Worker {
 }
 
 impl Worker {
-    fn new(shared: Arc<Shared>, client: u32, options: LoadOptions) -> Self {
+    fn new(shared: Arc<LoadState>, client: u32, options: LoadOptions) -> Self {
         let seed = options.seed ^ u64::from(client + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let random = SmallRng::seed_from_u64(seed);
         Self { shared, client, options, random, seed, values: 0, fresh: 0, seen: BTreeMap::new() }
     }
 
-    async fn work(mut self, endpoints: &[String]) -> Result<Vec<Call>> {
+    async fn work(mut self, endpoints: &[String]) -> Result<Vec<ClientCall>> {
         // Every third client does without exactly-once: what it sent and lost the answer of stays unknown.
         let client = connect(endpoints, self.seed, self.client % 3 != 2).await?;
         let mut calls = Vec::new();
@@ -303,7 +303,7 @@ impl Worker {
     }
 
     /// Remembers what the key holds as far as this client can know, for the next compare-and-set.
-    fn learn(&mut self, call: &Call) {
+    fn learn(&mut self, call: &ClientCall) {
         let Some(Ended { outcome: CallOutcome::Done { results, .. }, .. }) = &call.ended else { return };
         for (operation, result) in call.operations.iter().zip(results) {
             let (key, now) = match (operation, result) {
@@ -324,7 +324,7 @@ impl Worker {
 }
 
 /// Every key some call wanted to change.
-fn keys_of(calls: &[Call]) -> Vec<Vec<u8>> {
+fn keys_of(calls: &[ClientCall]) -> Vec<Vec<u8>> {
     let changes = calls.iter().flat_map(|call| &call.operations).filter_map(|operation| match operation {
         Operation::Put { key, .. }
         | Operation::Delete { key }
@@ -338,7 +338,12 @@ fn keys_of(calls: &[Call]) -> Vec<Vec<u8>> {
     keys
 }
 
-async fn read_back(shared: &Arc<Shared>, endpoints: &[String], number: u32, keys: &[Vec<u8>]) -> Result<Vec<Call>> {
+async fn read_back(
+    shared: &Arc<LoadState>,
+    endpoints: &[String],
+    number: u32,
+    keys: &[Vec<u8>],
+) -> Result<Vec<ClientCall>> {
     let client = connect(endpoints, u64::from(number), true).await?;
     let mut calls = Vec::with_capacity(keys.len());
     for keys in keys.chunks(READERS) {

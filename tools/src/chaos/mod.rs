@@ -1,8 +1,8 @@
-//! Chaos: clusters of real processes whose machines, links and disks fail, under clients whose every call is checked.
+//! Chaos tests: injects machine, link and disk faults into clusters of real processes, and checks every client call.
 //!
-//! A scenario is a list of steps on a [`stage::Stage`]: a running cluster, a load that records what it was told, and the
-//! means to break things. When the steps are done everything is healed, and the same things must hold after each
-//! scenario: the history is linearizable, the replicas are equal, no node ended in a way the scenario did not ask for.
+//! A scenario is a list of steps on a [`stage::ChaosStage`], which holds a running cluster, a load that records its
+//! replies, and the fault injectors. After the steps, all faults are healed. Then the history must be linearizable,
+//! the replicas must be equal, and no node may have exited unless the scenario expected it.
 //!
 //! ```text
 //!   runner ── rights ──▶ skipped: reason
@@ -15,7 +15,7 @@
 //!         └▶ verdict        heal, converge, read back, check
 //! ```
 //!
-//! What it does not do: break the simulator's way (bits, blocks, clocks). `ringraft-sim` does.
+//! Flipped bits, damaged blocks and clock faults are left to `ringraft-sim`.
 
 pub mod console;
 pub mod disk;

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use anyhow::{Result, ensure};
 
 use super::program;
-use crate::local_cluster::Host;
+use crate::local_cluster::NamespaceHost;
 use crate::namespace;
 
 const PREFIX: &str = "ringraft-chaos-";
@@ -30,14 +30,14 @@ static MADE: AtomicU32 = AtomicU32::new(0);
 
 /// Who is attached to the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Member {
+pub enum NetworkMember {
     /// A node, by id.
     Node(u64),
     /// All clients, and the one who runs the scenario.
     Clients,
 }
 
-impl Member {
+impl NetworkMember {
     fn host(self) -> u64 {
         match self {
             Self::Node(id) => id,
@@ -56,7 +56,7 @@ pub struct Network {
     name: String,
     nodes: u64,
     /// (from, to): packets of the first never reach the second.
-    cuts: BTreeSet<(Member, Member)>,
+    cuts: BTreeSet<(NetworkMember, NetworkMember)>,
     dropped: u64,
 }
 
@@ -92,31 +92,32 @@ impl Network {
         Ok(())
     }
 
-    fn members(&self) -> impl Iterator<Item = Member> + use<> {
-        (1..=self.nodes).map(Member::Node).chain([Member::Clients])
+    fn members(&self) -> impl Iterator<Item = NetworkMember> + use<> {
+        (1..=self.nodes).map(NetworkMember::Node).chain([NetworkMember::Clients])
     }
 
     /// The namespace of a member.
     #[must_use]
-    pub fn namespace(&self, member: Member) -> String {
+    pub fn namespace(&self, member: NetworkMember) -> String {
         match member {
-            Member::Node(id) => format!("{}-{id}", self.name),
-            Member::Clients => format!("{}-clients", self.name),
+            NetworkMember::Node(id) => format!("{}-{id}", self.name),
+            NetworkMember::Clients => format!("{}-clients", self.name),
         }
     }
 
     /// Where the nodes run.
     #[must_use]
-    pub fn hosts(&self) -> Vec<Host> {
-        let host = |member: Member| Host { namespace: self.namespace(member), address: member.address() };
-        (1..=self.nodes).map(Member::Node).map(host).collect()
+    pub fn hosts(&self) -> Vec<NamespaceHost> {
+        let host =
+            |member: NetworkMember| NamespaceHost { namespace: self.namespace(member), address: member.address() };
+        (1..=self.nodes).map(NetworkMember::Node).map(host).collect()
     }
 
     /// Drops packets from one member to another; the way back stays open.
     ///
     /// # Errors
     /// When the rules cannot be set.
-    pub fn cut(&mut self, from: Member, to: Member) -> Result<()> {
+    pub fn cut(&mut self, from: NetworkMember, to: NetworkMember) -> Result<()> {
         self.set(|cuts| {
             cuts.insert((from, to));
         })
@@ -126,7 +127,7 @@ impl Network {
     ///
     /// # Errors
     /// When the rules cannot be set.
-    pub fn split(&mut self, one: &[Member], other: &[Member]) -> Result<()> {
+    pub fn split(&mut self, one: &[NetworkMember], other: &[NetworkMember]) -> Result<()> {
         self.set(|cuts| {
             for left in one {
                 for right in other {
@@ -140,7 +141,7 @@ impl Network {
     ///
     /// # Errors
     /// When the rules cannot be set.
-    pub fn heal_among(&mut self, members: &[Member]) -> Result<()> {
+    pub fn heal_among(&mut self, members: &[NetworkMember]) -> Result<()> {
         self.set(|cuts| cuts.retain(|(from, to)| !members.contains(from) || !members.contains(to)))
     }
 
@@ -148,7 +149,7 @@ impl Network {
     ///
     /// # Errors
     /// When the rules cannot be set.
-    pub fn heal_of(&mut self, member: Member) -> Result<()> {
+    pub fn heal_of(&mut self, member: NetworkMember) -> Result<()> {
         self.set(|cuts| cuts.retain(|(from, to)| *from != member && *to != member))
     }
 
@@ -172,13 +173,13 @@ impl Network {
         Ok(sum)
     }
 
-    fn counted(&self, member: Member) -> Result<u64> {
+    fn counted(&self, member: NetworkMember) -> Result<u64> {
         let listing = nft(&self.namespace(member), "list ruleset\n")?;
         let counts = listing.split("packets ").skip(1).filter_map(|rest| rest.split(' ').next()?.parse::<u64>().ok());
         Ok(counts.sum())
     }
 
-    fn set(&mut self, change: impl FnOnce(&mut BTreeSet<(Member, Member)>)) -> Result<()> {
+    fn set(&mut self, change: impl FnOnce(&mut BTreeSet<(NetworkMember, NetworkMember)>)) -> Result<()> {
         let before = incoming(&self.cuts);
         // The counters go with the rules.
         self.dropped = self.dropped()?;
@@ -194,8 +195,8 @@ impl Network {
 }
 
 /// Whom each member must not hear.
-fn incoming(cuts: &BTreeSet<(Member, Member)>) -> BTreeMap<Member, BTreeSet<Member>> {
-    let mut incoming: BTreeMap<Member, BTreeSet<Member>> = BTreeMap::new();
+fn incoming(cuts: &BTreeSet<(NetworkMember, NetworkMember)>) -> BTreeMap<NetworkMember, BTreeSet<NetworkMember>> {
+    let mut incoming: BTreeMap<NetworkMember, BTreeSet<NetworkMember>> = BTreeMap::new();
     for (from, to) in cuts {
         incoming.entry(*to).or_default().insert(*from);
     }
@@ -203,11 +204,11 @@ fn incoming(cuts: &BTreeSet<(Member, Member)>) -> BTreeMap<Member, BTreeSet<Memb
 }
 
 /// The whole rule set of one member, set at once.
-fn rules(unheard: Option<&BTreeSet<Member>>) -> String {
+fn rules(blocked: Option<&BTreeSet<NetworkMember>>) -> String {
     // The first line makes the second one succeed.
     let mut text = format!("table inet {TABLE} {{ }}\ndelete table inet {TABLE}\n");
-    if let Some(unheard) = unheard {
-        let drops: String = unheard.iter().map(|from| format!("ip saddr {} counter drop\n", from.address())).collect();
+    if let Some(blocked) = blocked {
+        let drops: String = blocked.iter().map(|from| format!("ip saddr {} counter drop\n", from.address())).collect();
         text.push_str(&format!(
             "table inet {TABLE} {{\nchain input {{\ntype filter hook input priority 0; policy accept;\n{drops}}}\n}}\n"
         ));
@@ -262,11 +263,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_name_those_who_must_not_be_heard() {
-        let cuts = BTreeSet::from([(Member::Node(1), Member::Node(3)), (Member::Clients, Member::Node(3))]);
+    fn rules_name_the_blocked_senders() {
+        let cuts = BTreeSet::from([
+            (NetworkMember::Node(1), NetworkMember::Node(3)),
+            (NetworkMember::Clients, NetworkMember::Node(3)),
+        ]);
         let incoming = incoming(&cuts);
-        assert_eq!(incoming.keys().copied().collect::<Vec<_>>(), [Member::Node(3)]);
-        let text = rules(incoming.get(&Member::Node(3)));
+        assert_eq!(incoming.keys().copied().collect::<Vec<_>>(), [NetworkMember::Node(3)]);
+        let text = rules(incoming.get(&NetworkMember::Node(3)));
         assert!(text.contains("ip saddr 10.77.0.1 counter drop") && text.contains("ip saddr 10.77.0.100 counter drop"));
         assert!(!rules(None).contains("drop"), "without cuts nothing is dropped");
     }

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 
 use super::disk::FaultyDisk;
 use super::image::Image;
-use super::network::{Member, Network};
+use super::network::{Network, NetworkMember};
 
 /// Something only some machines and users have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,7 @@ impl Need {
 
 fn network() -> Result<()> {
     let mut network = Network::create(1)?;
-    network.cut(Member::Node(1), Member::Clients)?;
+    network.cut(NetworkMember::Node(1), NetworkMember::Clients)?;
     network.heal()
 }
 

@@ -11,19 +11,19 @@ use serde::Serialize;
 use tempfile::TempDir;
 
 use super::history;
-use super::journal::{Journal, Step, milliseconds};
+use super::journal::{Journal, JournalEntry, milliseconds};
 use super::load::LoadOptions;
-use super::network::{Member, Network};
+use super::network::{Network, NetworkMember};
 use super::rights::Need;
-use super::scenario::Scenario;
-use super::stage::{Environment, Stage};
-use super::verdict::{self, NotLinearizable, Summary};
+use super::scenario::ChaosScenario;
+use super::stage::{ChaosStage, Environment};
+use super::verdict::{self, NotLinearizable, RunSummary};
 use crate::namespace;
 
 /// How a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Verdict {
+pub enum RunVerdict {
     /// Everything held.
     Ok,
     /// Something did not.
@@ -40,7 +40,7 @@ pub struct RunResult {
     /// Which run of it, from 1.
     pub run: u32,
     /// How it ended.
-    pub verdict: Verdict,
+    pub verdict: RunVerdict,
     /// Why it failed or was skipped.
     pub reason: Option<String>,
     /// How long it took.
@@ -50,9 +50,9 @@ pub struct RunResult {
     /// From the fault to the first write acknowledged by a new leader, each time there was one.
     pub failovers_ms: Vec<u64>,
     /// What was seen; of runs that passed.
-    pub summary: Option<Summary>,
+    pub summary: Option<RunSummary>,
     /// Its lines.
-    pub steps: Vec<Step>,
+    pub steps: Vec<JournalEntry>,
     /// Logs, history and, of a run that failed, the nodes' data.
     pub folder: Option<PathBuf>,
 }
@@ -64,8 +64,8 @@ impl RunResult {
         let reason = self.reason.as_deref().unwrap_or_default();
         let seconds = self.elapsed_ms as f64 / 1e3;
         match (self.verdict, &self.summary) {
-            (Verdict::Skipped, _) => format!("{}: skipped: {reason}", self.scenario),
-            (Verdict::Ok, Some(summary)) => {
+            (RunVerdict::Skipped, _) => format!("{}: skipped: {reason}", self.scenario),
+            (RunVerdict::Ok, Some(summary)) => {
                 let mut seen = format!(
                     "{} calls are linearizable, {} of them unknown; longest gap between writes {} ms, memory {} MiB",
                     summary.counts.calls,
@@ -83,8 +83,8 @@ impl RunResult {
                 add(summary.disk_faults, "disk requests met a fault");
                 format!("{}: ok after {seconds:.1} s: {seen}", self.scenario)
             }
-            (Verdict::Ok, None) => format!("{}: ok after {seconds:.1} s: the loss was found", self.scenario),
-            (Verdict::Failed, _) => {
+            (RunVerdict::Ok, None) => format!("{}: ok after {seconds:.1} s: the loss was found", self.scenario),
+            (RunVerdict::Failed, _) => {
                 let kept = self.folder.as_ref().map(|folder| format!("\n  kept: {}", folder.display()));
                 format!("{}: FAILED after {seconds:.1} s: {reason}{}", self.scenario, kept.unwrap_or_default())
             }
@@ -116,12 +116,12 @@ impl<'a> Runner<'a> {
     ///
     /// # Errors
     /// When no folder can be made; everything else is part of the result.
-    pub fn run(&mut self, scenario: &Scenario, run: u32) -> Result<RunResult> {
+    pub fn run(&mut self, scenario: &ChaosScenario, run: u32) -> Result<RunResult> {
         let seed = self.environment.load.seed.wrapping_add(u64::from(run) - 1);
         let mut result = RunResult {
             scenario: scenario.name.to_owned(),
             run,
-            verdict: Verdict::Skipped,
+            verdict: RunVerdict::Skipped,
             reason: self.missing(scenario),
             elapsed_ms: 0,
             seed,
@@ -138,14 +138,14 @@ impl<'a> Runner<'a> {
         let journal = Journal::begin(self.quiet);
         let performance = perform(scenario, environment, &folder, journal);
         let failure = performance.and_then(|performance| settle(scenario, performance, &mut result)).err();
-        result.verdict = if failure.is_none() { Verdict::Ok } else { Verdict::Failed };
+        result.verdict = if failure.is_none() { RunVerdict::Ok } else { RunVerdict::Failed };
         result.reason = failure.map(|error| format!("{error:#}"));
         self.keep(&mut result, &folder, temporary)?;
         Ok(result)
     }
 
     /// Why the scenario cannot be run here.
-    fn missing(&mut self, scenario: &Scenario) -> Option<String> {
+    fn missing(&mut self, scenario: &ChaosScenario) -> Option<String> {
         let (probed, parent) = (&mut self.probed, &self.parent);
         scenario.setup.needs.iter().find_map(|need| {
             let probe = || need.probe(parent).err().map(|error| format!("{error:#}"));
@@ -153,7 +153,7 @@ impl<'a> Runner<'a> {
         })
     }
 
-    fn folder(&self, scenario: &Scenario, run: u32) -> Result<(PathBuf, Option<TempDir>)> {
+    fn folder(&self, scenario: &ChaosScenario, run: u32) -> Result<(PathBuf, Option<TempDir>)> {
         let Some(out) = &self.out else {
             let folder = TempDir::with_prefix_in("ringraft-chaos-", &self.parent);
             let folder = folder.with_context(|| format!("cannot make a folder in {}", self.parent.display()))?;
@@ -168,7 +168,7 @@ impl<'a> Runner<'a> {
 
     /// Leaves what is asked for or needed to understand a failure.
     fn keep(&self, result: &mut RunResult, folder: &Path, temporary: Option<TempDir>) -> Result<()> {
-        let failed = result.verdict == Verdict::Failed;
+        let failed = result.verdict == RunVerdict::Failed;
         if !failed {
             remove_data(folder)?;
         }
@@ -184,7 +184,7 @@ impl<'a> Runner<'a> {
 }
 
 /// Takes over what a run gave; an error is why it failed.
-fn settle(scenario: &Scenario, performance: Performance, result: &mut RunResult) -> Result<()> {
+fn settle(scenario: &ChaosScenario, performance: Performance, result: &mut RunResult) -> Result<()> {
     result.elapsed_ms = performance.elapsed_ms;
     result.failovers_ms = performance.failovers_ms;
     result.steps = performance.steps;
@@ -199,7 +199,7 @@ fn settle(scenario: &Scenario, performance: Performance, result: &mut RunResult)
             result.summary = Some(summary);
         }
         Err(error) if scenario.loses_writes && error.is::<NotLinearizable>() => {
-            result.steps.push(Step { elapsed_ms: result.elapsed_ms, text: format!("found: {error:#}") });
+            result.steps.push(JournalEntry { elapsed_ms: result.elapsed_ms, text: format!("found: {error:#}") });
         }
         Err(error) => return Err(error),
     }
@@ -226,19 +226,24 @@ fn remove_data(folder: &Path) -> Result<()> {
 
 /// What a run gave.
 struct Performance {
-    judged: Result<Summary>,
+    judged: Result<RunSummary>,
     elapsed_ms: u64,
     failovers_ms: Vec<u64>,
-    steps: Vec<Step>,
+    steps: Vec<JournalEntry>,
 }
 
 /// Runs the scenario where its clients live.
-fn perform(scenario: &Scenario, environment: Environment<'_>, folder: &Path, journal: Journal) -> Result<Performance> {
+fn perform(
+    scenario: &ChaosScenario,
+    environment: Environment<'_>,
+    folder: &Path,
+    journal: Journal,
+) -> Result<Performance> {
     let setup = &scenario.setup;
     let network = if setup.needs.contains(&Need::Network) { Some(Network::create(setup.nodes)?) } else { None };
-    let namespace = network.as_ref().map(|network| network.namespace(Member::Clients));
+    let namespace = network.as_ref().map(|network| network.namespace(NetworkMember::Clients));
     namespace::inside(namespace.as_deref(), || {
-        let mut stage = Stage::set(setup, environment, &folder.join("cluster"), network, journal)?;
+        let mut stage = ChaosStage::set(setup, environment, &folder.join("cluster"), network, journal)?;
         let judged = (scenario.steps)(&mut stage).and_then(|()| verdict::judge(&mut stage, folder));
         if let Some(load) = stage.load.take() {
             history::save(&load.stop()?, folder)?;

@@ -16,8 +16,8 @@ use super::console::Console;
 use super::disk::{FaultyDisk, Loss, Lost, Settings};
 use super::image::Image;
 use super::journal::{Journal, milliseconds};
-use super::load::{Load, LoadOptions};
-use super::network::{Member, Network};
+use super::load::{BackgroundLoad, LoadOptions};
+use super::network::{Network, NetworkMember};
 use super::rights::Need;
 use crate::local_cluster::{Http, Lifetime, LocalCluster, Shape};
 use crate::status::{self, ClusterStatus};
@@ -62,11 +62,11 @@ pub struct Setup {
 
 /// The stage.
 #[derive(Debug)]
-pub struct Stage<'a> {
+pub struct ChaosStage<'a> {
     environment: Environment<'a>,
     pub(super) journal: Journal,
     pub(super) cluster: LocalCluster,
-    pub(super) load: Option<Load>,
+    pub(super) load: Option<BackgroundLoad>,
     /// Nodes that do not run because the scenario wants so.
     down: BTreeSet<u64>,
     /// Nodes that are stopped (SIGSTOP).
@@ -78,7 +78,7 @@ pub struct Stage<'a> {
     pub(super) network: Option<Network>,
 }
 
-impl<'a> Stage<'a> {
+impl<'a> ChaosStage<'a> {
     /// Prepares the disks and starts the cluster and the load. Must run where the clients are to be.
     ///
     /// # Errors
@@ -127,7 +127,7 @@ impl<'a> Stage<'a> {
         let leader = stage.leader()?;
         stage.note(format!("{} nodes serve, node {leader} leads", setup.nodes));
         let endpoints = stage.cluster.file().endpoints();
-        stage.load = Some(Load::start(&endpoints, environment.load));
+        stage.load = Some(BackgroundLoad::start(&endpoints, environment.load));
         stage.progress(100)?;
         Ok(stage)
     }
@@ -278,8 +278,8 @@ impl<'a> Stage<'a> {
                 bail!("node {id} ended by itself ({status}){}", self.cluster.log_tail(id));
             }
         }
-        if self.load.as_ref().is_some_and(Load::has_failed) {
-            let ended = self.load.take().map(Load::stop);
+        if self.load.as_ref().is_some_and(BackgroundLoad::has_failed) {
+            let ended = self.load.take().map(BackgroundLoad::stop);
             bail!("the load ended by itself: {:?}", ended.and_then(Result::err));
         }
         Ok(())
@@ -289,7 +289,7 @@ impl<'a> Stage<'a> {
     ///
     /// # Errors
     /// When they were stopped.
-    pub fn load(&self) -> Result<&Load> {
+    pub fn load(&self) -> Result<&BackgroundLoad> {
         self.load.as_ref().context("the load does not run")
     }
 
@@ -467,7 +467,7 @@ impl<'a> Stage<'a> {
     /// As [`Self::network`].
     pub fn split(&mut self, one: &[u64], other: &[u64]) -> Result<u64> {
         let mark = self.load()?.mark();
-        let members = |ids: &[u64]| ids.iter().copied().map(Member::Node).collect::<Vec<_>>();
+        let members = |ids: &[u64]| ids.iter().copied().map(NetworkMember::Node).collect::<Vec<_>>();
         let (one, other) = (members(one), members(other));
         self.network()?.split(&one, &other)?;
         Ok(mark)
@@ -520,7 +520,8 @@ impl<'a> Stage<'a> {
     /// # Errors
     /// When something cannot be mended.
     pub fn mend(&mut self, ids: &[u64]) -> Result<()> {
-        let members: Vec<Member> = ids.iter().copied().map(Member::Node).chain([Member::Clients]).collect();
+        let members: Vec<NetworkMember> =
+            ids.iter().copied().map(NetworkMember::Node).chain([NetworkMember::Clients]).collect();
         if let Some(network) = &mut self.network {
             network.heal_among(&members)?;
         }
@@ -554,7 +555,7 @@ impl<'a> Stage<'a> {
     }
 }
 
-impl Drop for Stage<'_> {
+impl Drop for ChaosStage<'_> {
     fn drop(&mut self) {
         // A process that waits for a stalled disk cannot be killed.
         self.disks.values().for_each(FaultyDisk::switch_off);

@@ -9,8 +9,8 @@ use std::{fmt, fs};
 use anyhow::{Context, Result, ensure};
 use ringraft_sim::history::History;
 
-use super::history::{self, Checked, Counts};
-use super::stage::{PATIENCE, Stage};
+use super::history::{self, Checked, HistoryCounts};
+use super::stage::{ChaosStage, PATIENCE};
 use crate::status::ClusterStatus;
 
 /// Writes that must be acknowledged after everything is mended.
@@ -21,9 +21,9 @@ const MEMORY_BYTES_MAX: u64 = 1 << 30;
 
 /// What was seen.
 #[derive(Clone, Debug, serde::Serialize)]
-pub struct Summary {
+pub struct RunSummary {
     /// Calls of the clients.
-    pub counts: Counts,
+    pub counts: HistoryCounts,
     /// What their check could not decide.
     pub checked: Checked,
     /// Longest time without an acknowledged write.
@@ -50,7 +50,7 @@ impl fmt::Display for NotLinearizable {
 ///
 /// # Errors
 /// What does not hold.
-pub fn judge(stage: &mut Stage<'_>, folder: &Path) -> Result<Summary> {
+pub fn judge(stage: &mut ChaosStage<'_>, folder: &Path) -> Result<RunSummary> {
     stage.heal().context("after everything was mended")?;
     stage.progress(WRITES_AFTER).context("after everything was mended")?;
     let packets_dropped = stage.network.as_ref().map_or(Ok(0), super::network::Network::dropped)?;
@@ -60,7 +60,7 @@ pub fn judge(stage: &mut Stage<'_>, folder: &Path) -> Result<Summary> {
     let (history, read_back) = stage.load.take().context("the load was stopped before")?.finish()?;
     history::save(&history, folder)?;
     read_back?;
-    let counts = Counts::of(&history);
+    let counts = HistoryCounts::of(&history);
     let longest_gap_ms = history::longest_gap(&history, first(&history), end) / 1_000_000;
     stage.note(format!("all mended; {} calls, {} of them with unknown outcome", counts.calls, counts.unknown));
     wait_for_equal_replicas(stage)?;
@@ -68,11 +68,11 @@ pub fn judge(stage: &mut Stage<'_>, folder: &Path) -> Result<Summary> {
         check_log(&log)?;
     }
     let checked = history::check(&history).context(NotLinearizable)?;
-    Ok(Summary { counts, checked, longest_gap_ms, memory_bytes, packets_dropped, disk_faults })
+    Ok(RunSummary { counts, checked, longest_gap_ms, memory_bytes, packets_dropped, disk_faults })
 }
 
 /// The highest resident memory of a node.
-fn check_memory(stage: &mut Stage<'_>) -> Result<u64> {
+fn check_memory(stage: &mut ChaosStage<'_>) -> Result<u64> {
     let mut highest = 0;
     for id in stage.ids() {
         let pid = stage.cluster.running_pid(id).with_context(|| format!("node {id} does not run"))?;
@@ -90,7 +90,7 @@ fn first(history: &History) -> u64 {
     history.calls.iter().map(|call| call.invoked).min().unwrap_or(0)
 }
 
-fn wait_for_equal_replicas(stage: &mut Stage<'_>) -> Result<()> {
+fn wait_for_equal_replicas(stage: &mut ChaosStage<'_>) -> Result<()> {
     let ids = stage.ids();
     let groups = stage.cluster.file().groups;
     stage.wait("equal replicas", PATIENCE, |stage| {

@@ -84,15 +84,15 @@ pub(crate) struct Cli {
     #[arg(long, global = true, value_name = "FILE")]
     credentials: Option<PathBuf>,
     #[command(subcommand)]
-    command: Command,
+    command: CliCommand,
 }
 
 #[derive(Debug, Subcommand)]
-enum Command {
-    Node(Box<node::Node>),
+enum CliCommand {
+    Node(Box<node::NodeCommand>),
     Join(join::Join),
     #[command(subcommand)]
-    Cluster(cluster::Cluster),
+    Cluster(cluster::ClusterCommand),
     Bench(Box<bench::Bench>),
     Profile(profile::Profile),
     Chaos(chaos::Chaos),
@@ -107,12 +107,12 @@ enum Command {
     #[command(visible_alias = "admin")]
     Dashboard(dashboard::Dashboard),
     #[command(subcommand)]
-    Config(config::Config),
-    List(list::List),
-    Watch(watch::Watch),
+    Config(config::ConfigCommand),
+    List(list::ListKeys),
+    Watch(watch::WatchKeys),
     Status(status::Status),
     Wait(wait::Wait),
-    Transfer(transfer::Transfer),
+    Transfer(transfer::TransferLeader),
     Snapshot(snapshot::Snapshot),
     Backup(Box<backup::Backup>),
     Restore(Box<restore::Restore>),
@@ -125,11 +125,11 @@ enum Command {
     Doctor(doctor::Doctor),
     Tune(tune::Tune),
     #[command(subcommand)]
-    Tls(tls::Tls),
+    Tls(tls::TlsCommand),
     #[command(subcommand)]
     Access(access::Access),
     Sim(sim::Sim),
-    Completions(completions::Completions),
+    Completions(completions::ShellCompletions),
     Man(man::Man),
 }
 
@@ -156,7 +156,7 @@ pub(crate) fn ordered(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsSt
     arguments
 }
 
-impl Command {
+impl CliCommand {
     /// Whether it changes a cluster and then prints what became of that. The shell decides it line by line.
     fn makes_a_change(&self) -> bool {
         match self {
@@ -167,7 +167,7 @@ impl Command {
             Self::Cluster(command) => command.makes_a_change(),
             Self::Config(command) => command.makes_a_change(),
             Self::Tune(command) => command.makes_a_change(),
-            Self::Node(command) => command.members.as_ref().is_some_and(members::Members::makes_a_change),
+            Self::Node(command) => command.members.as_ref().is_some_and(members::MembersCommand::makes_a_change),
             Self::Backup(_) | Self::Restore(_) | Self::Format(_) | Self::Recover(_) => false,
             Self::Join(command) => command.makes_a_change(),
             Self::Bench(_) | Self::Profile(_) | Self::Chaos(_) | Self::Sim(_) | Self::SimMatrix(_) => false,
@@ -189,46 +189,46 @@ pub(crate) fn run(cli: Cli) -> ExitCode {
     if cli.command.makes_a_change() { output::of_a_change(|| execute(cli.command)) } else { execute(cli.command) }
 }
 
-fn execute(command: Command) -> ExitCode {
+fn execute(command: CliCommand) -> ExitCode {
     let result = match command {
-        Command::Node(arguments) => match &arguments.members {
+        CliCommand::Node(arguments) => match &arguments.members {
             Some(members) => members::run(members),
             None => return node::run(&arguments),
         },
-        Command::Cluster(arguments) => cluster::run(arguments),
-        Command::Backup(arguments) => backup::run(&arguments),
-        Command::Restore(arguments) => return restore::run(&arguments),
-        Command::Format(arguments) => return format::run(&arguments),
-        Command::Recover(arguments) => recover::run(&arguments),
-        Command::Bench(arguments) => bench::run(&arguments),
-        Command::Profile(arguments) => profile::run(&arguments),
-        Command::Chaos(arguments) => chaos::run(&arguments),
-        Command::Put(arguments) => put::run(arguments),
-        Command::Get(arguments) => get::run(&arguments),
-        Command::Delete(arguments) => delete::run(arguments),
-        Command::Cas(arguments) => cas::run(arguments),
-        Command::PutBatch(arguments) => batch::put(&arguments),
-        Command::GetBatch(arguments) => batch::get(&arguments),
-        Command::DeleteBatch(arguments) => batch::delete(&arguments),
-        Command::Shell(arguments) => shell::run(&arguments),
-        Command::Dashboard(arguments) => dashboard::run(&arguments),
-        Command::Config(arguments) => config::run(&arguments),
-        Command::List(arguments) => list::run(&arguments),
-        Command::Watch(arguments) => watch::run(&arguments),
-        Command::Status(arguments) => status::run(&arguments),
-        Command::Wait(arguments) => wait::run(&arguments),
-        Command::Transfer(arguments) => transfer::run(&arguments),
-        Command::Snapshot(arguments) => snapshot::run(&arguments),
-        Command::Join(arguments) => return report(join::run(&arguments)),
-        Command::Wal(arguments) => wal::run(arguments),
-        Command::SimMatrix(arguments) => matrix::run(&arguments),
-        Command::Doctor(arguments) => doctor::run(&arguments),
-        Command::Tune(arguments) => tune::run(&arguments),
-        Command::Tls(arguments) => tls::run(&arguments),
-        Command::Access(arguments) => access::run(&arguments),
-        Command::Sim(arguments) => sim::run(&arguments),
-        Command::Completions(arguments) => completions::run(&arguments),
-        Command::Man(arguments) => man::run(&arguments),
+        CliCommand::Cluster(arguments) => cluster::run(arguments),
+        CliCommand::Backup(arguments) => backup::run(&arguments),
+        CliCommand::Restore(arguments) => return restore::run(&arguments),
+        CliCommand::Format(arguments) => return format::run(&arguments),
+        CliCommand::Recover(arguments) => recover::run(&arguments),
+        CliCommand::Bench(arguments) => bench::run(&arguments),
+        CliCommand::Profile(arguments) => profile::run(&arguments),
+        CliCommand::Chaos(arguments) => chaos::run(&arguments),
+        CliCommand::Put(arguments) => put::run(arguments),
+        CliCommand::Get(arguments) => get::run(&arguments),
+        CliCommand::Delete(arguments) => delete::run(arguments),
+        CliCommand::Cas(arguments) => cas::run(arguments),
+        CliCommand::PutBatch(arguments) => batch::put(&arguments),
+        CliCommand::GetBatch(arguments) => batch::get(&arguments),
+        CliCommand::DeleteBatch(arguments) => batch::delete(&arguments),
+        CliCommand::Shell(arguments) => shell::run(&arguments),
+        CliCommand::Dashboard(arguments) => dashboard::run(&arguments),
+        CliCommand::Config(arguments) => config::run(&arguments),
+        CliCommand::List(arguments) => list::run(&arguments),
+        CliCommand::Watch(arguments) => watch::run(&arguments),
+        CliCommand::Status(arguments) => status::run(&arguments),
+        CliCommand::Wait(arguments) => wait::run(&arguments),
+        CliCommand::Transfer(arguments) => transfer::run(&arguments),
+        CliCommand::Snapshot(arguments) => snapshot::run(&arguments),
+        CliCommand::Join(arguments) => return report(join::run(&arguments)),
+        CliCommand::Wal(arguments) => wal::run(arguments),
+        CliCommand::SimMatrix(arguments) => matrix::run(&arguments),
+        CliCommand::Doctor(arguments) => doctor::run(&arguments),
+        CliCommand::Tune(arguments) => tune::run(&arguments),
+        CliCommand::Tls(arguments) => tls::run(&arguments),
+        CliCommand::Access(arguments) => access::run(&arguments),
+        CliCommand::Sim(arguments) => sim::run(&arguments),
+        CliCommand::Completions(arguments) => completions::run(&arguments),
+        CliCommand::Man(arguments) => man::run(&arguments),
     };
     report(result.map(ExitCode::from))
 }
@@ -268,7 +268,7 @@ mod tests {
         }
         let cli =
             Cli::try_parse_from(super::ordered(["ringraft", "--addr", "a:1", "put", "foo", "bar"].map(OsString::from)));
-        assert!(matches!(cli.expect("it is understood").command, Command::Put(_)));
+        assert!(matches!(cli.expect("it is understood").command, CliCommand::Put(_)));
     }
 
     #[test]
@@ -276,10 +276,10 @@ mod tests {
         let code = |line: &str| {
             let cli = Cli::try_parse_from(line.split(' ')).expect("clap understands it");
             let result = match cli.command {
-                Command::Sim(arguments) => sim::run(&arguments),
-                Command::Chaos(arguments) => chaos::run(&arguments),
-                Command::Bench(arguments) => bench::run(&arguments),
-                Command::Get(arguments) => get::run(&arguments),
+                CliCommand::Sim(arguments) => sim::run(&arguments),
+                CliCommand::Chaos(arguments) => chaos::run(&arguments),
+                CliCommand::Bench(arguments) => bench::run(&arguments),
+                CliCommand::Get(arguments) => get::run(&arguments),
                 other => panic!("{other:?}"),
             };
             result.map_err(|error| exit_code(&error)).expect_err(line)

@@ -53,8 +53,8 @@ impl Stranger {
         let other = if node == 1 { 2 } else { 1 };
         let introduction = Introduction { instance: 1, newcomer: false, expects: 1 };
         let refused = self.introduce(other, node, address, introduction).expect_err("it is another one");
-        let told = refused.split_once("is another one (instance ").and_then(|(_, rest)| rest.split_once(')'));
-        told.and_then(|(number, _)| number.parse().ok()).unwrap_or_else(|| panic!("{refused}"))
+        let reported = refused.split_once("is another one (instance ").and_then(|(_, rest)| rest.split_once(')'));
+        reported.and_then(|(number, _)| number.parse().ok()).unwrap_or_else(|| panic!("{refused}"))
     }
 
     /// A link that claims to come from node `from`.
@@ -164,8 +164,8 @@ fn reserved_keys() {
         assert!(matches!(outcome, Outcome::BadRequest { .. }), "{operation:?}: {outcome:?}");
     }
     for prefix in [b"\0ringraft/".as_slice(), b"\0ringraft/topology"] {
-        let told = watch(&address, prefix);
-        assert!(matches!(told, WatchEvent::Ended { end: WatchEnd::BadRequest, .. }), "{prefix:?}: {told:?}");
+        let reported = watch(&address, prefix);
+        assert!(matches!(reported, WatchEvent::Ended { end: WatchEnd::BadRequest, .. }), "{prefix:?}: {reported:?}");
     }
     // Who hears everything does not hear of them.
     Session::without(std::slice::from_ref(&address)).put("key", "value").expect("a write");
@@ -350,9 +350,9 @@ fn who_was_refused_is_in_the_log_and_does_not_fill_it() {
         connection.greet(&Hello { cluster, ..client_hello() }).expect_err("another cluster");
     }
     let read = || fs::read_to_string(cluster.log_path(1)).expect("a log");
-    let told = eventually(PATIENCE, || read().contains("more connections were refused").then_some(()));
+    let reported = eventually(PATIENCE, || read().contains("more connections were refused").then_some(()));
     let log = read();
     let lines: Vec<&str> = log.lines().filter(|line| line.contains("a connection was refused")).collect();
-    assert!(told.is_some() && lines.iter().all(|line| line.contains("from=127.0.0.1 ")), "{log}");
+    assert!(reported.is_some() && lines.iter().all(|line| line.contains("from=127.0.0.1 ")), "{log}");
     assert!((1..100).contains(&lines.len()), "{} lines for 300 refusals", lines.len());
 }

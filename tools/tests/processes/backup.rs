@@ -136,8 +136,8 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
     assert!(code == 1 && said.contains("exists already"), "{said}");
 
     let bytes = fs::read(&whole).expect("it is there");
-    let told = does(&["backup", "verify", &whole]);
-    assert!(told.contains(&format!(" {} bytes", bytes.len())), "{told}");
+    let reported = does(&["backup", "verify", &whole]);
+    assert!(reported.contains(&format!(" {} bytes", bytes.len())), "{reported}");
     fs::write(path("short"), &bytes[..bytes.len() - 4_096]).expect("it can be written");
     let mut changed = bytes.clone();
     changed[4_096 + 100] ^= 1;

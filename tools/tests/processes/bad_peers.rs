@@ -149,8 +149,8 @@ fn a_node_of_another_cluster_is_kept_out_and_says_so() {
     let endpoints = cluster.file().endpoints();
     let term = cluster.serve().leaders()[&0].1;
     let stray = Stray::start(&endpoints);
-    let told = eventually(PATIENCE, || stray.log().contains("belongs to cluster").then_some(()));
-    assert!(told.is_some(), "the stray's log does not tell: {}", stray.log());
+    let reported = eventually(PATIENCE, || stray.log().contains("belongs to cluster").then_some(()));
+    assert!(reported.is_some(), "the stray's log does not tell: {}", stray.log());
     Session::without(&endpoints).put("key", "value").expect("the cluster serves on");
     assert_eq!(cluster.serve().leaders()[&0].1, term, "the stray must not move the term");
 }

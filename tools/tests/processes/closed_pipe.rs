@@ -131,7 +131,7 @@ fn on_a_full_disk(code: i32, arguments: &[&str], input: &str) {
 }
 
 #[test]
-fn a_full_disk_is_told() {
+fn a_full_disk_is_reported() {
     on_a_full_disk(1, &["config", "default"], "");
 }
 

@@ -108,24 +108,24 @@ fn client_commands(dir: &str) {
 
 /// `lock` has the value `two`.
 fn compared_by_version(dir: &str) {
-    let told = |code, arguments: &[&str]| -> Value {
+    let reported = |code, arguments: &[&str]| -> Value {
         let arguments = [arguments, &["--json", "--dir", dir]].concat();
         serde_json::from_str(&expect(code, &arguments)).expect("JSON")
     };
     let by = |version: &Value| format!("--expected-version={version}");
-    let read = told(0, &["get", "lock"])["version"].clone();
+    let read = reported(0, &["get", "lock"])["version"].clone();
     assert!(read.as_u64().is_some_and(|version| version > 0), "{read}");
-    assert_eq!(told(4, &["cas", "lock", "--expected-version", "0", "x"])["version"], read, "it is not absent");
-    let swapped = told(0, &["cas", "lock", &by(&read), "three"]);
-    assert_eq!((&swapped["swapped"], &swapped["version"]), (&true.into(), &told(0, &["get", "lock"])["version"]));
-    let refused = told(4, &["cas", "lock", &by(&read), "four"]);
+    assert_eq!(reported(4, &["cas", "lock", "--expected-version", "0", "x"])["version"], read, "it is not absent");
+    let swapped = reported(0, &["cas", "lock", &by(&read), "three"]);
+    assert_eq!((&swapped["swapped"], &swapped["version"]), (&true.into(), &reported(0, &["get", "lock"])["version"]));
+    let refused = reported(4, &["cas", "lock", &by(&read), "four"]);
     assert_eq!((&refused["swapped"], &refused["version"]), (&false.into(), &swapped["version"]), "{refused}");
     let said = expect(4, &["cas", "--dir", dir, "lock", &by(&read), "four"]);
     assert_eq!(said, format!("not swapped: the version is {}\n", swapped["version"]));
     assert_eq!(expect(0, &["get", "--dir", dir, "lock"]), "three");
-    let put = told(0, &["put", "lock", "four"])["version"].clone();
+    let put = reported(0, &["put", "lock", "four"])["version"].clone();
     assert_eq!(expect(0, &["cas", "--dir", dir, "lock", &by(&put), "five"]), "OK\n");
-    let by_value = told(0, &["cas", "lock", "--expected", "five", "six"])["version"].clone();
+    let by_value = reported(0, &["cas", "lock", "--expected", "five", "six"])["version"].clone();
     assert_eq!(expect(0, &["cas", "--dir", dir, "lock", &by(&by_value), "seven"]), "OK\n");
     assert_eq!(expect(0, &["cas", "--dir", dir, "new", "--expected-version", "0", "one"]), "OK\n");
     expect(0, &["delete", "--dir", dir, "new"]);
@@ -166,7 +166,7 @@ fn restart_all_at_once(dir: &str, path: &Path) {
 }
 
 #[test]
-fn wrong_usage_is_told() {
+fn wrong_usage_is_reported() {
     let table: [(&[&str], i32, &str); 19] = [
         (&["put", "--endpoints", "127.0.0.1:1", "key"], 2, "VALUE"),
         (&["cas", "--endpoints", "127.0.0.1:1", "k", "--expected-version", "1", "--absent", "v"], 2, "--absent"),
@@ -204,7 +204,7 @@ fn an_unreachable_cluster_is_an_error_and_nothing_was_done() {
 }
 
 #[test]
-fn node_flags_out_of_range_are_told_with_their_bounds() {
+fn node_flags_out_of_range_are_reported_with_their_bounds() {
     let folder = folder();
     let data = folder.path().join("data");
     let data = data.to_string_lossy();

@@ -173,8 +173,8 @@ fn a_copy_that_runs_beside_its_node_is_noticed() {
     second.kill().expect("a child");
     let ended = second.wait().expect("a child");
     assert!(noticed.is_some(), "the copy: {ended}{}{}", cluster.log_tail(1), cluster.log_tail(2));
-    let told = [1, 2].map(|node| cluster.log_tail(node).contains("two processes run as this node"));
-    assert!(told.contains(&true), "{}{}", cluster.log_tail(1), cluster.log_tail(2));
+    let reported = [1, 2].map(|node| cluster.log_tail(node).contains("two processes run as this node"));
+    assert!(reported.contains(&true), "{}{}", cluster.log_tail(1), cluster.log_tail(2));
 }
 
 /// Exit code and text of `ringraft status`.

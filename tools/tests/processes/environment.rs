@@ -62,8 +62,8 @@ fn without_io_uring_a_node_says_so() {
         let doctor =
             ["doctor", "--seconds=1", "--json", "--data-dir", &folder.path().to_string_lossy()].map(String::from);
         let Some(output) = refusing(libc::SYS_io_uring_setup, errno, &doctor) else { return };
-        let told: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
-        let findings = told["findings"].as_array().expect("a list");
+        let reported: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+        let findings = reported["findings"].as_array().expect("a list");
         let finding = findings.iter().find(|finding| finding["check"] == "io_uring works").expect("it is looked at");
         let said = finding["finding"].as_str().expect("a text");
         assert_eq!((output.status.code(), &finding["level"]), (Some(1), &"bad".into()), "{said}");

@@ -44,8 +44,8 @@ fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
     let (new, _) = cluster.wait_for_new_leader(old);
     let tells = |cluster: &TestCluster, line: &str| {
         let log = || std::fs::read_to_string(cluster.log_path(new)).expect("a log");
-        let told = eventually(PATIENCE, || log().lines().any(|told| told.contains(line)).then_some(()));
-        assert!(told.is_some(), "{line}: {}", log());
+        let reported = eventually(PATIENCE, || log().lines().any(|reported| reported.contains(line)).then_some(()));
+        assert!(reported.is_some(), "{line}: {}", log());
     };
     tells(&cluster, &format!("leader={new}"));
     tells(&cluster, &format!("a member does not answer, or lags behind group=0 member={old}"));

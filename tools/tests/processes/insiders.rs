@@ -123,19 +123,19 @@ fn stripped_tls() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     let thief = thread::spawn(move || {
-        let (mut heard, mut chunk) = (Vec::new(), [0; 4_096]);
+        let (mut received, mut chunk) = (Vec::new(), [0; 4_096]);
         listener.set_nonblocking(false).expect("it waits");
         for mut stream in listener.incoming().flatten() {
             stream.set_read_timeout(Some(Duration::from_millis(200))).expect("a time");
             while let Ok(count @ 1..) = stream.read(&mut chunk) {
-                heard.extend_from_slice(&chunk[..count]);
+                received.extend_from_slice(&chunk[..count]);
                 let _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n"); // he may be gone
             }
-            if heard.ends_with(b"the end") {
-                return heard;
+            if received.ends_with(b"the end") {
+                return received;
             }
         }
-        heard
+        received
     });
     let certificates = folder();
     let authority = Authority::create(certificates.path(), "000102030405060708090a0b0c0d0e0f").expect("an authority");
@@ -143,7 +143,7 @@ fn stripped_tls() {
     let put = ["put", "key", "password", "--endpoints", &address, "--credentials", &ada, "--timeout-ms", "2000"];
     assert_eq!(ringraft(&put).status.code(), Some(1));
     std::net::TcpStream::connect(&address).and_then(|mut last| last.write_all(b"the end")).expect("he listens");
-    let heard = thief.join().expect("the thief");
-    assert_eq!(heard.first(), Some(&22), "a TLS handshake");
-    assert!(!heard.windows(8).any(|bytes| bytes == b"password"));
+    let received = thief.join().expect("the thief");
+    assert_eq!(received.first(), Some(&22), "a TLS handshake");
+    assert!(!received.windows(8).any(|bytes| bytes == b"password"));
 }

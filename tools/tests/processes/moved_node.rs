@@ -96,8 +96,8 @@ fn all_nodes_move_at_once() {
     let nodes = [1, 2, 3].map(|node| start(node, Some(&moved)));
     assert!(are_equal(&news), "they find each other");
     for (node, new) in (1..).zip(&news) {
-        let told = does(&["node", "move", &format!("{node}"), "--address", new, "--endpoints", &news.join(",")]);
-        assert!(told.contains("answers at"), "{told}");
+        let reported = does(&["node", "move", &format!("{node}"), "--address", new, "--endpoints", &news.join(",")]);
+        assert!(reported.contains("answers at"), "{reported}");
     }
     drop(nodes);
     let _nodes = [1, 2, 3].map(|node| start(node, None));

@@ -177,11 +177,11 @@ fn a_configuration_is_read_again() {
     let pid = cluster.file().nodes[0].pid.and_then(|pid| Pid::from_raw(pid as i32)).expect("a pid");
     kill_process(pid, Signal::HUP).expect("it runs");
     let log = cluster.log_path(1);
-    let told = eventually(PATIENCE, || {
+    let reported = eventually(PATIENCE, || {
         let text = fs::read_to_string(&log).ok()?;
         (text.matches("was read again").count() >= 5).then_some(())
     });
-    assert!(told.is_some(), "{:?}", fs::read_to_string(&log));
+    assert!(reported.is_some(), "{:?}", fs::read_to_string(&log));
 }
 
 fn json_of_status(address: &str) -> Value {

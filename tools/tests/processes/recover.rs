@@ -15,12 +15,12 @@ const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
 
 /// Where things are, and the nodes that are lost.
-struct Night {
+struct Disaster {
     place: tempfile::TempDir,
     cluster: TestCluster,
 }
 
-impl Night {
+impl Disaster {
     fn path(&self, name: &str) -> String {
         self.place.path().join(name).display().to_string()
     }
@@ -58,40 +58,41 @@ impl Night {
 #[test]
 fn survivors_of_a_lost_majority_give_a_new_cluster() {
     let cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(5) });
-    let mut night = Night { place: folder(), cluster };
-    let endpoints = night.cluster.file().endpoints();
+    let mut disaster = Disaster { place: folder(), cluster };
+    let endpoints = disaster.cluster.file().endpoints();
     let mut session = Session::without(&endpoints);
     (0..300).for_each(|number| session.put(&format!("k{number}"), &format!("value {number}")).expect("it serves"));
     does(&["wait", "--healthy", "--endpoints", &endpoints.join(",")]);
     let before = listed(&endpoints.join(","));
-    let (code, said) = fails(&["recover", "inspect", &night.data(1), "--to", &night.path("none")]);
+    let (code, said) = fails(&["recover", "inspect", &disaster.data(1), "--to", &disaster.path("none")]);
     assert!(code == 1 && said.contains("another process uses"), "it runs: {code} {said}");
-    [2, 4, 5, 1, 3].into_iter().for_each(|node| night.cluster.kill(node).expect("it runs"));
+    [2, 4, 5, 1, 3].into_iter().for_each(|node| disaster.cluster.kill(node).expect("it runs"));
 
     for node in SURVIVORS {
-        let told = does(&["recover", "inspect", &night.data(node), "--to", &night.path(&format!("{node}.report"))]);
-        assert!(told.contains(&format!("node {node} holds")), "{told}");
+        let reported =
+            does(&["recover", "inspect", &disaster.data(node), "--to", &disaster.path(&format!("{node}.report"))]);
+        assert!(reported.contains(&format!("node {node} holds")), "{reported}");
     }
-    let report = night.path("1.report");
+    let report = disaster.path("1.report");
     for (lost, said_of_it) in [("2,4", "nothing is said of nodes 3, 5"), ("2,3,4,5,6", "node 6 is no member")] {
-        let (code, said) = fails(&["recover", "plan", &report, "--lost", lost, "--to", &night.path("none")]);
+        let (code, said) = fails(&["recover", "plan", &report, "--lost", lost, "--to", &disaster.path("none")]);
         assert!(code == 1 && said.contains(said_of_it), "{code} {said}");
     }
-    let gone = night.plan();
+    let gone = disaster.plan();
 
-    let backups = SURVIVORS.map(|node| night.path(&format!("{node}.backup")));
+    let backups = SURVIVORS.map(|node| disaster.path(&format!("{node}.backup")));
     for (node, backup) in SURVIVORS.iter().zip(&backups) {
         for again in ["", ".again"] {
             let to = format!("{backup}{again}");
-            does(&["recover", "backup", &night.data(*node), "--plan", &night.path("plan"), "--to", &to]);
+            does(&["recover", "backup", &disaster.data(*node), "--plan", &disaster.path("plan"), "--to", &to]);
         }
         assert!(does(&["backup", "verify", backup]).contains(" of 6 groups"), "each gives a part");
     }
-    let started = night.cluster.start_node(1).is_ok() && night.cluster.wait_gone(1, START_PATIENCE);
-    let log = fs::read_to_string(night.cluster.log_path(1)).expect("it has a log");
+    let started = disaster.cluster.start_node(1).is_ok() && disaster.cluster.wait_gone(1, START_PATIENCE);
+    let log = fs::read_to_string(disaster.cluster.log_path(1)).expect("it has a log");
     assert!(started && log.contains("must not start again"), "{log}");
 
-    let new = night.path("new");
+    let new = disaster.path("new");
     let start = |backups: &[&str]| {
         let restore = backups.iter().flat_map(|backup| ["--restore", *backup]);
         let start = ["cluster", "start", "--dir", &new, "--nodes=1", "--groups=2"].into_iter().chain(restore);

@@ -154,8 +154,8 @@ fn write_on(endpoints: Vec<String>, stop: Arc<AtomicBool>) -> thread::JoinHandle
 
 /// What the node tells Prometheus, without TLS.
 fn metric(address: &str, name: &str) -> u64 {
-    let told = http::exchange(address, b"GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
-    let text = told.expect("an answer").text();
+    let reported = http::exchange(address, b"GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
+    let text = reported.expect("an answer").text();
     let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     line.and_then(|value| value.parse::<f64>().ok())
         .map(|value| value as u64)
@@ -216,8 +216,8 @@ impl Prepared {
     /// Node 1 reads its certificate again, and says this of it.
     fn reload(&mut self, said: &str) {
         self.cluster.signal(1, Signal::HUP).expect("it runs");
-        let told = eventually(PATIENCE, || self.cluster.log_tail(1).contains(said).then_some(()));
-        told.unwrap_or_else(|| panic!("{}", self.cluster.log_tail(1)));
+        let reported = eventually(PATIENCE, || self.cluster.log_tail(1).contains(said).then_some(()));
+        reported.unwrap_or_else(|| panic!("{}", self.cluster.log_tail(1)));
     }
 }
 

@@ -34,7 +34,7 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
     command.args(["node", "--stop-on-stdin-end"]).args(&settings).env("NOTIFY_SOCKET", &address);
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()); // it ends with the test
     let mut node = command.spawn().expect("it runs");
-    let hears = |expected: &str| {
+    let expect_message = |expected: &str| {
         let (mut buffer, deadline) = ([0; 256], Instant::now() + PATIENCE);
         loop {
             let count = socket.recv(&mut buffer).expect(expected);
@@ -44,9 +44,9 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
             assert!(Instant::now() < deadline, "{expected}");
         }
     };
-    hears("READY=1");
+    expect_message("READY=1");
     ringraft_tools::status::shard(&format!("127.0.0.1:{port}")).expect("whoever is ready answers");
-    hears("WATCHDOG=1");
+    expect_message("WATCHDOG=1");
     kill_process(Pid::from_child(&node), Signal::TERM).expect("it runs");
     assert!(node.wait().expect("it ends").success());
 }

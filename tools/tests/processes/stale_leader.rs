@@ -36,8 +36,8 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
         for outcome in answers.iter().flatten() {
             assert_not_stale(outcome, &new_value);
         }
-        let told = answers.iter().flatten().count();
-        println!("round {round}: {told} of {READERS} readers were answered: {:?}", answers.first());
+        let reported = answers.iter().flatten().count();
+        println!("round {round}: {reported} of {READERS} readers were answered: {:?}", answers.first());
         let after = eventually(START_PATIENCE, || Connection::open(&address).ok());
         let mut after = after.expect("the woken node takes connections").0;
         ask(&mut after);

@@ -26,14 +26,14 @@ const PARENT: &str = "b7ad6b7169203331";
 
 /// A span and the node it came from.
 #[derive(Clone, Debug)]
-struct Told {
+struct ExportedSpan {
     service: String,
     node: String,
     version: String,
     span: Span,
 }
 
-impl Told {
+impl ExportedSpan {
     fn attribute(&self, key: &str) -> String {
         attribute(&self.span.attributes, key)
     }
@@ -63,7 +63,7 @@ fn runtime() -> Runtime {
 /// Takes what is sent to it, until the test ends.
 #[derive(Clone, Default)]
 struct Collector {
-    told: Arc<Mutex<Vec<Told>>>,
+    exported: Arc<Mutex<Vec<ExportedSpan>>>,
 }
 
 impl Collector {
@@ -84,17 +84,17 @@ impl Collector {
     }
 
     /// What came up to now and is so.
-    fn told(&self, wanted: impl Fn(&Told) -> bool) -> Vec<Told> {
-        self.told.lock().expect("no panic").iter().filter(|told| wanted(told)).cloned().collect()
+    fn exported(&self, wanted: impl Fn(&ExportedSpan) -> bool) -> Vec<ExportedSpan> {
+        self.exported.lock().expect("no panic").iter().filter(|exported| wanted(exported)).cloned().collect()
     }
 
     /// Spans of a trace, when they are there.
-    fn wait_for(&self, trace: &str, count: usize) -> Vec<Told> {
+    fn wait_for(&self, trace: &str, count: usize) -> Vec<ExportedSpan> {
         let found = eventually(START_PATIENCE, || {
-            let told = self.told(|told| hex(&told.span.trace_id) == trace);
-            (told.len() >= count).then_some(told)
+            let exported = self.exported(|exported| hex(&exported.span.trace_id) == trace);
+            (exported.len() >= count).then_some(exported)
         });
-        found.unwrap_or_else(|| panic!("{count} spans of {trace}: {:#?}", self.told(Told::is_of_request)))
+        found.unwrap_or_else(|| panic!("{count} spans of {trace}: {:#?}", self.exported(ExportedSpan::is_of_request)))
     }
 }
 
@@ -104,13 +104,13 @@ impl TraceService for Collector {
         &self,
         request: Request<ExportTraceServiceRequest>,
     ) -> Result<Response<ExportTraceServiceResponse>, Status> {
-        let mut told = self.told.lock().expect("no panic");
+        let mut exported = self.exported.lock().expect("no panic");
         for of_node in request.into_inner().resource_spans {
             let resource = of_node.resource.unwrap_or_default().attributes;
             let named = |key| attribute(&resource, key);
             for span in of_node.scope_spans.into_iter().flat_map(|scope| scope.spans) {
                 let (service, node) = (named("service.name"), named("service.instance.id"));
-                told.push(Told { service, node, version: named("service.version"), span });
+                exported.push(ExportedSpan { service, node, version: named("service.version"), span });
             }
         }
         Ok(Response::new(ExportTraceServiceResponse::default()))
@@ -163,26 +163,26 @@ fn requests_and_elections_reach_a_collector() {
     assert_eq!(put(&address, Some(&sampled(&http_trace))), 200);
     call(&address, &sampled(&grpc_trace));
 
-    let told = collector.wait_for(&http_trace, 1).remove(0);
-    assert_eq!((told.service.as_str(), &told.node), ("store", &node));
-    assert_eq!((told.version.as_str(), told.span.name.as_str()), (env!("CARGO_PKG_VERSION"), "PUT /kv/{*key}"));
+    let exported = collector.wait_for(&http_trace, 1).remove(0);
+    assert_eq!((exported.service.as_str(), &exported.node), ("store", &node));
+    assert_eq!((exported.version.as_str(), exported.span.name.as_str()), (env!("CARGO_PKG_VERSION"), "PUT /kv/{*key}"));
     for (key, value) in [
         ("http.request.method", "PUT"),
         ("http.route", "/kv/{*key}"),
         ("http.response.status_code", "200"),
         ("raft.node", &node),
     ] {
-        assert_eq!(told.attribute(key), value, "{key}");
+        assert_eq!(exported.attribute(key), value, "{key}");
     }
     let calls = collector.wait_for(&grpc_trace, 2);
     for (method, code) in [("Put", "0"), ("Get", "3")] {
-        let call = calls.iter().find(|told| told.attribute("rpc.method") == method).expect("a call");
+        let call = calls.iter().find(|exported| exported.attribute("rpc.method") == method).expect("a call");
         assert_eq!(call.span.name, format!("kv.v1.KVService/{method}"));
         let says = ["rpc.system", "rpc.service", "rpc.grpc.status_code"].map(|key| call.attribute(key));
         assert_eq!(says, ["grpc", "kv.v1.KVService", code], "{method}");
     }
 
-    elections_are_told(&collector, leader);
+    elections_are_reported(&collector, leader);
 
     // What is under way is sent before the end.
     assert_eq!(put(&address, Some(&sampled(&last_trace))), 200);
@@ -190,38 +190,39 @@ fn requests_and_elections_reach_a_collector() {
     assert!(cluster.wait_gone(leader, START_PATIENCE) && cluster.exit_status(leader).is_some_and(|end| end.success()));
     collector.wait_for(&last_trace, 1);
 
-    let requests = collector.told(Told::is_of_request);
+    let requests = collector.exported(ExportedSpan::is_of_request);
     assert_eq!(requests.len(), 4, "nothing is sent that was not sampled: {requests:#?}");
-    for told in &requests {
-        assert_eq!(hex(&told.span.parent_span_id), PARENT);
-        assert!(told.span.end_time_unix_nano > told.span.start_time_unix_nano);
-        assert!(!format!("{told:?}").contains("secret"), "{told:#?}");
+    for exported in &requests {
+        assert_eq!(hex(&exported.span.parent_span_id), PARENT);
+        assert!(exported.span.end_time_unix_nano > exported.span.start_time_unix_nano);
+        assert!(!format!("{exported:?}").contains("secret"), "{exported:#?}");
     }
 }
 
 /// Every node told how the first leader came to be.
-fn elections_are_told(collector: &Collector, leader: u64) {
+fn elections_are_reported(collector: &Collector, leader: u64) {
     let of_node = |id: u64| {
-        let is_wanted =
-            |told: &Told| told.span.name == "raft.transition" && told.node == id.to_string() && told.service == "store";
-        let mut transitions = collector.told(is_wanted);
-        transitions.sort_by_key(|told| told.span.end_time_unix_nano);
+        let is_wanted = |exported: &ExportedSpan| {
+            exported.span.name == "raft.transition" && exported.node == id.to_string() && exported.service == "store"
+        };
+        let mut transitions = collector.exported(is_wanted);
+        transitions.sort_by_key(|exported| exported.span.end_time_unix_nano);
         transitions
     };
     for id in 1..=3 {
-        let knows = || of_node(id).into_iter().find(|told| told.attribute("raft.leader") == leader.to_string());
-        let told = eventually(START_PATIENCE, knows).unwrap_or_else(|| panic!("{id}: {:#?}", of_node(id)));
+        let knows = || of_node(id).into_iter().find(|exported| exported.attribute("raft.leader") == leader.to_string());
+        let exported = eventually(START_PATIENCE, knows).unwrap_or_else(|| panic!("{id}: {:#?}", of_node(id)));
         let role = if id == leader { "leader" } else { "follower" };
-        assert_eq!((told.attribute("raft.role").as_str(), told.attribute("raft.group").as_str()), (role, "0"));
-        assert!(told.attribute("raft.term").parse::<u64>().is_ok_and(|term| term > 0));
-        assert!(told.span.parent_span_id.is_empty());
+        assert_eq!((exported.attribute("raft.role").as_str(), exported.attribute("raft.group").as_str()), (role, "0"));
+        assert!(exported.attribute("raft.term").parse::<u64>().is_ok_and(|term| term > 0));
+        assert!(exported.span.parent_span_id.is_empty());
     }
     let path = of_node(leader);
     assert_eq!(path[0].attribute("raft.role.before"), "follower");
     for (before, after) in path.iter().zip(&path[1..]) {
         assert_eq!(after.attribute("raft.role.before"), before.attribute("raft.role"), "{path:#?}");
     }
-    let won = path.iter().find(|told| told.attribute("raft.role") == "leader").expect("an election");
+    let won = path.iter().find(|exported| exported.attribute("raft.role") == "leader").expect("an election");
     assert_eq!(
         (won.attribute("raft.role.before"), won.attribute("raft.node")),
         ("candidate".into(), leader.to_string())

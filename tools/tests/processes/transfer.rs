@@ -62,8 +62,8 @@ fn what_cannot_be_done_is_said_and_leadership_stays() {
     let (code, answer) = transfer(&cluster, &["--to", &to.to_string()]);
     cluster.signal(to, Signal::CONT).expect("it goes on");
     // On a slow machine the link to a node that stands still may have been given up.
-    let told = ["TimedOut", "Unreachable"].map(Value::from);
-    assert!(code == Some(1) && told.contains(&answer["error"]), "{answer}");
+    let reported = ["TimedOut", "Unreachable"].map(Value::from);
+    assert!(code == Some(1) && reported.contains(&answer["error"]), "{answer}");
     cluster.kill(to).expect("a node is killed");
     // Once the leader has noticed.
     let refused = eventually(PATIENCE, || {

@@ -169,14 +169,14 @@ fn rights_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("it starts");
-    let (told, heard) = mpsc::channel();
+    let (sender, received) = mpsc::channel();
     let lines = BufReader::new(watch.stdout.take().expect("piped")).lines();
-    let reader = thread::spawn(move || lines.map_while(Result::ok).for_each(|line| _ = told.send(line)));
-    let heard = eventually(PATIENCE, || {
+    let reader = thread::spawn(move || lines.map_while(Result::ok).for_each(|line| _ = sender.send(line)));
+    let received = eventually(PATIENCE, || {
         secured.allows("ada", "put shop/1 seen");
-        heard.try_recv().ok()
+        received.try_recv().ok()
     });
-    assert!(heard.expect("it watches").contains("shop/1"));
+    assert!(received.expect("it watches").contains("shop/1"));
 
     secured.allows("ada", "access role shop --read shop/ --write shop/");
     let ended = eventually(PATIENCE, || watch.try_wait().expect("it is there"));

@@ -41,9 +41,9 @@ fn a_watch_goes_on_without_gaps_or_duplicates_when_leaders_are_killed() {
         for round in 0..ROUNDS {
             write(&client, round).await;
             client.put("other", "not watched").await.expect("a write");
-            let told = |seen: &BTreeMap<_, Vec<_>>| seen.values().map(Vec::len).sum::<usize>() as u32;
-            while told(&seen) < (round + 1) * KEYS {
-                assert!(Instant::now() < deadline, "{} changes of round {round}", told(&seen));
+            let reported = |seen: &BTreeMap<_, Vec<_>>| seen.values().map(Vec::len).sum::<usize>() as u32;
+            while reported(&seen) < (round + 1) * KEYS {
+                assert!(Instant::now() < deadline, "{} changes of round {round}", reported(&seen));
                 match watch.next().await.expect("it goes on").expect("no error") {
                     WatchMessage::Change(change) => {
                         let value = change.value.expect("only puts");
@@ -100,8 +100,8 @@ fn list_and_watch_on_the_command_line() {
         8,
         "keys that no user wrote do not count"
     );
-    let told = run(&["watch", "user:", "--from", "1", "--count", "7", "--json"]);
-    let changes: Vec<Value> = told.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let reported = run(&["watch", "user:", "--from", "1", "--count", "7", "--json"]);
+    let changes: Vec<Value> = reported.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     let puts: Vec<_> = changes.iter().filter(|line| line["type"] == "put").collect();
     assert_eq!(puts.len(), 7);
     assert!(puts.iter().all(|put| put["key"].as_str().is_some_and(|key| key.starts_with("user:"))));

@@ -14,7 +14,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, Index, Term};
 use ringraft_wal::record;
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 /// One committed entry.
@@ -100,7 +100,7 @@ impl Archive {
     }
 
     /// What a log does not hold any more was committed, and its base is the last entry of it.
-    pub(crate) fn covers_base(&self, replica: Replica, view: &GroupView) -> Checked {
+    pub(crate) fn covers_base(&self, replica: ReplicaKey, view: &GroupView) -> Checked {
         let (base, last) = (view.base, self.last_index(replica.group));
         match self.term_at(replica.group, base.index) {
             Some(term) if term == base.term => Ok(()),
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_base_is_a_committed_entry() {
-        let (archive, replica) = (archive(&[1, 1, 3]), Replica { node: 0, group: 0 });
+        let (archive, replica) = (archive(&[1, 1, 3]), ReplicaKey { node: 0, group: 0 });
         let covers = |term, index| archive.covers_base(replica, &view(EntryId { term, index }, 3, 3)).is_ok();
         assert!(covers(0, 0) && covers(1, 2) && covers(3, 3));
         assert!(!covers(2, 2), "another entry was committed there");

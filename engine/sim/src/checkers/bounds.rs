@@ -3,21 +3,21 @@
 use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::inspect::Held;
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
-use crate::plan::Plan;
+use crate::plan::RunPlan;
 
 /// The bounds of every shard.
 #[derive(Debug)]
-pub(crate) struct Bounds {
+pub(crate) struct ShardBounds {
     proposals_max: usize,
     peer_bytes_max: usize,
     reply_bytes_max: usize,
     connections_max: usize,
 }
 
-impl Bounds {
-    pub(crate) fn new(plan: &Plan) -> Self {
+impl ShardBounds {
+    pub(crate) fn new(plan: &RunPlan) -> Self {
         // A frame that alone exceeds the bound may go into an empty queue; the last reply may cross its bound.
         let append = plan.wal.record_bytes_max + plan.consensus.append_bytes_max as usize;
         let frame = append.max(plan.snapshots.chunk_bytes.get()) + 4_096;
@@ -31,7 +31,7 @@ impl Bounds {
         }
     }
 
-    pub(crate) fn group(&self, replica: Replica, view: &GroupView) -> Checked {
+    pub(crate) fn group(&self, replica: ReplicaKey, view: &GroupView) -> Checked {
         if view.waiting <= self.proposals_max {
             return Ok(());
         }

@@ -12,14 +12,14 @@ use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult, Position, items};
 use ringraft_raft::Index;
 
+use super::command_model::{is_read, number, reply, shown, words};
 use super::log_replay::Replayed;
-use super::told::{is_read, number, reply, shown, words};
 use super::{Checked, Violation};
-use crate::history::{Call, CallOutcome, Ended};
+use crate::history::{CallOutcome, ClientCall, Ended};
 
 /// Compares what the clients were told with what the logs say. `apart_ms`: how much the clocks of two nodes may differ, if they
 /// do not jump.
-pub(crate) fn check(calls: &[Call], logs: &BTreeMap<u32, Replayed>, apart_ms: Option<u64>) -> Checked {
+pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: Option<u64>) -> Checked {
     let mut places: BTreeMap<&[u8], Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
@@ -55,7 +55,7 @@ pub(crate) fn check(calls: &[Call], logs: &BTreeMap<u32, Replayed>, apart_ms: Op
 }
 
 /// A write with a name takes effect once, however often it is sent, and everybody who sends it hears the same of it.
-fn check_named(calls: &[Call], logs: &BTreeMap<u32, Replayed>) -> Checked {
+fn check_named(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     let mut done: BTreeMap<&[u8], Vec<(u64, &OperationResult)>> = BTreeMap::new();
     for ((index, position), (operations, results)) in logs.values().flat_map(|log| log.effects()) {
         if let ([_, once], [result @ OperationResult::Reply(_), _]) = (&operations[..], &results[..]) {
@@ -88,12 +88,12 @@ fn check_named(calls: &[Call], logs: &BTreeMap<u32, Replayed>) -> Checked {
     Ok(())
 }
 
-fn twice(call: &Call, places: &[(u64, &OperationResult)]) -> Violation {
+fn twice(call: &ClientCall, places: &[(u64, &OperationResult)]) -> Violation {
     Violation::new("a write with a name is done once", format!("{call:?} was done at {places:?}"))
 }
 
 /// Calls that were answered: when, where and what.
-fn answered(calls: &[Call]) -> impl Iterator<Item = (&Call, u64, &Position, Option<Value>)> {
+fn answered(calls: &[ClientCall]) -> impl Iterator<Item = (&ClientCall, u64, &Position, Option<Value>)> {
     calls.iter().filter_map(|call| match &call.ended {
         Some(Ended { returned, outcome: CallOutcome::Done { position, results } }) => {
             Some((call, *returned, position, results.first().and_then(reply)))
@@ -103,8 +103,8 @@ fn answered(calls: &[Call]) -> impl Iterator<Item = (&Call, u64, &Position, Opti
 }
 
 /// Whoever asks after an answer hears of a state that is as new at least.
-fn check_order(calls: &[Call]) -> Checked {
-    let mut events: Vec<(u64, bool, &Call, &Position)> = Vec::new();
+fn check_order(calls: &[ClientCall]) -> Checked {
+    let mut events: Vec<(u64, bool, &ClientCall, &Position)> = Vec::new();
     for (call, returned, position, _) in answered(calls) {
         events.push((call.invoked, true, call, position));
         events.push((returned, false, call, position));
@@ -126,11 +126,11 @@ fn check_order(calls: &[Call]) -> Checked {
 }
 
 /// A read gives what its log says at its place.
-fn check_reads(calls: &[Call], logs: &BTreeMap<u32, Replayed>) -> Checked {
+fn check_reads(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     for (call, _, position, found) in answered(calls) {
         let words = words(&call.operations[0]);
         let Some(log) = logs.get(&position.group).filter(|_| is_read(&words)) else { continue };
-        let write = log.told.value_at(words[1], position.index);
+        let write = log.command_model.value_at(words[1], position.index);
         let expected = shown(&words, write.map(|write| &write.value[..]));
         if found != Some(expected.clone()) {
             return Err(Violation::new("commands are linearizable", format!("{call:?}: the log says {expected:?}")));
@@ -140,11 +140,11 @@ fn check_reads(calls: &[Call], logs: &BTreeMap<u32, Replayed>) -> Checked {
 }
 
 /// A lock that was granted: when it was asked for, when that was answered, and for how long it is taken, in milliseconds.
-type Taken = (u64, u64, u64);
+type LockGrant = (u64, u64, u64);
 
 /// A lock is not free before its time has passed, and not shown long after that.
-fn check_expiry(calls: &[Call], logs: &BTreeMap<u32, Replayed>, apart_ms: u64) -> Checked {
-    let mut taken = BTreeMap::<_, Taken>::new(); // by key and value
+fn check_expiry(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: u64) -> Checked {
+    let mut taken = BTreeMap::<_, LockGrant>::new(); // by key and value
     for (call, returned, _, found) in answered(calls) {
         if let [b"SET", key, value, .., wait_ms] = words(&call.operations[0])[..]
             && found == Some(Value::Text(String::from("OK")))
@@ -155,7 +155,7 @@ fn check_expiry(calls: &[Call], logs: &BTreeMap<u32, Replayed>, apart_ms: u64) -
     for (call, returned, position, found) in answered(calls) {
         let words = words(&call.operations[0]);
         let Some(log) = logs.get(&slots::group_of_key(words[1], logs.len() as u32)) else { continue };
-        let before = log.told.writes.get(words[1]).into_iter().flatten();
+        let before = log.command_model.writes.get(words[1]).into_iter().flatten();
         let before = before
             .rev()
             .find(|write| write.index < position.index + u64::from(words[0] == b"GET"))

@@ -4,7 +4,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
 use ringraft_raft::{Index, Role, Term};
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::SimDisk;
 
@@ -23,11 +23,11 @@ impl CommitRule {
         self.led[node].fill(None);
     }
 
-    pub(crate) fn forget(&mut self, replica: Replica) {
+    pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.led[replica.node][replica.group as usize] = None;
     }
 
-    pub(crate) fn observe(&mut self, replica: Replica, view: &GroupView, machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView, machine: &Shard<SimDisk>) -> Checked {
         let term = view.hard_state.current_term;
         let now = (view.role == Role::Leader).then_some((term, view.commit_index));
         let before = std::mem::replace(&mut self.led[replica.node][replica.group as usize], now);

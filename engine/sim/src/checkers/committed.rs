@@ -11,7 +11,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, Index, Term};
 
 use super::archive::{Archive, Archived};
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 
 /// How the log of a replica is read.
 pub(crate) struct Log<T, R> {
@@ -41,7 +41,7 @@ impl Committed {
     }
 
     /// A replica was given up: when it comes back, it has nothing.
-    pub(crate) fn forget(&mut self, replica: Replica) {
+    pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.terms[replica.node][replica.group as usize] = 0;
         self.records[replica.node][replica.group as usize] = 0;
     }
@@ -50,7 +50,7 @@ impl Committed {
     /// does not hold any more, another replica is the first to show.
     pub(crate) fn observe<'a>(
         &mut self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
         log: &Log<impl Fn(Index) -> Option<Term>, impl Fn(EntryId) -> Option<Cow<'a, [u8]>>>,
         archive: &mut Archive,
@@ -102,7 +102,7 @@ impl Committed {
     }
 }
 
-fn unreadable(replica: Replica, entry: EntryId) -> Violation {
+fn unreadable(replica: ReplicaKey, entry: EntryId) -> Violation {
     let seen = format!("{replica} committed entry {entry}, its log holds no such record");
     Violation::new("committed entries are kept", seen)
 }
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
     use crate::checkers::testing::{archive, entry_record, view};
 
-    const REPLICA: Replica = Replica { node: 0, group: 0 };
+    const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
 
     /// What is found when a replica shows entries of `terms` above a base, with a payload.
     fn observed(

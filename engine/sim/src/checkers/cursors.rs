@@ -5,7 +5,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::inspect::LogCursors;
 use ringraft_raft::EntryId;
 
-use super::{Replica, Violation, is_news};
+use super::{ReplicaKey, Violation, is_news};
 use crate::checkers::Checked;
 
 /// The last view of everything.
@@ -27,12 +27,12 @@ impl Cursors {
     }
 
     /// The last entry a replica had when it was looked at; `None`: this process was not seen with one.
-    pub(crate) fn last(&self, replica: Replica) -> Option<EntryId> {
+    pub(crate) fn last(&self, replica: ReplicaKey) -> Option<EntryId> {
         self.groups[replica.node][replica.group as usize].map(|view| view.last)
     }
 
     /// A replica was given up.
-    pub(crate) fn forget(&mut self, replica: Replica) {
+    pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.groups[replica.node][replica.group as usize] = None;
     }
 
@@ -51,7 +51,7 @@ impl Cursors {
     }
 
     /// Looks at a replica; whether anything is new.
-    pub(crate) fn group(&mut self, replica: Replica, now: &GroupView) -> Result<bool, Violation> {
+    pub(crate) fn group(&mut self, replica: ReplicaKey, now: &GroupView) -> Result<bool, Violation> {
         let before = self.groups[replica.node][replica.group as usize].replace(*now);
         let ordered = now.base.index <= now.last_applied
             && now.last_applied <= now.commit_index
@@ -77,6 +77,6 @@ impl Cursors {
     }
 }
 
-fn broken(replica: Replica, before: Option<&GroupView>, now: &GroupView) -> Violation {
+fn broken(replica: ReplicaKey, before: Option<&GroupView>, now: &GroupView) -> Violation {
     Violation::new("monotonic cursors", format!("{replica} went from {before:?} to {now:?}"))
 }

@@ -11,13 +11,13 @@ use ringraft_wal::FileNumber;
 use ringraft_wal::record::RecordView;
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::Medium;
 
 /// What the disk of one shard holds of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Held {
+struct DiskLog {
     first: Index,
     last: Index,
     entries: Index,
@@ -25,7 +25,7 @@ struct Held {
     different: Option<Index>,
 }
 
-impl Held {
+impl DiskLog {
     /// Takes in a live record of the log, in whatever order they stand on the disk.
     fn add(&mut self, index: Index, is_archived: bool) {
         self.first = if self.entries == 0 { index } else { self.first.min(index) };
@@ -63,7 +63,7 @@ pub(crate) fn check(
     for view in views {
         let held = held.get(&view.group).copied().unwrap_or_default();
         if let Some(problem) = held.problem(view.base.index, archive.last_index(view.group)) {
-            let replica = Replica { node, group: view.group };
+            let replica = ReplicaKey { node, group: view.group };
             let text = format!("the disk does not hold what {replica} has committed: {problem}");
             return Err(Violation::new("acknowledged is never lost", text));
         }
@@ -71,13 +71,13 @@ pub(crate) fn check(
     Ok(())
 }
 
-fn read(node: usize, medium: &mut Medium, archive: &Archive) -> Result<BTreeMap<u32, Held>, Violation> {
+fn read(node: usize, medium: &mut Medium, archive: &Archive) -> Result<BTreeMap<u32, DiskLog>, Violation> {
     let refused = |error: &dyn std::fmt::Display| {
         let text = format!("the sound disk of node {} is refused: {error}", node + 1);
         Violation::new("the log can be read back", text)
     };
     let recovered = medium.recover().map_err(|error| refused(&error))?;
-    let mut groups: BTreeMap<u32, Held> = BTreeMap::new();
+    let mut groups: BTreeMap<u32, DiskLog> = BTreeMap::new();
     let mut problem = None;
     medium.images(&recovered, |file: FileNumber, image| {
         let mut visit = |record: RecordView<'_>| {
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     fn problem(indexes: &[Index], base: Index, committed: Index) -> Option<String> {
-        let mut held = Held::default();
+        let mut held = DiskLog::default();
         indexes.iter().for_each(|index| held.add(*index, true));
         held.problem(base, committed)
     }
@@ -117,7 +117,7 @@ mod tests {
         assert!(problem(&[1, 2], 0, 3).is_some(), "the end");
         assert!(problem(&[1, 3], 0, 3).is_some(), "the middle");
         assert!(problem(&[], 2, 3).is_some(), "everything");
-        let mut held = Held::default();
+        let mut held = DiskLog::default();
         held.add(1, true);
         held.add(2, false);
         assert!(held.problem(0, 2).unwrap().contains("index 2"));

@@ -13,7 +13,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 /// What a replica had reported durable when its process ended.
@@ -57,7 +57,7 @@ impl Durability {
     }
 
     /// The process ends.
-    pub(crate) fn note(&mut self, replica: Replica, view: &GroupView, term_at: impl Fn(Index) -> Option<Term>) {
+    pub(crate) fn note(&mut self, replica: ReplicaKey, view: &GroupView, term_at: impl Fn(Index) -> Option<Term>) {
         let hard_state = view.durable_hard_state;
         if view.durable_index < view.base.index {
             // A snapshot is taking the place of the log: it may come back with either.
@@ -70,7 +70,7 @@ impl Durability {
     }
 
     /// The replica was given up; its term and vote stay. Returns up to where its log was durable: no more was acknowledged.
-    pub(crate) fn given_up(&mut self, replica: Replica) -> EntryId {
+    pub(crate) fn given_up(&mut self, replica: ReplicaKey) -> EntryId {
         let known = &mut self.known[replica.node][replica.group as usize];
         let last = known.last();
         *known = Durable { hard_state: known.hard_state, ..Durable::default() };
@@ -78,7 +78,7 @@ impl Durability {
     }
 
     /// The process is back without the replica: it had none, or an empty one that was made just before.
-    pub(crate) fn check_absent(&self, replica: Replica) -> Checked {
+    pub(crate) fn check_absent(&self, replica: ReplicaKey) -> Checked {
         let last = self.known[replica.node][replica.group as usize].last_index();
         if last == 0 {
             return Ok(());
@@ -88,7 +88,7 @@ impl Durability {
     }
 
     /// Whether a replica without a process had reported a committed entry durable.
-    pub(crate) fn holds(&self, replica: Replica, entry: EntryId) -> bool {
+    pub(crate) fn holds(&self, replica: ReplicaKey, entry: EntryId) -> bool {
         let known = &self.known[replica.node][replica.group as usize];
         entry.index <= known.base.index || known.term_at(entry.index) == Some(entry.term)
     }
@@ -96,7 +96,7 @@ impl Durability {
     /// The disk has lost the end of the log, as far as the process that is back does not find it; up to where it was.
     pub(crate) fn lose(
         &mut self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
         term_at: impl Fn(Index) -> Option<Term>,
     ) -> Option<EntryId> {
@@ -116,7 +116,7 @@ impl Durability {
     /// The process is back, with a base that is in the archive.
     pub(crate) fn check(
         &self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
         archive: &Archive,
         term_at: impl Fn(Index) -> Option<Term>,
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
     use crate::checkers::testing::{archive, view};
 
-    const REPLICA: Replica = Replica { node: 0, group: 0 };
+    const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
     const ARCHIVED: [Term; 4] = [1, 1, 2, 2];
 
     /// A log: its base's index and the terms of the entries from index 1, of which those up to the base are not shown.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{Role, Term};
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 
 /// Who led which group in which term.
 #[derive(Debug, Default)]
@@ -15,7 +15,7 @@ pub(crate) struct ElectionSafety {
 
 impl ElectionSafety {
     /// Looks at one replica; whether it has just become leader.
-    pub(crate) fn observe(&mut self, replica: Replica, view: &GroupView) -> Result<bool, Violation> {
+    pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView) -> Result<bool, Violation> {
         if view.role != Role::Leader {
             return Ok(false);
         }
@@ -63,7 +63,7 @@ mod tests {
     #[test]
     fn two_leaders_of_a_term_are_seen() {
         let mut safety = ElectionSafety::default();
-        let (first, second) = (Replica { node: 0, group: 0 }, Replica { node: 1, group: 0 });
+        let (first, second) = (ReplicaKey { node: 0, group: 0 }, ReplicaKey { node: 1, group: 0 });
         assert_eq!(safety.observe(first, &leader(3)), Ok(true));
         assert_eq!(safety.observe(first, &leader(3)), Ok(false));
         assert_eq!(safety.observe(second, &leader(4)), Ok(true));

@@ -6,12 +6,12 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{Index, Term};
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 /// Compares a new leader's log, from its base on, with what was committed in earlier terms.
 pub(crate) fn check(
-    replica: Replica,
+    replica: ReplicaKey,
     view: &GroupView,
     archive: &Archive,
     term_at: impl Fn(Index) -> Option<Term>,
@@ -35,7 +35,7 @@ mod tests {
 
     #[test]
     fn a_leader_has_what_was_committed_above_its_base() {
-        let (archive, replica) = (archive(&[1, 1, 2, 9]), Replica { node: 0, group: 0 });
+        let (archive, replica) = (archive(&[1, 1, 2, 9]), ReplicaKey { node: 0, group: 0 });
         let leader = view(EntryId { term: 1, index: 2 }, 3, 4); // in term 9
         let holds = |index: Index, third| (index == 3).then_some(third);
         assert_eq!(check(replica, &leader, &archive, |index| holds(index, 2)), Ok(()));

@@ -5,12 +5,12 @@
 
 use ringraft_raft::Term;
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
-use crate::node::Node;
+use crate::node::SimNode;
 
 /// Checks that no other replica of a new leader's group holds a lease in an earlier term.
-pub(crate) fn check(elected: Replica, term: Term, shard: usize, nodes: &[Node], now_us: u64) -> Checked {
+pub(crate) fn check(elected: ReplicaKey, term: Term, shard: usize, nodes: &[SimNode], now_us: u64) -> Checked {
     for (place, node) in nodes.iter().enumerate().filter(|(place, _)| *place != elected.node) {
         let process = node.process.as_ref();
         let Some(machine) = process.and_then(|process| process.shard(shard)) else { continue };

@@ -5,12 +5,12 @@
 use ringraft_raft::{Index, Term};
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
-use crate::node::Node;
+use crate::node::SimNode;
 
 /// Compares every two replicas of every group.
-pub(crate) fn check(nodes: &[Node], archive: &Archive) -> Checked {
+pub(crate) fn check(nodes: &[SimNode], archive: &Archive) -> Checked {
     for (place, one) in nodes.iter().enumerate() {
         for (step, other) in nodes.iter().enumerate().skip(place + 1) {
             compare(place, one, step, other, archive)?;
@@ -19,7 +19,7 @@ pub(crate) fn check(nodes: &[Node], archive: &Archive) -> Checked {
     Ok(())
 }
 
-fn compare(place: usize, one: &Node, other_place: usize, other: &Node, archive: &Archive) -> Checked {
+fn compare(place: usize, one: &SimNode, other_place: usize, other: &SimNode, archive: &Archive) -> Checked {
     let (Some(left), Some(right)) = (&one.process, &other.process) else { return Ok(()) };
     for (left, right) in left.shards().flat_map(|left| right.shards().map(move |right| (left, right))) {
         for one in left.group_views() {
@@ -36,7 +36,7 @@ fn compare(place: usize, one: &Node, other_place: usize, other: &Node, archive: 
             let first = one.base.index.min(other.base.index) + 1;
             let last = one.last.index.min(other.last.index);
             if let Some((agreed, index)) = difference(first, last, one_at, other_at) {
-                let (one, other) = (Replica { node: place, group }, Replica { node: other_place, group });
+                let (one, other) = (ReplicaKey { node: place, group }, ReplicaKey { node: other_place, group });
                 let seen = format!("{one} and {other} agree at index {agreed} and differ at {index}");
                 return Err(Violation::new("log matching", seen));
             }

@@ -16,7 +16,7 @@ use ringraft_raft::{GroupId, Index};
 
 use super::Violation;
 use super::archive::Archived;
-use super::told::Told;
+use super::command_model::CommandModel;
 use crate::checkers::Checked;
 use crate::history::{CallOutcome, Ended, History};
 
@@ -24,7 +24,7 @@ use crate::history::{CallOutcome, Ended, History};
 pub(crate) type Values = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// The entry that set a key, and the value.
-type Write = (Index, Option<Vec<u8>>);
+type LoggedValue = (Index, Option<Vec<u8>>);
 
 /// The operations of a request, and what they gave.
 type Effect = (Vec<Operation>, Vec<OperationResult>);
@@ -36,9 +36,9 @@ pub(crate) struct Replayed {
     /// Values by key.
     pub(crate) values: Values,
     /// What every key was set to, in order: the entry and the value, `None` when it was deleted.
-    writes: BTreeMap<Vec<u8>, Vec<Write>>,
+    writes: BTreeMap<Vec<u8>, Vec<LoggedValue>>,
     /// What commands and told times make of the log.
-    pub(crate) told: Told,
+    pub(crate) command_model: CommandModel,
     /// Every request that took effect or read something: place, operations, results.
     effects: BTreeMap<(Index, u32), Effect>,
 }
@@ -48,7 +48,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
     let mut machine = StateMachine::new(GroupId(group), limits);
     let hashes = vec![machine.digest().hash];
     let (values, writes, effects) = (Values::new(), BTreeMap::new(), BTreeMap::new());
-    let mut replayed = Replayed { hashes, values, writes, told: Told::default(), effects };
+    let mut replayed = Replayed { hashes, values, writes, command_model: CommandModel::default(), effects };
     for (index, entry) in (1..).zip(entries) {
         let payload = entry.payload();
         let mut outcomes = Vec::new();
@@ -75,7 +75,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
             if matches!(operations.first(), Some(Operation::OpenSession { .. })) {
                 continue;
             }
-            if !replayed.told.apply(&operations, &results, at)? {
+            if !replayed.command_model.apply(&operations, &results, at)? {
                 apply_plainly(&mut replayed.values, &operations, &results, at)?;
                 replayed.note_writes(&operations, at.index);
             }
@@ -83,13 +83,14 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
         }
     }
     let values = replayed.values.iter().map(|(key, value)| (key, value.as_slice()));
-    for (key, value) in values.chain(replayed.told.values()) {
+    for (key, value) in values.chain(replayed.command_model.values()) {
         if machine.get(key) != Some(value) {
             let text = format!("group {group}: key {} differs from a plain map", String::from_utf8_lossy(key));
             return Err(Violation::new("the state machine applies the log", text));
         }
     }
-    let keys = replayed.values.keys().filter(|key| !key.starts_with(RESERVED)).count() + replayed.told.values().count();
+    let keys = replayed.values.keys().filter(|key| !key.starts_with(RESERVED)).count()
+        + replayed.command_model.values().count();
     if machine.key_count() != keys {
         let text = format!("group {group}: {} keys, a plain map has {keys}", machine.key_count());
         return Err(Violation::new("the state machine applies the log", text));
@@ -268,10 +269,10 @@ fn is_of_the_cluster(operation: &Operation) -> bool {
 }
 
 /// Where written values were executed: group, index, position.
-type Places<'a> = BTreeMap<&'a Vec<u8>, (u32, Index, u32)>;
+type WritePositions<'a> = BTreeMap<&'a Vec<u8>, (u32, Index, u32)>;
 
 /// Where each written value was executed; a value executed twice is a request applied twice.
-fn effects_by_value(logs: &BTreeMap<u32, Replayed>) -> Result<Places<'_>, Violation> {
+fn effects_by_value(logs: &BTreeMap<u32, Replayed>) -> Result<WritePositions<'_>, Violation> {
     let mut found = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in &log.effects {

@@ -17,23 +17,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Loss};
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 
 /// A log that was longer once.
 #[derive(Clone, Copy, Debug)]
-struct Short {
+struct ShortenedLog {
     /// Its last durable entry before.
     last: EntryId,
     /// Term and vote as it came back.
     hard_state: HardState,
     /// It was told of a loss up to here.
-    told: Index,
+    reported: Index,
 }
 
-impl Short {
+impl ShortenedLog {
     /// Whether it knows of everything that was committed by what it had acknowledged.
     fn is_aware(&self, committed: Index) -> bool {
-        self.told >= self.last.index.min(committed)
+        self.reported >= self.last.index.min(committed)
     }
 }
 
@@ -44,7 +44,7 @@ pub(crate) struct Losses {
     lied: BTreeSet<usize>,
     /// Those that ever lost something.
     losers: BTreeSet<(usize, u32)>,
-    short: BTreeMap<(usize, u32), Short>,
+    short: BTreeMap<(usize, u32), ShortenedLog>,
 }
 
 impl Losses {
@@ -64,15 +64,15 @@ impl Losses {
     }
 
     /// A replica came back without entries up to `last`.
-    pub(super) fn begin(&mut self, replica: Replica, last: EntryId, hard_state: HardState) {
+    pub(super) fn begin(&mut self, replica: ReplicaKey, last: EntryId, hard_state: HardState) {
         let place = (replica.node, replica.group);
         self.losers.insert(place);
         let last = self.short.get(&place).map_or(last, |short| short.last.max(last));
-        self.short.insert(place, Short { last, hard_state, told: 0 });
+        self.short.insert(place, ShortenedLog { last, hard_state, reported: 0 });
     }
 
     /// A process began: who did not know of its loss still does not, and what it voted is known.
-    pub(super) fn restart(&mut self, replica: Replica, view: &GroupView) {
+    pub(super) fn restart(&mut self, replica: ReplicaKey, view: &GroupView) {
         if let Some(short) = self.short.get_mut(&(replica.node, replica.group)) {
             short.hard_state = view.hard_state;
         }
@@ -84,20 +84,20 @@ impl Losses {
     }
 
     /// Whether a replica once had an entry on its disk which that has lost.
-    pub(super) fn had(&self, replica: Replica, entry: EntryId) -> bool {
+    pub(super) fn had(&self, replica: ReplicaKey, entry: EntryId) -> bool {
         self.short.get(&(replica.node, replica.group)).is_some_and(|short| entry.index <= short.last.index)
     }
 
     /// Looks at a replica; whether it has just learnt of its loss.
     pub(super) fn observe(
         &mut self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
-        told: Option<Loss>,
+        reported: Option<Loss>,
     ) -> Result<bool, Violation> {
         let place = (replica.node, replica.group);
-        if told.is_some() && !self.losers.contains(&place) {
-            let seen = format!("{replica} takes {told:?} for lost, and its disk has kept everything");
+        if reported.is_some() && !self.losers.contains(&place) {
+            let seen = format!("{replica} takes {reported:?} for lost, and its disk has kept everything");
             return Err(Violation::new("nobody is told of a loss that was none", seen));
         }
         let Some(short) = self.short.get_mut(&place) else { return Ok(false) };
@@ -105,15 +105,15 @@ impl Losses {
             self.short.remove(&place);
             return Ok(false);
         }
-        let told = told.map_or(0, |loss| loss.last);
-        let learns = told > short.told;
-        short.told = short.told.max(told);
+        let reported = reported.map_or(0, |loss| loss.last);
+        let learns = reported > short.reported;
+        short.reported = short.reported.max(reported);
         Ok(learns)
     }
 
     /// Whether a replica that does not know of its loss has voted since it came back, for itself or another; its group has
     /// committed so much.
-    pub(super) fn votes_unaware(&self, replica: Replica, view: &GroupView, committed: Index) -> bool {
+    pub(super) fn votes_unaware(&self, replica: ReplicaKey, view: &GroupView, committed: Index) -> bool {
         self.short.get(&(replica.node, replica.group)).is_some_and(|short| {
             !short.is_aware(committed) && view.hard_state.voted_for.is_some() && view.hard_state != short.hard_state
         })
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
     use crate::checkers::testing::view;
 
-    const REPLICA: Replica = Replica { node: 0, group: 0 };
+    const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
     const LOSS: Loss = Loss { node: ringraft_raft::NodeId(1), first: 3, last: 4 };
 
     #[test]

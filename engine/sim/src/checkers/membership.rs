@@ -26,7 +26,7 @@ use ringraft_engine::topology::Topology;
 use ringraft_raft::{EntryId, Index, Membership, Memberships, NodeId, Role, Term};
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 /// A vote for the candidate at a place.
@@ -40,7 +40,7 @@ pub(crate) enum Vote {
 
 /// What is known of the members of every group.
 #[derive(Debug)]
-pub(crate) struct Members {
+pub(crate) struct MembershipChecker {
     initial: Vec<Membership>,
     /// Committed configurations by group, each with the index of its entry.
     committed: Vec<Vec<(Index, Membership)>>,
@@ -54,7 +54,7 @@ pub(crate) struct Members {
     proposed: BTreeMap<(usize, u32), Index>,
 }
 
-impl Members {
+impl MembershipChecker {
     pub(crate) fn new(topology: &Topology) -> Self {
         let initial = topology.memberships();
         let groups = initial.len();
@@ -106,7 +106,7 @@ impl Members {
     /// Compares the configurations of a replica with those of its log.
     pub(crate) fn replica<'a>(
         &self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
         found: &Memberships,
         record: impl Fn(Index) -> Option<Cow<'a, [u8]>>,
@@ -141,7 +141,7 @@ impl Members {
     }
 
     /// A node says that it votes for a candidate, or would; the longer of the two logs ends with `last`.
-    pub(crate) fn vote(&mut self, voter: Replica, term: Term, vote: Vote, last: EntryId) -> Checked {
+    pub(crate) fn vote(&mut self, voter: ReplicaKey, term: Term, vote: Vote, last: EntryId) -> Checked {
         let (Vote::Given(candidate) | Vote::Promised(candidate)) = vote;
         if let Vote::Given(candidate) = vote {
             self.votes.entry((voter.group, term, candidate)).or_default().insert(voter.node);
@@ -158,7 +158,7 @@ impl Members {
     }
 
     /// A replica that is there again has what the one before it had, or knows up to where that was.
-    pub(crate) fn remembers(&self, replica: Replica, last: EntryId, withheld_until: EntryId) -> Checked {
+    pub(crate) fn remembers(&self, replica: ReplicaKey, last: EntryId, withheld_until: EntryId) -> Checked {
         let held = self.forgotten.get(&(replica.node, replica.group)).copied().unwrap_or(EntryId::ZERO);
         if last >= held || withheld_until >= held {
             return Ok(());
@@ -169,14 +169,14 @@ impl Members {
     }
 
     /// Whether a replica leads and has proposed another change since the last look.
-    pub(crate) fn proposes(&mut self, replica: Replica, view: &GroupView, found: &Memberships) -> bool {
+    pub(crate) fn proposes(&mut self, replica: ReplicaKey, view: &GroupView, found: &Memberships) -> bool {
         let (place, index) = ((replica.node, replica.group), found.last_index());
         let leads = view.role == Role::Leader && index > view.commit_index;
         leads && self.proposed.insert(place, index) != Some(index)
     }
 
     /// Looks at the votes of a new leader.
-    pub(crate) fn elected(&self, replica: Replica, term: Term, membership: &Membership) -> Checked {
+    pub(crate) fn elected(&self, replica: ReplicaKey, term: Term, membership: &Membership) -> Checked {
         let none = BTreeSet::new();
         let votes = self.votes.get(&(replica.group, term, replica.node)).unwrap_or(&none);
         let voted = |node: NodeId| node.0 as usize == replica.node + 1 || votes.contains(&(node.0 as usize - 1));
@@ -190,13 +190,13 @@ impl Members {
     }
 
     /// A replica knows that its log lost what it had acknowledged, up to `promised`.
-    pub(crate) fn forgets(&mut self, replica: Replica, promised: EntryId) {
+    pub(crate) fn forgets(&mut self, replica: ReplicaKey, promised: EntryId) {
         let held = self.forgotten.entry((replica.node, replica.group)).or_default();
         *held = (*held).max(promised);
     }
 
     /// A replica is gone whose log reached up to `last`, of which it may have acknowledged what was durable, up to `promised`.
-    pub(crate) fn given_up(&mut self, replica: Replica, last: EntryId, promised: EntryId) -> Checked {
+    pub(crate) fn given_up(&mut self, replica: ReplicaKey, last: EntryId, promised: EntryId) -> Checked {
         self.forgets(replica, promised);
         let node = NodeId(replica.node as u64 + 1);
         let later = self.committed[replica.group as usize].iter().filter(|(index, _)| *index > last.index);
@@ -217,7 +217,7 @@ mod tests {
     use ringraft_raft::HardState;
     use ringraft_wal::record;
 
-    const REPLICA: Replica = Replica { node: 0, group: 0 };
+    const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
 
     fn ids(numbers: &[u64]) -> Vec<NodeId> {
         numbers.iter().copied().map(NodeId).collect()
@@ -237,9 +237,9 @@ mod tests {
     }
 
     /// Members 1, 2, 3 at first; entry 2 brings 2, 3, 4 beside them, entry 3 leaves those alone.
-    fn known() -> (Members, Archive) {
+    fn known() -> (MembershipChecker, Archive) {
         let nodes = (1..=3).map(|node| (NodeId(node), vec![format!("h{node}:1")]));
-        let mut members = Members::new(&Topology::initial(nodes, 1, 1, 3).unwrap());
+        let mut members = MembershipChecker::new(&Topology::initial(nodes, 1, 1, 3).unwrap());
         let mut archive = Archive::new(1);
         archive.push(0, Archived::new(1, &entry_record(1, 1, b"x")));
         archive.push(0, Archived::new(1, &configuration(2, &[2, 3, 4], &[1, 2, 3]).0));
@@ -286,7 +286,8 @@ mod tests {
         let unknown = Memberships::new(Membership::new(Vec::new()));
         assert!(members.replica(REPLICA, &at(1, Role::Follower), &unknown, record).is_ok(), "it joined just now");
         assert!(members.replica(REPLICA, &at(2, Role::Follower), &unknown, record).is_err());
-        let young = Members::new(&Topology::initial([(NodeId(1), vec![String::from("h:1")])], 1, 1, 1).unwrap());
+        let young =
+            MembershipChecker::new(&Topology::initial([(NodeId(1), vec![String::from("h:1")])], 1, 1, 1).unwrap());
         let mut held = Memberships::new(Membership::new(ids(&[1])));
         held.push(2, configuration(2, &[2, 3, 4], &[1, 2, 3]).1);
         assert!(young.replica(REPLICA, &at(1, Role::Leader), &held, record).is_ok());
@@ -299,8 +300,8 @@ mod tests {
     fn a_joint_leader_needs_both_majorities() {
         let (mut members, _) = known();
         let joint = Membership::with(ids(&[1, 4, 5]), ids(&[1, 2, 3]), Vec::new());
-        let voted = |members: &mut Members, node| {
-            members.vote(Replica { node, group: 0 }, 7, Vote::Given(0), EntryId::ZERO).is_ok()
+        let voted = |members: &mut MembershipChecker, node| {
+            members.vote(ReplicaKey { node, group: 0 }, 7, Vote::Given(0), EntryId::ZERO).is_ok()
         };
         assert!(voted(&mut members, 3));
         assert!(members.elected(REPLICA, 7, &joint).is_err(), "nodes 1 and 4 are no majority of 1, 2, 3");
@@ -321,12 +322,15 @@ mod tests {
     fn a_replica_goes_when_a_configuration_without_it_is_in_force_behind_it() {
         let (mut members, _) = known();
         let last = |index| EntryId { term: 1, index };
-        assert!(members.given_up(Replica { node: 0, group: 0 }, last(2), last(2)).is_ok(), "entry 3 leaves node 1 out");
         assert!(
-            members.given_up(Replica { node: 1, group: 0 }, last(2), last(2)).is_err(),
+            members.given_up(ReplicaKey { node: 0, group: 0 }, last(2), last(2)).is_ok(),
+            "entry 3 leaves node 1 out"
+        );
+        assert!(
+            members.given_up(ReplicaKey { node: 1, group: 0 }, last(2), last(2)).is_err(),
             "node 2 is a member ever since"
         );
-        let voter = Replica { node: 0, group: 0 };
+        let voter = ReplicaKey { node: 0, group: 0 };
         assert!(members.vote(voter, 9, Vote::Promised(1), last(1)).is_err(), "it held more");
         assert!(members.remembers(voter, last(1), last(1)).is_err());
         assert!(

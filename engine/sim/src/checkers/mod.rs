@@ -33,6 +33,7 @@
 
 pub(crate) mod archive;
 mod bounds;
+mod command_model;
 pub(crate) mod commands;
 mod commit_rule;
 mod committed;
@@ -53,7 +54,6 @@ mod stalled_leader;
 mod state_hash;
 #[cfg(test)]
 mod testing;
-mod told;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -68,8 +68,8 @@ use ringraft_wal::record;
 use self::archive::Archive;
 use self::log_replay::Replayed;
 use crate::disk::{Medium, SimDisk};
-use crate::node::{Lost, Node, Process};
-use crate::plan::Plan;
+use crate::node::{Lost, Process, SimNode};
+use crate::plan::RunPlan;
 
 /// What went wrong, or nothing.
 pub(crate) type Checked = Result<(), Violation>;
@@ -98,12 +98,12 @@ impl fmt::Display for Violation {
 
 /// A replica's place in the tables of the checkers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Replica {
+pub(crate) struct ReplicaKey {
     pub(crate) node: usize,
     pub(crate) group: u32,
 }
 
-impl fmt::Display for Replica {
+impl fmt::Display for ReplicaKey {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "group {} on node {}", self.group, self.node + 1)
     }
@@ -111,7 +111,7 @@ impl fmt::Display for Replica {
 
 /// What a look at a shard found worth telling.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct ShardFindings {
     /// Some replica became leader since the last look.
     pub(crate) elected: bool,
     /// Some replica's term or vote is not on disk yet.
@@ -136,18 +136,18 @@ pub(crate) struct Checkers {
     hashes: state_hash::StateHashes,
     cursors: cursors::Cursors,
     durability: durability::Durability,
-    bounds: bounds::Bounds,
+    bounds: bounds::ShardBounds,
     stalled: stalled_leader::StalledLeader,
     readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
-    members: membership::Members,
+    members: membership::MembershipChecker,
     pub(crate) losses: losses::Losses,
     groups: u32,
     shards: u16,
 }
 
 impl Checkers {
-    pub(crate) fn new(plan: &Plan, topology: &Topology) -> Self {
+    pub(crate) fn new(plan: &RunPlan, topology: &Topology) -> Self {
         let (nodes, groups) = (plan.nodes, plan.groups as usize);
         Self {
             archive: Archive::new(groups),
@@ -156,11 +156,11 @@ impl Checkers {
             hashes: state_hash::StateHashes::new(nodes, groups, plan.limits),
             cursors: cursors::Cursors::new(nodes, groups, usize::from(plan.shards)),
             durability: durability::Durability::new(nodes, groups),
-            bounds: bounds::Bounds::new(plan),
+            bounds: bounds::ShardBounds::new(plan),
             stalled: stalled_leader::StalledLeader::new(plan),
             readiness: readiness::Readiness::default(),
             commit_rule: commit_rule::CommitRule::new(nodes, groups),
-            members: membership::Members::new(topology),
+            members: membership::MembershipChecker::new(topology),
             losses: losses::Losses::default(),
             groups: plan.groups,
             shards: plan.shards,
@@ -172,22 +172,24 @@ impl Checkers {
         &mut self,
         node: usize,
         shard: usize,
-        nodes: &[Node],
+        nodes: &[SimNode],
         now_us: u64,
-    ) -> Result<Seen, Violation> {
+    ) -> Result<ShardFindings, Violation> {
         let process = nodes[node].process.as_ref();
-        let Some(machine) = process.and_then(|process| process.shard(shard)) else { return Ok(Seen::default()) };
-        let mut seen = Seen::default();
+        let Some(machine) = process.and_then(|process| process.shard(shard)) else {
+            return Ok(ShardFindings::default());
+        };
+        let mut seen = ShardFindings::default();
         self.cursors.log(node, shard, machine.log_cursors())?;
         self.bounds.shard(node, shard, &machine.held())?;
         for view in machine.group_views() {
-            let replica = Replica { node, group: view.group };
+            let replica = ReplicaKey { node, group: view.group };
             self.bounds.group(replica, &view)?;
             self.readiness.observe(replica, &view, |index| machine.term_at(view.group, index))?;
-            let told = machine.lost(view.group);
-            if self.losses.observe(replica, &view, told)? {
+            let reported = machine.lost(view.group);
+            if self.losses.observe(replica, &view, reported)? {
                 seen.aware = Some(view.leader);
-                let index = told.map_or(0, |loss| loss.last);
+                let index = reported.map_or(0, |loss| loss.last);
                 let term = self.archive.term_at(view.group, index).unwrap_or(0);
                 self.members.forgets(replica, EntryId { term, index });
             }
@@ -212,7 +214,7 @@ impl Checkers {
     /// Replicas that were there at the last look and are not now were given up.
     fn look_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
-            let replica = Replica { node, group };
+            let replica = ReplicaKey { node, group };
             let Some(last) = self.cursors.last(replica).filter(|_| machine.replicas().all(|held| held != group)) else {
                 continue;
             };
@@ -231,7 +233,7 @@ impl Checkers {
     pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard<SimDisk>) -> Checked {
         let (members, cursors) = (&mut self.members, &self.cursors);
         promises::check(node, peer, bytes, machine, |voter, term, candidate, last| {
-            let candidates = cursors.last(Replica { node: peer, group: voter.group }).unwrap_or(EntryId::ZERO);
+            let candidates = cursors.last(ReplicaKey { node: peer, group: voter.group }).unwrap_or(EntryId::ZERO);
             members.vote(voter, term, candidate, last.max(candidates))
         })
     }
@@ -239,10 +241,10 @@ impl Checkers {
     /// Looks at a replica that has changed; whether it has just become leader.
     fn replica(
         &mut self,
-        replica: Replica,
+        replica: ReplicaKey,
         shard: usize,
         view: &GroupView,
-        nodes: &[Node],
+        nodes: &[SimNode],
         machine: &Shard<SimDisk>,
     ) -> Result<bool, Violation> {
         let node = &nodes[replica.node];
@@ -292,12 +294,12 @@ impl Checkers {
 
     /// Whether a node has an entry on its disk; one that lost its own is counted as if it still had it, a machine that
     /// burnt down as it was then.
-    fn holds(&self, place: usize, group: u32, shard: usize, entry: EntryId, nodes: &[Node]) -> bool {
+    fn holds(&self, place: usize, group: u32, shard: usize, entry: EntryId, nodes: &[SimNode]) -> bool {
         let node = &nodes[place];
         match node.process.as_ref().and_then(|process| process.shard(shard)) {
-            _ if self.losses.had(Replica { node: place, group }, entry) => true,
+            _ if self.losses.had(ReplicaKey { node: place, group }, entry) => true,
             _ if node.lost.is_some() && !node.is_burnt() => true,
-            None => self.durability.holds(Replica { node: place, group }, entry),
+            None => self.durability.holds(ReplicaKey { node: place, group }, entry),
             Some(machine) => {
                 let durable = |view: GroupView| {
                     let covered = || entry.index <= view.base.index;
@@ -313,7 +315,7 @@ impl Checkers {
     /// A newly committed entry is on the disks of a quorum of one of these configurations.
     fn on_quorum(
         &self,
-        replica: Replica,
+        replica: ReplicaKey,
         entry: EntryId,
         any_of: &[&Membership],
         holds: impl Fn(usize) -> bool,
@@ -337,7 +339,7 @@ impl Checkers {
     pub(crate) fn shard_ends(&mut self, node: usize, machine: &Shard<SimDisk>) {
         for view in machine.group_views() {
             let term_at = |index| machine.term_at(view.group, index);
-            self.durability.note(Replica { node, group: view.group }, &view, term_at);
+            self.durability.note(ReplicaKey { node, group: view.group }, &view, term_at);
         }
     }
 
@@ -355,7 +357,7 @@ impl Checkers {
         let (mut held, has_lost) = (Vec::new(), self.losses.has_lied(node));
         for view in machine.group_views() {
             held.push(view.group);
-            let replica = Replica { node, group: view.group };
+            let replica = ReplicaKey { node, group: view.group };
             self.readiness.starts(replica, &view);
             let term_at = |index| machine.term_at(view.group, index);
             if has_lost && let Some(last) = self.durability.lose(replica, &view, term_at) {
@@ -367,7 +369,7 @@ impl Checkers {
             self.hashes.observe(replica, &view, &self.archive)?;
         }
         let groups = (shard as u32..self.groups).step_by(usize::from(self.shards));
-        let missing = groups.filter(|group| !held.contains(group)).map(|group| Replica { node, group });
+        let missing = groups.filter(|group| !held.contains(group)).map(|group| ReplicaKey { node, group });
         missing.into_iter().try_for_each(|replica| self.durability.check_absent(replica))
     }
 
@@ -377,7 +379,7 @@ impl Checkers {
     }
 
     /// Compares the logs of all replicas.
-    pub(crate) fn compare(&self, nodes: &[Node]) -> Checked {
+    pub(crate) fn compare(&self, nodes: &[SimNode]) -> Checked {
         log_matching::check(nodes, &self.archive)
     }
 

@@ -13,7 +13,7 @@ use ringraft_net::wire::{self, PeerBody, PeerMessage};
 use ringraft_raft::{EntryId, NodeId, Term};
 
 use super::membership::Vote;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::SimDisk;
 
@@ -24,7 +24,7 @@ pub(crate) fn check(
     peer: usize,
     bytes: &[u8],
     machine: &Shard<SimDisk>,
-    mut vote: impl FnMut(Replica, Term, Vote, EntryId) -> Checked,
+    mut vote: impl FnMut(ReplicaKey, Term, Vote, EntryId) -> Checked,
 ) -> Checked {
     let mut start = 0;
     while let Ok(Some(parsed)) = frame::parse(&bytes[start..], &Limits::PEER) {
@@ -36,7 +36,7 @@ pub(crate) fn check(
                 if !is_kept(node, peer, &message, &view) {
                     return Err(broken(node, peer, &view, &message));
                 }
-                let voter = Replica { node, group: view.group };
+                let voter = ReplicaKey { node, group: view.group };
                 let promised = match message.body {
                     PeerBody::RequestVoteResponse { granted: true } => Vote::Given(peer),
                     PeerBody::RequestVote { .. } => Vote::Given(node),
@@ -53,7 +53,7 @@ pub(crate) fn check(
 }
 
 fn broken(node: usize, peer: usize, view: &GroupView, said: &dyn Debug) -> Violation {
-    let replica = Replica { node, group: view.group };
+    let replica = ReplicaKey { node, group: view.group };
     let seen = format!("{replica} sends {said:?} to node {} with {view:?}", peer + 1);
     Violation::new("promises stand on the disk", seen)
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{Index, Term};
 
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 /// By node and group: the term at the start, and whether it was ready since.
@@ -19,18 +19,18 @@ pub(crate) struct Readiness {
 
 impl Readiness {
     /// A process recovered this replica.
-    pub(crate) fn starts(&mut self, replica: Replica, view: &GroupView) {
+    pub(crate) fn starts(&mut self, replica: ReplicaKey, view: &GroupView) {
         self.started.insert((replica.node, replica.group), (view.hard_state.current_term, false));
     }
 
     /// The replica was given up: another one may begin with nothing.
-    pub(crate) fn forget(&mut self, replica: Replica) {
+    pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.started.remove(&(replica.node, replica.group));
     }
 
     pub(crate) fn observe(
         &mut self,
-        replica: Replica,
+        replica: ReplicaKey,
         view: &GroupView,
         term_at: impl Fn(Index) -> Option<Term>,
     ) -> Checked {
@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn a_replica_that_is_ready_too_soon_is_seen() {
-        let replica = Replica { node: 1, group: 0 };
+        let replica = ReplicaKey { node: 1, group: 0 };
         let behind = view(EntryId::ZERO, 4, 9); // of term 9, and ready
         for (term_of_applied, is_sound) in [(8, false), (9, true)] {
             let mut readiness = Readiness::default();

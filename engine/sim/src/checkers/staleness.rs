@@ -12,13 +12,13 @@ use ringraft_net::wire::Consistency;
 
 use super::Violation;
 use crate::checkers::Checked;
-use crate::history::{Call, CallOutcome, History};
+use crate::history::{CallOutcome, ClientCall, History};
 
 /// When something was answered, and the highest place answered by then.
 type Answers = Vec<(u64, u64)>;
 
 /// Group, index and time of an answer.
-fn answer(call: &Call) -> Option<(u32, u64, u64)> {
+fn answer(call: &ClientCall) -> Option<(u32, u64, u64)> {
     let ended = call.ended.as_ref()?;
     match &ended.outcome {
         CallOutcome::Done { position, .. } => Some((position.group, position.index, ended.returned)),
@@ -72,9 +72,9 @@ mod tests {
     use super::*;
     use crate::history::Ended;
 
-    fn call(invoked: u64, returned: u64, index: u64, consistency: Consistency) -> Call {
+    fn call(invoked: u64, returned: u64, index: u64, consistency: Consistency) -> ClientCall {
         let outcome = CallOutcome::Done { position: Position { group: 1, index, position: 0 }, results: Vec::new() };
-        Call { client: 0, invoked, operations: Vec::new(), consistency, ended: Some(Ended { returned, outcome }) }
+        ClientCall { client: 0, invoked, operations: Vec::new(), consistency, ended: Some(Ended { returned, outcome }) }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use ringraft_raft::Role;
 use super::Violation;
 use crate::checkers::Checked;
 use crate::disk::SimDisk;
-use crate::plan::Plan;
+use crate::plan::RunPlan;
 
 /// Ticks granted beyond the setting.
 const MARGIN_TICKS: u32 = 3;
@@ -21,7 +21,7 @@ pub(crate) struct StalledLeader {
 }
 
 impl StalledLeader {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &RunPlan) -> Self {
         let shards = usize::from(plan.shards);
         Self { waited: vec![vec![(0, 0); shards]; plan.nodes], ticks_max: plan.disk_stall_ticks() + MARGIN_TICKS }
     }

@@ -15,7 +15,7 @@ use ringraft_engine::state_machine::StateMachine;
 use ringraft_raft::{GroupId, Index};
 
 use super::archive::Archive;
-use super::{Replica, Violation};
+use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
 const PROPERTY: &str = "equal state at equal index";
@@ -44,11 +44,11 @@ impl StateHashes {
     }
 
     /// A replica was given up.
-    pub(crate) fn forget(&mut self, replica: Replica) {
+    pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.applied[replica.node][replica.group as usize] = None;
     }
 
-    pub(crate) fn observe(&mut self, replica: Replica, view: &GroupView, archive: &Archive) -> Checked {
+    pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
         let before = self.applied[replica.node][replica.group as usize].replace(view.last_applied);
         let restored = before.map_or(view.last_applied > 0, |before| view.base.index > before);
         if restored {
@@ -73,7 +73,7 @@ impl StateHashes {
     }
 
     /// A state that was not made by applying entries is the one that they make.
-    fn restored(&mut self, replica: Replica, view: &GroupView, archive: &Archive) -> Checked {
+    fn restored(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
         let (index, here) = (view.last_applied, view.state_hash);
         let reference = &mut self.references[replica.group as usize];
         let expected = reference.hash_at(index, archive)?;
@@ -93,7 +93,7 @@ impl StateHashes {
             let Some((hash, node)) = seen else { continue };
             let replayed = hashes.get(index).copied();
             if replayed != Some(*hash) {
-                let replica = Replica { node: *node, group };
+                let replica = ReplicaKey { node: *node, group };
                 let text = format!("{replica} had state {hash:016x} at index {index}, its log gives {replayed:016x?}");
                 return Err(Violation::new("the state is a function of the log", text));
             }
@@ -137,7 +137,7 @@ mod tests {
     use crate::checkers::testing::{archive, view};
     use ringraft_raft::EntryId;
 
-    const REPLICA: Replica = Replica { node: 0, group: 0 };
+    const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
 
     fn hashes() -> StateHashes {
         StateHashes::new(1, 1, Limits::default())

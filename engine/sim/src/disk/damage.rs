@@ -6,33 +6,33 @@
 
 use ringraft_wal::batch::BatchHeader;
 
-use super::{Block, Damage, Medium, MetaFile, Random};
+use super::{Block, BlockDamage, Medium, MetaFile, Random};
 
 impl Medium {
     /// Damages one place; says which, or `None` when there is nothing to damage yet.
-    pub(crate) fn damage(&mut self, damage: Damage, random: &mut Random) -> Option<String> {
+    pub(crate) fn damage(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {
         match damage {
-            Damage::MetaLost => {
+            BlockDamage::MetaLost => {
                 self.meta = MetaFile::Damaged;
                 Some(String::from("wal.meta, both copies"))
             }
-            Damage::MetaOld => {
+            BlockDamage::MetaOld => {
                 let count = self.file_count();
                 self.meta = MetaFile::Counts(count.checked_sub(1).filter(|left| *left > 0)?);
                 Some(format!("wal.meta counts {} files instead of {count}", count - 1))
             }
-            Damage::FileCut => {
+            BlockDamage::FileCut => {
                 let number = random.below(u64::from(self.file_count().max(1))) as usize;
                 let file = self.files.get_mut(number)?;
                 file.length /= 2;
                 Some(format!("{number:04}.segment is cut to {} bytes", file.length))
             }
-            Damage::SnapshotBitFlip => self.damage_snapshot(random),
-            Damage::BitFlip | Damage::Zeroed | Damage::Misdirected => self.damage_block(damage, random),
+            BlockDamage::SnapshotBitFlip => self.damage_snapshot(random),
+            BlockDamage::BitFlip | BlockDamage::Zeroed | BlockDamage::Misdirected => self.damage_block(damage, random),
         }
     }
 
-    fn damage_block(&mut self, damage: Damage, random: &mut Random) -> Option<String> {
+    fn damage_block(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {
         let targets = self.called_durable();
         if targets.is_empty() {
             return None;
@@ -42,8 +42,8 @@ impl Medium {
         let other: Block = self.files[other_number].blocks[other_place].clone();
         let target = &mut self.files[number].blocks[place];
         match damage {
-            Damage::Zeroed => *target = None,
-            Damage::Misdirected => *target = other,
+            BlockDamage::Zeroed => *target = None,
+            BlockDamage::Misdirected => *target = other,
             _ => {
                 let bytes = target.as_mut()?;
                 let bit = random.below(bytes.len() as u64 * 8) as usize;

@@ -11,7 +11,7 @@
 use ringraft_wal::opening::{OpenStep, steps};
 use ringraft_wal::{DiskOperation, FileNumber};
 
-use super::{Block, Buffer, Ending, Medium, MetaFile};
+use super::{Block, Buffer, Medium, MetaFile, ProcessEnding};
 use crate::random::Random;
 
 /// What stood somewhere before a write that was not flushed.
@@ -25,15 +25,18 @@ pub(super) struct Unflushed {
 impl Medium {
     /// The process is gone: decides what of the unfinished operations is on the medium. Returns the names of the writes that
     /// land later.
-    pub(crate) fn crash(&mut self, ending: Ending, random: &mut Random) -> Vec<u64> {
-        if ending == Ending::PowerLost {
+    pub(crate) fn crash(&mut self, ending: ProcessEnding, random: &mut Random) -> Vec<u64> {
+        if ending == ProcessEnding::PowerLost {
             self.lose_unflushed(random);
             let late = std::mem::take(&mut self.late);
             self.pending.extend(late);
         }
         let mut late = Vec::new();
         for (_, operation) in std::mem::take(&mut self.pending) {
-            if ending == Ending::Killed && matches!(operation, DiskOperation::Write { .. }) && random.chance(250_000) {
+            if ending == ProcessEnding::Killed
+                && matches!(operation, DiskOperation::Write { .. })
+                && random.chance(250_000)
+            {
                 // A new name: the moment at which the process would have been told is of no account any more.
                 late.push(self.next_operation);
                 self.late.push((self.next_operation, operation));
@@ -42,7 +45,7 @@ impl Medium {
                 self.survive(&operation, ending, random);
             }
         }
-        if ending == Ending::PowerLost {
+        if ending == ProcessEnding::PowerLost {
             self.unflushed = Unflushed::default();
         }
         late

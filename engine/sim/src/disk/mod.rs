@@ -74,7 +74,7 @@ impl Disk for SimDisk {
 
 /// How an operation ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum DiskVerdict {
     /// As it should.
     Sound,
     /// An error; of a write any part may have reached the medium.
@@ -85,7 +85,7 @@ pub(crate) enum Verdict {
 
 /// How a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum ProcessEnding {
     /// The process was killed: an unfinished write is there or not there.
     Killed,
     /// The power went: any subset of its blocks is there, the last of them torn.
@@ -94,7 +94,7 @@ pub(crate) enum Ending {
 
 /// What was done to a sound block behind the program's back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Damage {
+pub(crate) enum BlockDamage {
     BitFlip,
     Zeroed,
     /// The bytes of another block stand there.
@@ -192,7 +192,7 @@ impl Medium {
     pub(crate) fn finish(
         &mut self,
         name: u64,
-        verdict: Verdict,
+        verdict: DiskVerdict,
         random: &mut Random,
     ) -> Option<DiskCompletion<Buffer>> {
         let place = self.pending.iter().position(|(pending, _)| *pending == name)?;
@@ -200,29 +200,29 @@ impl Medium {
         let ticket = operation.ticket();
         let failed = |operation, file: FileNumber| Err(injected(operation, file));
         let result = match (&operation, verdict) {
-            (DiskOperation::Write { file, offset, buffer, length, .. }, Verdict::Sound) => {
+            (DiskOperation::Write { file, offset, buffer, length, .. }, DiskVerdict::Sound) => {
                 self.write(*file, *offset, &buffer.as_ref().as_ref()[..*length]);
                 let first = (*offset / self.config.block_bytes as u64) as usize;
                 self.is_flushed(*file, first..first + length / self.config.block_bytes);
                 Ok(Done::Written)
             }
             (DiskOperation::Write { file, .. }, _) => {
-                self.survive(&operation, Ending::PowerLost, random);
+                self.survive(&operation, ProcessEnding::PowerLost, random);
                 failed("write", *file)
             }
-            (DiskOperation::Read { file, offset, length, .. }, Verdict::Sound) => {
+            (DiskOperation::Read { file, offset, length, .. }, DiskVerdict::Sound) => {
                 Ok(Done::Read(Buffer(self.read(*file, *offset, *length))))
             }
             (DiskOperation::Read { file, .. }, _) => failed("read", *file),
-            (DiskOperation::CreateSegment { file, .. }, Verdict::Sound) => {
+            (DiskOperation::CreateSegment { file, .. }, DiskVerdict::Sound) => {
                 self.create(file.0);
                 Ok(Done::Created)
             }
-            (DiskOperation::CreateSegment { file, .. }, Verdict::NoSpace) => {
+            (DiskOperation::CreateSegment { file, .. }, DiskVerdict::NoSpace) => {
                 self.leave_uncounted(file.0, 0);
                 Err(DiskError::NoSpace)
             }
-            (DiskOperation::CreateSegment { file, bytes, .. }, Verdict::Failed) => {
+            (DiskOperation::CreateSegment { file, bytes, .. }, DiskVerdict::Failed) => {
                 self.leave_uncounted(file.0, *bytes / 2);
                 failed("write zeros to", *file)
             }
@@ -278,14 +278,14 @@ impl Medium {
         self.files.push(SegmentFile { length, blocks: vec![None; self.config.segment_blocks() as usize] });
     }
 
-    fn survive(&mut self, operation: &DiskOperation<Buffer>, ending: Ending, random: &mut Random) {
+    fn survive(&mut self, operation: &DiskOperation<Buffer>, ending: ProcessEnding, random: &mut Random) {
         match operation {
             DiskOperation::Write { file, offset, buffer, length, .. } => {
                 let bytes = &buffer.as_ref().as_ref()[..*length];
                 match (ending, random.below(4)) {
                     (_, 0) => {}
-                    (_, 1) | (Ending::Killed, 2..) => self.write_unflushed(*file, *offset, bytes),
-                    (Ending::PowerLost, _) => self.survive_in_part(*file, *offset, bytes, random),
+                    (_, 1) | (ProcessEnding::Killed, 2..) => self.write_unflushed(*file, *offset, bytes),
+                    (ProcessEnding::PowerLost, _) => self.survive_in_part(*file, *offset, bytes, random),
                 }
             }
             DiskOperation::Read { .. } => {}

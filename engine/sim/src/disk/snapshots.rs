@@ -6,20 +6,20 @@
 
 use ringraft_wal::{DiskError, DiskOperation, Done, FileName, SnapshotName};
 
-use super::{Buffer, Medium, Verdict, injected};
+use super::{Buffer, DiskVerdict, Medium, injected};
 use crate::random::Random;
 
 impl Medium {
     pub(super) fn finish_snapshot_operation(
         &mut self,
         operation: &DiskOperation<Buffer>,
-        verdict: Verdict,
+        verdict: DiskVerdict,
         random: &mut Random,
     ) -> Result<Done<Buffer>, DiskError> {
         match verdict {
-            Verdict::Sound => self.apply_snapshot_operation(operation),
-            Verdict::NoSpace => Err(DiskError::NoSpace),
-            Verdict::Failed => {
+            DiskVerdict::Sound => self.apply_snapshot_operation(operation),
+            DiskVerdict::NoSpace => Err(DiskError::NoSpace),
+            DiskVerdict::Failed => {
                 self.survive_snapshot_operation(operation, random);
                 let (name, file) = described(operation);
                 Err(injected(name, file))
@@ -113,7 +113,7 @@ fn described(operation: &DiskOperation<Buffer>) -> (&'static str, FileName) {
 mod tests {
     use ringraft_wal::{Completed, SnapshotMark, Wal, WalConfig, WalIdentity};
 
-    use super::super::{Ending, SimDisk};
+    use super::super::{ProcessEnding, SimDisk};
     use super::*;
 
     const BLOCK: usize = 512;
@@ -143,7 +143,7 @@ mod tests {
         medium: &mut Medium,
         wal: &mut Wal<SimDisk>,
         disk: &mut SimDisk,
-        verdict: Verdict,
+        verdict: DiskVerdict,
         random: &mut Random,
     ) -> Option<Result<(), DiskError>> {
         let mut ended = None;
@@ -152,7 +152,7 @@ mod tests {
             let verdict = if medium.kind(name).is_some_and(super::super::OperationKind::is_of_snapshot) {
                 verdict
             } else {
-                Verdict::Sound
+                DiskVerdict::Sound
             };
             let completion = medium.finish(name, verdict, random).expect("it was begun");
             if let Some(Completed::Snapshot(done)) =
@@ -191,11 +191,11 @@ mod tests {
                 });
                 break;
             }
-            end(medium, &mut wal, &mut disk, Verdict::Sound, random);
+            end(medium, &mut wal, &mut disk, DiskVerdict::Sound, random);
             finished |= step == 2;
             marked |= step == 3;
         }
-        medium.crash(Ending::PowerLost, random);
+        medium.crash(ProcessEnding::PowerLost, random);
         medium.open(64, None).expect("a disk nobody damaged");
         (finished, marked)
     }
@@ -227,10 +227,10 @@ mod tests {
         let (mut medium, mut disk) = (medium(), SimDisk::default());
         let mut wal = start(&mut medium, &mut disk);
         wal.write_snapshot(NAME, 0, &[1; BLOCK], &mut disk).expect("the first piece");
-        let full = end(&mut medium, &mut wal, &mut disk, Verdict::NoSpace, &mut random);
+        let full = end(&mut medium, &mut wal, &mut disk, DiskVerdict::NoSpace, &mut random);
         assert_eq!(full, Some(Err(DiskError::NoSpace)));
         wal.write_snapshot(NAME, 0, &[1; BLOCK], &mut disk).expect("it begins anew");
-        let failed = end(&mut medium, &mut wal, &mut disk, Verdict::Failed, &mut random);
+        let failed = end(&mut medium, &mut wal, &mut disk, DiskVerdict::Failed, &mut random);
         assert!(matches!(failed, Some(Err(DiskError::Io { operation: "write", file: FileName::Part(NAME), .. }))));
         assert!(!wal.is_poisoned());
         assert_eq!(medium.damage_snapshot(&mut random), None, "none is finished");

@@ -8,14 +8,14 @@ use hashbrown::{HashMap, HashSet};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 
 use super::violation::{Rule, Violation};
-use crate::history::{Call, CallOutcome, Ended, History};
+use crate::history::{CallOutcome, ClientCall, Ended, History};
 
 /// A call that was answered.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Known<'a> {
     /// Its place in the history.
     pub(super) number: usize,
-    pub(super) call: &'a Call,
+    pub(super) call: &'a ClientCall,
     pub(super) returned: u64,
     pub(super) position: Position,
     pub(super) results: &'a [OperationResult],
@@ -27,13 +27,13 @@ pub(super) struct Known<'a> {
 /// A call that writes and may have taken effect, at any time after its invocation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unknown<'a> {
-    pub(super) call: &'a Call,
+    pub(super) call: &'a ClientCall,
     /// It stands behind this place of its group's log, or at it: what stood there had been answered before it began.
-    pub(super) behind: Place,
+    pub(super) behind: LogPosition,
 }
 
 /// A place in the log of one group: index, position in the entry.
-pub(super) type Place = (u64, u32);
+pub(super) type LogPosition = (u64, u32);
 
 /// What a history holds.
 #[derive(Clone, Debug, Default)]
@@ -48,7 +48,7 @@ pub(super) fn key_of(operation: &Operation) -> Option<&[u8]> {
 }
 
 /// Only gets: the call never enters the log.
-fn reads_only(call: &Call) -> bool {
+fn reads_only(call: &ClientCall) -> bool {
     call.operations.iter().all(|operation| matches!(operation, Operation::Get { .. }))
 }
 
@@ -82,7 +82,7 @@ impl<'a> Calls<'a> {
     }
 
     /// Notes for each unknown call the highest place of `group` that was answered before it began.
-    pub(super) fn note_places(&mut self, answered: &Answered) {
+    pub(super) fn note_places(&mut self, answered: &AnsweredPositions) {
         let Some(group) = self.known.first().map(|known| known.position.group) else { return };
         for unknown in &mut self.unknown {
             unknown.behind = answered.highest_before(group, unknown.call.invoked);
@@ -97,7 +97,7 @@ impl<'a> Calls<'a> {
         }
         let mut places: HashMap<usize, usize, FixedState> = HashMap::default();
         let mut components: Vec<Calls<'a>> = Vec::new();
-        let mut component_of = |call: &'a Call, components: &mut Vec<Calls<'a>>| {
+        let mut component_of = |call: &'a ClientCall, components: &mut Vec<Calls<'a>>| {
             let root = joined.root_of(call)?;
             let next = components.len();
             let place = *places.entry(root).or_insert(next);
@@ -232,11 +232,11 @@ fn check_groups(known: &[Known<'_>]) -> Result<(), Violation> {
 
 /// The highest place answered in each group by any time.
 #[derive(Debug, Default)]
-pub(super) struct Answered {
-    groups: HashMap<u32, Vec<(u64, Place)>, FixedState>,
+pub(super) struct AnsweredPositions {
+    groups: HashMap<u32, Vec<(u64, LogPosition)>, FixedState>,
 }
 
-impl Answered {
+impl AnsweredPositions {
     pub(super) fn of(calls: &Calls<'_>) -> Self {
         let mut answered = Self::default();
         for known in &calls.known {
@@ -254,7 +254,7 @@ impl Answered {
         answered
     }
 
-    fn highest_before(&self, group: u32, time: u64) -> Place {
+    fn highest_before(&self, group: u32, time: u64) -> LogPosition {
         let Some(places) = self.groups.get(&group) else { return (0, 0) };
         let count = places.partition_point(|(returned, _)| *returned < time);
         count.checked_sub(1).map_or((0, 0), |last| places[last].1)
@@ -269,7 +269,7 @@ struct Joined<'a> {
 }
 
 impl<'a> Joined<'a> {
-    fn join(&mut self, call: &'a Call) {
+    fn join(&mut self, call: &'a ClientCall) {
         let mut first = None;
         for key in call.operations.iter().filter_map(key_of) {
             let next = self.parents.len();
@@ -292,7 +292,7 @@ impl<'a> Joined<'a> {
         number
     }
 
-    fn root_of(&mut self, call: &Call) -> Option<usize> {
+    fn root_of(&mut self, call: &ClientCall) -> Option<usize> {
         let key = call.operations.iter().find_map(key_of)?;
         let number = self.numbers.get(key).copied()?;
         Some(self.root(number))

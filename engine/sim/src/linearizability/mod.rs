@@ -32,15 +32,15 @@ mod witness;
 
 pub use self::violation::{Rule, Violation};
 
-use self::calls::{Answered, Calls, observation, written};
-use self::search::{Order, Verdict, search};
+use self::calls::{AnsweredPositions, Calls, observation, written};
+use self::search::{CallOrder, SearchResult, search};
 use self::violation::{bytes_text, result_text};
 use self::witness::Contradiction;
-use crate::history::{Call, CallOutcome, Ended, History};
+use crate::history::{CallOutcome, ClientCall, Ended, History};
 
 /// What was checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Summary {
+pub struct CheckSummary {
     /// Calls with an answer.
     pub answered: usize,
     /// Of these, stale reads.
@@ -60,7 +60,7 @@ pub const STEPS_MAX: u64 = 3_000_000;
 ///
 /// # Errors
 /// The promise that was broken and the calls that show it.
-pub fn check(history: &History) -> Result<Summary, Violation> {
+pub fn check(history: &History) -> Result<CheckSummary, Violation> {
     let mut calls = Calls::of(history)?;
     witness::sort(&mut calls.known);
     let mut summary = summary_of(&calls);
@@ -71,7 +71,7 @@ pub fn check(history: &History) -> Result<Summary, Violation> {
         return Ok(summary);
     }
     values::check_origins(&calls).map_err(|violation| explained(violation, history, &calls))?;
-    let answered = Answered::of(&calls);
+    let answered = AnsweredPositions::of(&calls);
     for mut component in calls.components() {
         let Err(contradiction) = witness::replay(&component.known) else { continue };
         summary.searched += 1;
@@ -79,12 +79,12 @@ pub fn check(history: &History) -> Result<Summary, Violation> {
         if let Some(place) = values::find_return_of_overwritten(&component) {
             return Err(returned(history, &component, place));
         }
-        match search_with_unknown(&component, Order::Given) {
-            Verdict::Explained => {}
-            Verdict::Impossible(_) => return Err(classify(history, &component, &contradiction)),
-            Verdict::Undecided => match search_with_unknown(&component, Order::Time) {
-                Verdict::Impossible(stuck) => return Err(not_linearizable(history, &component, &stuck)),
-                Verdict::Explained | Verdict::Undecided => summary.undecided += 1,
+        match search_with_unknown(&component, CallOrder::Given) {
+            SearchResult::Explained => {}
+            SearchResult::Impossible(_) => return Err(classify(history, &component, &contradiction)),
+            SearchResult::Undecided => match search_with_unknown(&component, CallOrder::Time) {
+                SearchResult::Impossible(stuck) => return Err(not_linearizable(history, &component, &stuck)),
+                SearchResult::Explained | SearchResult::Undecided => summary.undecided += 1,
             },
         }
     }
@@ -95,33 +95,34 @@ pub fn check(history: &History) -> Result<Summary, Violation> {
 ///
 /// # Errors
 /// The promise that was broken and the calls that show it.
-pub fn check_without_positions(history: &History) -> Result<Summary, Violation> {
+pub fn check_without_positions(history: &History) -> Result<CheckSummary, Violation> {
     let mut calls = Calls::of(history)?;
     witness::sort(&mut calls.known);
     let mut summary = summary_of(&calls);
     values::check_origins(&calls).map_err(|violation| explained(violation, history, &calls))?;
     for component in calls.components() {
         summary.searched += 1;
-        match search_with_unknown(&component, Order::Time) {
-            Verdict::Explained => {}
-            Verdict::Impossible(stuck) => return Err(not_linearizable(history, &component, &stuck)),
-            Verdict::Undecided => summary.undecided += 1,
+        match search_with_unknown(&component, CallOrder::Time) {
+            SearchResult::Explained => {}
+            SearchResult::Impossible(stuck) => return Err(not_linearizable(history, &component, &stuck)),
+            SearchResult::Undecided => summary.undecided += 1,
         }
     }
     Ok(summary)
 }
 
-fn summary_of(calls: &Calls<'_>) -> Summary {
+fn summary_of(calls: &Calls<'_>) -> CheckSummary {
     let stale_reads = calls.known.iter().filter(|known| known.stale).count();
-    Summary { answered: calls.known.len(), stale_reads, unknown: calls.unknown.len(), searched: 0, undecided: 0 }
+    CheckSummary { answered: calls.known.len(), stale_reads, unknown: calls.unknown.len(), searched: 0, undecided: 0 }
 }
 
 /// Most unknown writes were seen by nobody: first without those, with a part of the work; then with all.
-fn search_with_unknown(component: &Calls<'_>, order: Order) -> Verdict {
+fn search_with_unknown(component: &Calls<'_>, order: CallOrder) -> SearchResult {
     let observed = component.with_observed_only();
-    if observed.unknown.len() < component.unknown.len() && search(&observed, order, STEPS_MAX / 4) == Verdict::Explained
+    if observed.unknown.len() < component.unknown.len()
+        && search(&observed, order, STEPS_MAX / 4) == SearchResult::Explained
     {
-        return Verdict::Explained;
+        return SearchResult::Explained;
     }
     search(component, order, STEPS_MAX)
 }
@@ -130,8 +131,8 @@ fn search_with_unknown(component: &Calls<'_>, order: Order) -> Verdict {
 fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradiction) -> Violation {
     let mut fresh = component.clone();
     fresh.known.retain(|known| !known.stale);
-    let only_stale =
-        fresh.known.len() < component.known.len() && search_with_unknown(&fresh, Order::Given) == Verdict::Explained;
+    let only_stale = fresh.known.len() < component.known.len()
+        && search_with_unknown(&fresh, CallOrder::Given) == SearchResult::Explained;
     let culprit = component.known[contradiction.place];
     let asked = &culprit.call.operations[contradiction.mismatch.operation];
     let expected = result_text(&contradiction.mismatch.expected);
@@ -140,17 +141,17 @@ fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradict
     let (rule, reason) = if only_stale {
         (Rule::StaleRead, seen)
     } else {
-        match search_with_unknown(component, Order::Time) {
-            Verdict::Impossible(stuck) => {
+        match search_with_unknown(component, CallOrder::Time) {
+            SearchResult::Impossible(stuck) => {
                 let mut violation = Violation::of(Rule::NotLinearizable, seen, [(culprit.number, culprit.call)]);
                 explain(&mut violation, history, component, culprit.number);
                 violation.add(stuck.iter().map(|number| (*number, &history.calls[*number])));
                 return violation;
             }
-            Verdict::Explained => {
+            SearchResult::Explained => {
                 (Rule::PositionsAgainstResults, format!("{seen}; another order explains the results"))
             }
-            Verdict::Undecided => {
+            SearchResult::Undecided => {
                 (Rule::PositionsAgainstResults, format!("{seen}; whether another order explains it was not decided"))
             }
         }
@@ -162,9 +163,9 @@ fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradict
 
 /// Positions contradict time; says so only if some keys have no order of their calls whatever the positions are.
 fn no_order_at_all(history: &History, calls: &Calls<'_>) -> Option<Violation> {
-    calls.components().iter().find_map(|component| match search_with_unknown(component, Order::Time) {
-        Verdict::Impossible(stuck) => Some(not_linearizable(history, component, &stuck)),
-        Verdict::Explained | Verdict::Undecided => None,
+    calls.components().iter().find_map(|component| match search_with_unknown(component, CallOrder::Time) {
+        SearchResult::Impossible(stuck) => Some(not_linearizable(history, component, &stuck)),
+        SearchResult::Explained | SearchResult::Undecided => None,
     })
 }
 
@@ -182,12 +183,13 @@ fn not_linearizable(history: &History, component: &Calls<'_>, stuck: &[usize]) -
 /// Adds the calls that wrote what call `number` saw, and the last one that wrote to its keys before it.
 fn explain(violation: &mut Violation, history: &History, component: &Calls<'_>, number: usize) {
     for (key, value) in observations_of(&history.calls[number]) {
-        let writes = |call: &Call| call.operations.iter().filter_map(written).any(|pair| pair == (key, value));
+        let writes = |call: &ClientCall| call.operations.iter().filter_map(written).any(|pair| pair == (key, value));
         let writers = history.calls.iter().enumerate().filter(|(_, call)| writes(call));
         violation.add(writers.take(2));
     }
     let touched: Vec<&[u8]> = history.calls[number].operations.iter().filter_map(calls::key_of).collect();
-    let writes_to = |call: &Call| call.operations.iter().filter_map(written).any(|(key, _)| touched.contains(&key));
+    let writes_to =
+        |call: &ClientCall| call.operations.iter().filter_map(written).any(|(key, _)| touched.contains(&key));
     let place = component.known.iter().position(|known| known.number == number).unwrap_or_default();
     let before = component.known[..place].iter().rev().find(|known| writes_to(known.call));
     violation.add(before.map(|known| (known.number, known.call)));
@@ -204,14 +206,14 @@ fn explained(mut violation: Violation, history: &History, calls: &Calls<'_>) -> 
 fn returned(history: &History, component: &Calls<'_>, place: usize) -> Violation {
     let reader = component.known[place];
     let mut reason = format!("call {} saw a value that another write stands behind", reader.number);
-    let rule = match search_with_unknown(component, Order::Time) {
+    let rule = match search_with_unknown(component, CallOrder::Time) {
         _ if reader.stale => Rule::StaleRead,
-        Verdict::Impossible(_) => Rule::NotLinearizable,
-        Verdict::Explained => {
+        SearchResult::Impossible(_) => Rule::NotLinearizable,
+        SearchResult::Explained => {
             reason.push_str("; another order explains the results");
             Rule::PositionsAgainstResults
         }
-        Verdict::Undecided => {
+        SearchResult::Undecided => {
             reason.push_str("; whether another order explains it was not decided");
             Rule::PositionsAgainstResults
         }
@@ -219,7 +221,7 @@ fn returned(history: &History, component: &Calls<'_>, place: usize) -> Violation
     explained(Violation::of(rule, reason, [(reader.number, reader.call)]), history, component)
 }
 
-fn observations_of(call: &Call) -> impl Iterator<Item = (&[u8], &[u8])> {
+fn observations_of(call: &ClientCall) -> impl Iterator<Item = (&[u8], &[u8])> {
     let results = match &call.ended {
         Some(Ended { outcome: CallOutcome::Done { results, .. }, .. }) => results.as_slice(),
         _ => &[],

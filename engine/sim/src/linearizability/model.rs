@@ -31,7 +31,7 @@ pub(super) struct Mismatch {
 
 /// A compare-and-set that found another value: the request has no effect.
 #[derive(Clone, Copy)]
-struct Refused<'a> {
+struct CompareFailed<'a> {
     operation: usize,
     current: Option<&'a [u8]>,
 }
@@ -114,7 +114,7 @@ impl<'a> Model<'a> {
         at: usize,
         operation: &'a Operation,
         given: &OperationResult,
-    ) -> Result<OperationResultRef<'a>, Refused<'a>> {
+    ) -> Result<OperationResultRef<'a>, CompareFailed<'a>> {
         Ok(match operation {
             Operation::Put { key, value } => OperationResultRef::Put { replaced: self.set(key, Some(value)).is_some() },
             Operation::Get { key } => OperationResultRef::Value(self.get(key)),
@@ -122,7 +122,7 @@ impl<'a> Model<'a> {
             Operation::CompareAndSet { key, expected, value } => {
                 let current = self.get(key);
                 if current != expected.as_deref() {
-                    return Err(Refused { operation: at, current });
+                    return Err(CompareFailed { operation: at, current });
                 }
                 self.set(key, Some(value));
                 OperationResultRef::Compared { swapped: true, current: None }
@@ -137,7 +137,7 @@ impl<'a> Model<'a> {
             | Operation::Command { .. }
             | Operation::Check { .. }
             | Operation::Clock { .. } => {
-                return Err(Refused { operation: at, current: None });
+                return Err(CompareFailed { operation: at, current: None });
             }
         })
     }
@@ -168,7 +168,7 @@ impl<'a> Model<'a> {
 }
 
 /// A refused request says `NotApplied` everywhere but at the compare-and-set that refused it.
-fn contradiction_of_refused(refused: Refused<'_>, results: &[OperationResult]) -> Option<Mismatch> {
+fn contradiction_of_refused(refused: CompareFailed<'_>, results: &[OperationResult]) -> Option<Mismatch> {
     results.iter().enumerate().find_map(|(at, result)| {
         let expected = if at == refused.operation {
             OperationResultRef::Compared { swapped: false, current: refused.current }

@@ -7,19 +7,19 @@
 #[derive(Debug)]
 pub(super) struct Pending {
     spans: Vec<(u64, u64)>,
-    by_invoked: Links,
-    by_returned: Links,
+    by_invoked: IndexList,
+    by_returned: IndexList,
     count: usize,
 }
 
 /// One list; the last place is its head.
 #[derive(Debug)]
-struct Links {
+struct IndexList {
     next: Vec<u32>,
     previous: Vec<u32>,
 }
 
-impl Links {
+impl IndexList {
     fn in_order(mut order: Vec<u32>) -> Self {
         let head = order.len() as u32;
         order.push(head);
@@ -53,7 +53,7 @@ impl Pending {
         let (mut by_invoked, mut by_returned) = (ranks(), ranks());
         by_invoked.sort_by_key(|rank| spans[*rank as usize].0);
         by_returned.sort_by_key(|rank| spans[*rank as usize].1);
-        let (by_invoked, by_returned) = (Links::in_order(by_invoked), Links::in_order(by_returned));
+        let (by_invoked, by_returned) = (IndexList::in_order(by_invoked), IndexList::in_order(by_returned));
         Self { count: spans.len(), spans, by_invoked, by_returned }
     }
 

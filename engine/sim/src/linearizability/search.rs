@@ -18,13 +18,13 @@ use hashbrown::HashSet;
 use ringraft_net::wire::Operation;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::calls::{Calls, Known, Place, Unknown, is_write, key_of};
+use super::calls::{Calls, Known, LogPosition, Unknown, is_write, key_of};
 use super::model::Model;
 use super::pending::Pending;
 
 /// What orders the known calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum CallOrder {
     /// The order of their positions, reads at one place in any order; the order in time binds unknown calls only.
     Given,
     /// Only time: what ended before another began comes first.
@@ -33,7 +33,7 @@ pub(super) enum Order {
 
 /// What the search found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum SearchResult {
     /// There is an order.
     Explained,
     /// There is none. The longest attempt could place none of these calls of the history.
@@ -43,35 +43,35 @@ pub(super) enum Verdict {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Choice {
+enum NextCall {
     Known(u32),
     Unknown(u32),
 }
 
 /// One placed call, and the others that could stand in its place; the choices of the last frame end the list of all.
 #[derive(Debug)]
-struct Frame {
+struct SearchFrame {
     first: usize,
     next: usize,
     complete: bool,
     undo_mark: usize,
-    taken: Option<Choice>,
+    taken: Option<NextCall>,
 }
 
 /// Calls shown when there is no order.
 const STUCK_MAX: usize = 6;
 
 /// Looks for an order of `calls`, with at most `steps_max` applications of a call to the model.
-pub(super) fn search(calls: &Calls<'_>, order: Order, steps_max: u64) -> Verdict {
+pub(super) fn search(calls: &Calls<'_>, order: CallOrder, steps_max: u64) -> SearchResult {
     let mut known: Vec<Known<'_>> = calls.known.clone();
-    if order == Order::Time {
+    if order == CallOrder::Time {
         known.retain(|known| !known.stale);
     }
     let mut unknown = calls.unknown.clone();
     unknown.sort_by_key(|unknown| unknown.call.invoked);
     let spans = known.iter().zip(0..).map(|(known, rank)| match order {
-        Order::Given => (rank, known.returned),
-        Order::Time => (known.call.invoked, known.returned),
+        CallOrder::Given => (rank, known.returned),
+        CallOrder::Time => (known.call.invoked, known.returned),
     });
     let search = Search {
         pending: Pending::new(spans),
@@ -100,7 +100,7 @@ fn is_entangled(operations: &[Operation]) -> bool {
 struct Search<'a> {
     known: Vec<Known<'a>>,
     unknown: Vec<Unknown<'a>>,
-    order: Order,
+    order: CallOrder,
     entangled: bool,
     model: Model<'a>,
     pending: Pending,
@@ -108,27 +108,27 @@ struct Search<'a> {
     visited: HashSet<u128, FixedState>,
     placed: u128,
     steps_left: u64,
-    frames: Vec<Frame>,
-    choices: Vec<Choice>,
+    frames: Vec<SearchFrame>,
+    choices: Vec<NextCall>,
     window: Vec<u32>,
     /// Known calls left in the longest attempt, and those that could not be placed then.
     stuck: (usize, Vec<usize>),
 }
 
 impl Search<'_> {
-    fn run(mut self) -> Verdict {
+    fn run(mut self) -> SearchResult {
         self.enter();
         while !self.pending.is_empty() {
             if self.steps_left == 0 {
-                return Verdict::Undecided;
+                return SearchResult::Undecided;
             }
             if self.advance() {
                 self.enter();
             } else if !self.leave() {
-                return Verdict::Impossible(self.stuck.1);
+                return SearchResult::Impossible(self.stuck.1);
             }
         }
-        Verdict::Explained
+        SearchResult::Explained
     }
 
     /// Opens the frame of the next place with the most promising choices.
@@ -139,7 +139,7 @@ impl Search<'_> {
             let stuck = self.window.iter().take(STUCK_MAX).map(|rank| self.known[*rank as usize].number);
             self.stuck = (self.pending.len(), stuck.collect());
         }
-        self.frames.push(Frame { first, next: first, complete, undo_mark, taken: None });
+        self.frames.push(SearchFrame { first, next: first, complete, undo_mark, taken: None });
     }
 
     /// Takes back the choice of the last frame and makes its next one; false when there is none.
@@ -173,16 +173,16 @@ impl Search<'_> {
         !self.frames.is_empty()
     }
 
-    fn place(&mut self, choice: Choice) -> bool {
+    fn place(&mut self, choice: NextCall) -> bool {
         let placed = match choice {
-            Choice::Known(rank) => {
+            NextCall::Known(rank) => {
                 let applied = self.fits(rank);
                 if applied {
                     self.pending.remove(rank);
                 }
                 applied
             }
-            Choice::Unknown(number) => {
+            NextCall::Unknown(number) => {
                 self.used[number as usize] = true;
                 self.apply_unknown(number)
             }
@@ -201,13 +201,13 @@ impl Search<'_> {
         self.model.undo_to(frame.undo_mark);
         self.placed ^= identity(choice);
         match choice {
-            Choice::Known(rank) => self.pending.restore(rank),
-            Choice::Unknown(number) => self.used[number as usize] = false,
+            NextCall::Known(rank) => self.pending.restore(rank),
+            NextCall::Unknown(number) => self.used[number as usize] = false,
         }
     }
 
     /// The place of the next known call in the order of the positions.
-    fn next_place(&self) -> Place {
+    fn next_place(&self) -> LogPosition {
         let next = self.pending.in_order().next();
         next.map_or((u64::MAX, u32::MAX), |rank| place_of(&self.known[rank as usize]))
     }
@@ -216,7 +216,7 @@ impl Search<'_> {
     fn fill_window(&mut self) {
         self.window.clear();
         match self.order {
-            Order::Given => {
+            CallOrder::Given => {
                 let (next, latest) = (self.next_place(), self.pending.first_return());
                 let same = self.pending.in_order().take_while(|rank| place_of(&self.known[*rank as usize]) == next);
                 let in_time = |rank: &u32| {
@@ -225,7 +225,7 @@ impl Search<'_> {
                 };
                 self.window.extend(same.filter(in_time));
             }
-            Order::Time => {
+            CallOrder::Time => {
                 self.window.extend(self.pending.first());
                 self.window.sort_unstable();
             }
@@ -242,7 +242,7 @@ impl Search<'_> {
             let (rank, mark) = (self.window[at], self.model.mark());
             if self.fits(rank) {
                 self.model.undo_to(mark);
-                self.choices.push(Choice::Known(rank));
+                self.choices.push(NextCall::Known(rank));
                 return !self.known[rank as usize].results.iter().any(is_write);
             }
             let before = self.choices.len();
@@ -261,7 +261,7 @@ impl Search<'_> {
             let (rank, mark) = (self.window[at], self.model.mark());
             if self.fits(rank) {
                 self.model.undo_to(mark);
-                self.choices.push(Choice::Known(rank));
+                self.choices.push(NextCall::Known(rank));
             } else {
                 self.choose_helpful(rank);
             }
@@ -295,7 +295,7 @@ impl Search<'_> {
     /// The unknown calls that may be next, change something, and are good for something.
     fn choose_unknown(&mut self, good: impl Fn(&mut Self, usize) -> bool) {
         let latest = self.pending.first_return();
-        let next = if self.order == Order::Given { self.next_place() } else { (u64::MAX, u32::MAX) };
+        let next = if self.order == CallOrder::Given { self.next_place() } else { (u64::MAX, u32::MAX) };
         for number in 0..self.unknown.len() {
             if self.unknown[number].call.invoked > latest {
                 break;
@@ -305,7 +305,7 @@ impl Search<'_> {
             }
             let mark = self.model.mark();
             if self.apply_unknown(number as u32) && good(self, number) {
-                self.choices.push(Choice::Unknown(number as u32));
+                self.choices.push(NextCall::Unknown(number as u32));
             }
             self.model.undo_to(mark);
         }
@@ -325,7 +325,7 @@ impl Search<'_> {
     }
 }
 
-fn place_of(known: &Known<'_>) -> Place {
+fn place_of(known: &Known<'_>) -> LogPosition {
     (known.position.index, known.position.position)
 }
 
@@ -333,10 +333,10 @@ fn share_a_key(one: &[Operation], other: &[Operation]) -> bool {
     one.iter().filter_map(key_of).any(|key| other.iter().filter_map(key_of).any(|other| other == key))
 }
 
-fn identity(choice: Choice) -> u128 {
+fn identity(choice: NextCall) -> u128 {
     let (kind, number) = match choice {
-        Choice::Known(rank) => (0, rank),
-        Choice::Unknown(number) => (1, number),
+        NextCall::Known(rank) => (0, rank),
+        NextCall::Unknown(number) => (1, number),
     };
     xxh3_128(&(u64::from(number) << 1 | kind).to_le_bytes())
 }

@@ -6,7 +6,7 @@ use std::fmt;
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
-use crate::history::{Call, CallOutcome, Ended};
+use crate::history::{CallOutcome, ClientCall, Ended};
 
 /// The promise that was broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -51,7 +51,7 @@ impl Violation {
     pub(super) fn of<'a>(
         rule: Rule,
         reason: impl Into<String>,
-        calls: impl IntoIterator<Item = (usize, &'a Call)>,
+        calls: impl IntoIterator<Item = (usize, &'a ClientCall)>,
     ) -> Self {
         let mut violation = Self { rule, reason: reason.into(), calls: Vec::new(), lines: Vec::new() };
         violation.add(calls);
@@ -59,7 +59,7 @@ impl Violation {
     }
 
     /// Adds calls that help to understand it; one that is there already is not added again.
-    pub(super) fn add<'a>(&mut self, calls: impl IntoIterator<Item = (usize, &'a Call)>) {
+    pub(super) fn add<'a>(&mut self, calls: impl IntoIterator<Item = (usize, &'a ClientCall)>) {
         for (number, call) in calls {
             if self.calls.len() < CALLS_SHOWN_MAX && !self.calls.contains(&number) {
                 self.calls.push(number);
@@ -92,7 +92,7 @@ impl fmt::Display for Violation {
 impl std::error::Error for Violation {}
 
 /// One line about a call.
-fn describe(number: usize, call: &Call) -> String {
+fn describe(number: usize, call: &ClientCall) -> String {
     let operations: Vec<String> = call.operations.iter().map(operation_text).collect();
     let stale = if call.consistency == Consistency::Stale { "stale " } else { "" };
     let asked = format!("{stale}{}", operations.join(", "));

@@ -7,7 +7,7 @@
 use super::calls::Known;
 use super::model::{Mismatch, Model};
 use super::violation::{Rule, Violation};
-use crate::history::Call;
+use crate::history::ClientCall;
 
 /// A call whose results are not what the replay gives.
 #[derive(Clone, Debug)]
@@ -56,7 +56,7 @@ pub(super) fn check_time(known: &[Known<'_>]) -> Result<(), Violation> {
     Ok(())
 }
 
-fn pair<'a>(first: &Known<'a>, second: &Known<'a>) -> [(usize, &'a Call); 2] {
+fn pair<'a>(first: &Known<'a>, second: &Known<'a>) -> [(usize, &'a ClientCall); 2] {
     [(first.number, first.call), (second.number, second.call)]
 }
 

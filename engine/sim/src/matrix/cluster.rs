@@ -65,7 +65,7 @@ fn settings(node: usize) -> ShardSettings {
 }
 
 /// The cluster; a node that did not start is `None`.
-pub(super) struct Cluster {
+pub(super) struct MatrixCluster {
     nodes: Vec<Option<TestShard>>,
     answers: Answers,
 }
@@ -76,7 +76,7 @@ fn disk_of(image: &Image, config: &ValidConfig) -> MemDisk {
     disk
 }
 
-impl Cluster {
+impl MatrixCluster {
     /// Starts the nodes whose logs can be recovered.
     pub(super) fn start(images: &[(&Image, Option<Recovered>)]) -> Self {
         let start = |(node, (image, recovered)): (usize, &(&Image, Option<Recovered>))| {
@@ -157,7 +157,7 @@ impl Cluster {
         let leader = self.leader(ringraft_net::slots::group_of_key(key.as_bytes(), GROUPS))?;
         let request = Request { operations: vec![operation], ..Request::default() };
         let (number, frame) = self.answers.ask(|out, number| _ = request.append_frame(out, number));
-        self.node(leader).hear_client(&frame)?;
+        self.node(leader).receive_from_client(&frame)?;
         self.settle()?;
         match self.answers.replies.remove(&number).map(|reply| reply.outcome) {
             Some(Outcome::Done(results)) => Ok(results.into_iter().next()),

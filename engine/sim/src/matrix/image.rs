@@ -21,7 +21,7 @@ pub struct Image {
 
 /// A kind of damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Kind {
+pub enum ImageDamageKind {
     /// One bit of the first 64 bytes of a block (a batch's header, or the middle of its records).
     FlipHead,
     /// One bit in the middle of a block.
@@ -56,7 +56,7 @@ pub enum Kind {
     MetaStale,
 }
 
-impl Kind {
+impl ImageDamageKind {
     /// Damage of one block.
     pub const OF_BLOCKS: [Self; 6] =
         [Self::FlipHead, Self::FlipBody, Self::Zeroed, Self::Stale, Self::Torn, Self::Misdirected];
@@ -92,21 +92,21 @@ impl Kind {
 
 /// One damage: what, and where. Damage of a whole file has block 0, of `wal.meta` also file 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Damage {
+pub struct ImageDamage {
     /// What.
-    pub kind: Kind,
+    pub kind: ImageDamageKind,
     /// In which segment file.
     pub file: FileNumber,
     /// In which block of it.
     pub block: usize,
 }
 
-impl std::fmt::Display for Damage {
+impl std::fmt::Display for ImageDamage {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { kind, file, block } = self;
-        if Kind::OF_BLOCKS.contains(kind) {
+        if ImageDamageKind::OF_BLOCKS.contains(kind) {
             write!(formatter, "block {block} of {file} {}", kind.name())
-        } else if Kind::OF_FILES.contains(kind) {
+        } else if ImageDamageKind::OF_FILES.contains(kind) {
             write!(formatter, "{file} {}", kind.name())
         } else {
             write!(formatter, "wal.meta {}", kind.name())
@@ -117,7 +117,7 @@ impl std::fmt::Display for Damage {
 impl Image {
     /// The image with `damage` done to it; `before` is what stood on the disk before the log was written.
     #[must_use]
-    pub fn damaged(&self, damage: &[Damage], before: &Self, config: &ValidConfig) -> Self {
+    pub fn damaged(&self, damage: &[ImageDamage], before: &Self, config: &ValidConfig) -> Self {
         let mut image = self.clone();
         // Whole files last: a block of a file that is gone needs no damage.
         let mut ordered = damage.to_vec();
@@ -128,9 +128,9 @@ impl Image {
         image
     }
 
-    fn damage(&mut self, damage: Damage, written: &Self, before: &Self, config: &ValidConfig) {
-        let Damage { kind, file, block } = damage;
-        if Kind::OF_META.contains(&kind) {
+    fn damage(&mut self, damage: ImageDamage, written: &Self, before: &Self, config: &ValidConfig) {
+        let ImageDamage { kind, file, block } = damage;
+        if ImageDamageKind::OF_META.contains(&kind) {
             let used = written.files.iter().rev().find(|(_, bytes)| Recovery::holds_batches(bytes));
             self.meta = damaged_meta(kind, self.meta.take(), used.map_or(0, |(file, _)| file.0), config);
             return;
@@ -142,18 +142,18 @@ impl Image {
         let old =
             |range: std::ops::Range<usize>| old.get(range.clone()).map_or_else(|| vec![0; range.len()], <[u8]>::to_vec);
         match kind {
-            Kind::FlipHead => bytes[at + 21] ^= 0x10,
-            Kind::FlipBody => bytes[at + 96] ^= 0x04,
-            Kind::Zeroed => bytes[at..at + size].fill(0),
-            Kind::Stale => bytes[at..at + size].copy_from_slice(&old(at..at + size)),
-            Kind::Torn => bytes[at + size / 2..at + size].copy_from_slice(&old(at + size / 2..at + size)),
-            Kind::Misdirected => {
+            ImageDamageKind::FlipHead => bytes[at + 21] ^= 0x10,
+            ImageDamageKind::FlipBody => bytes[at + 96] ^= 0x04,
+            ImageDamageKind::Zeroed => bytes[at..at + size].fill(0),
+            ImageDamageKind::Stale => bytes[at..at + size].copy_from_slice(&old(at..at + size)),
+            ImageDamageKind::Torn => bytes[at + size / 2..at + size].copy_from_slice(&old(at + size / 2..at + size)),
+            ImageDamageKind::Misdirected => {
                 let source = (if block == 0 { 1 } else { block - 1 }) * size;
                 bytes[at..at + size].copy_from_slice(&written.files[&file][source..source + size]);
             }
-            Kind::Short => bytes.truncate(bytes.len() / 2),
-            Kind::Empty => bytes.clear(),
-            Kind::Long => bytes.extend(vec![0; size]),
+            ImageDamageKind::Short => bytes.truncate(bytes.len() / 2),
+            ImageDamageKind::Empty => bytes.clear(),
+            ImageDamageKind::Long => bytes.extend(vec![0; size]),
             _ => {
                 self.files.remove(&file);
             }
@@ -189,18 +189,18 @@ impl Image {
     }
 }
 
-fn damaged_meta(kind: Kind, meta: Option<Vec<u8>>, last_used: u32, config: &ValidConfig) -> Option<Vec<u8>> {
+fn damaged_meta(kind: ImageDamageKind, meta: Option<Vec<u8>>, last_used: u32, config: &ValidConfig) -> Option<Vec<u8>> {
     let mut meta = meta?;
     let second = FILE_BYTES / 2;
     match kind {
-        Kind::MetaFlip => meta[25] ^= 2,
-        Kind::MetaFlipBoth => {
+        ImageDamageKind::MetaFlip => meta[25] ^= 2,
+        ImageDamageKind::MetaFlipBoth => {
             meta[25] ^= 2;
             meta[second + 18] ^= 8;
         }
-        Kind::MetaZeroed => meta.fill(0),
-        Kind::MetaShort => meta.truncate(16),
-        Kind::MetaStale => return Some(Meta::new(config, last_used).encode()),
+        ImageDamageKind::MetaZeroed => meta.fill(0),
+        ImageDamageKind::MetaShort => meta.truncate(16),
+        ImageDamageKind::MetaStale => return Some(Meta::new(config, last_used).encode()),
         _ => return None,
     }
     Some(meta)

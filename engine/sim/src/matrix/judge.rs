@@ -7,8 +7,8 @@
 use ringraft_wal::recovery::Note;
 use ringraft_wal::{Recovered, RecoveryError};
 
-use super::image::{Damage, Image, Kind};
-use super::scenario::{Replica, each_entry, hard_states_of};
+use super::image::{Image, ImageDamage, ImageDamageKind};
+use super::scenario::{KilledReplica, each_entry, hard_states_of};
 
 /// What a replica starts with, as far as it matters to the others.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -29,7 +29,10 @@ pub(super) enum Start {
 ///
 /// # Errors
 /// What it did is not allowed.
-pub(super) fn start(replica: &Replica, damage: &[Damage]) -> Result<(Start, Option<(Image, Recovered)>), String> {
+pub(super) fn start(
+    replica: &KilledReplica,
+    damage: &[ImageDamage],
+) -> Result<(Start, Option<(Image, Recovered)>), String> {
     let image = replica.image.damaged(damage, &replica.before, &replica.config);
     match image.open(&replica.config) {
         Err(error) => check_error(&error, damage).map(|()| (Start::Stopped, None)),
@@ -41,10 +44,10 @@ pub(super) fn start(replica: &Replica, damage: &[Damage]) -> Result<(Start, Opti
 }
 
 /// The error names a file that was damaged, and where a block is, the byte.
-fn check_error(error: &RecoveryError, damage: &[Damage]) -> Result<(), String> {
+fn check_error(error: &RecoveryError, damage: &[ImageDamage]) -> Result<(), String> {
     let text = error.to_string();
-    let names = |damage: &Damage| {
-        if Kind::OF_META.contains(&damage.kind) {
+    let names = |damage: &ImageDamage| {
+        if ImageDamageKind::OF_META.contains(&damage.kind) {
             text.contains("wal.meta")
         } else {
             text.contains(&damage.file.to_string())
@@ -53,7 +56,7 @@ fn check_error(error: &RecoveryError, damage: &[Damage]) -> Result<(), String> {
     if !damage.iter().any(names) {
         return Err(format!("the error does not name what is damaged: {text}"));
     }
-    let only_blocks = damage.iter().all(|damage| Kind::OF_BLOCKS.contains(&damage.kind));
+    let only_blocks = damage.iter().all(|damage| ImageDamageKind::OF_BLOCKS.contains(&damage.kind));
     let whole_file = matches!(error, RecoveryError::DuplicateSegment { .. } | RecoveryError::ForeignSegment { .. });
     if only_blocks && !whole_file && !text.contains("at byte") {
         return Err(format!("the error does not name the byte: {text}"));
@@ -61,7 +64,12 @@ fn check_error(error: &RecoveryError, damage: &[Damage]) -> Result<(), String> {
     Ok(())
 }
 
-fn check_content(replica: &Replica, recovered: &Recovered, image: &Image, damage: &[Damage]) -> Result<Start, String> {
+fn check_content(
+    replica: &KilledReplica,
+    recovered: &Recovered,
+    image: &Image,
+    damage: &[ImageDamage],
+) -> Result<Start, String> {
     let (mut count, mut different) = (0, None);
     each_entry(recovered, image, &mut |view| {
         count += 1;

@@ -32,16 +32,16 @@ use std::collections::BTreeMap;
 
 use ringraft_wal::Recovered;
 
-use self::cluster::{Cluster, NODES};
-use self::image::{Damage, Image, Kind};
+use self::cluster::{MatrixCluster, NODES};
+use self::image::{Image, ImageDamage, ImageDamageKind};
 use self::judge::Start;
-pub use self::report::{Counts, Outcome, Report, Row};
-pub use self::scenario::Ending;
-use self::scenario::{Replica, Scenario};
+pub use self::report::{CaseCounts, CaseOutcome, MatrixReport, MatrixRow};
+pub use self::scenario::ClusterEnding;
+use self::scenario::{CrashScenario, KilledReplica};
 
 /// How much is tried.
 #[derive(Clone, Copy, Debug)]
-pub struct Options {
+pub struct MatrixOptions {
     /// Every how many pairs of damages one is tried; 1: all.
     pub pair_stride: usize,
     /// Threads that try them.
@@ -59,11 +59,11 @@ type Starts = BTreeMap<(String, Start), u64>;
 
 /// What was found out about one replica.
 #[derive(Default)]
-struct Found {
+struct ReplicaFindings {
     singles: Starts,
     pairs: Starts,
     /// The first damage that led to each start.
-    examples: BTreeMap<Start, Vec<Damage>>,
+    examples: BTreeMap<Start, Vec<ImageDamage>>,
     violations: Vec<String>,
     violation_count: u64,
 }
@@ -72,11 +72,12 @@ struct Found {
 ///
 /// # Errors
 /// The undamaged cluster does not do what it should.
-pub fn run(options: &Options) -> Result<Report, String> {
-    let mut report = Report::default();
-    for ending in Ending::ALL {
-        let scenario = Scenario::new(ending)?;
-        let found: Vec<Found> = scenario.replicas.iter().map(|replica| try_replica(replica, options)).collect();
+pub fn run(options: &MatrixOptions) -> Result<MatrixReport, String> {
+    let mut report = MatrixReport::default();
+    for ending in ClusterEnding::ALL {
+        let scenario = CrashScenario::new(ending)?;
+        let found: Vec<ReplicaFindings> =
+            scenario.replicas.iter().map(|replica| try_replica(replica, options)).collect();
         for (node, found) in found.iter().enumerate() {
             report.violation_count += found.violation_count;
             let named = found.violations.iter().map(|text| format!("{}, node {}: {text}", ending.name(), node + 1));
@@ -87,11 +88,11 @@ pub fn run(options: &Options) -> Result<Report, String> {
     Ok(report)
 }
 
-fn label(damage: &[Damage]) -> String {
-    let part = |damage: &Damage| {
-        if Kind::OF_BLOCKS.contains(&damage.kind) {
+fn label(damage: &[ImageDamage]) -> String {
+    let part = |damage: &ImageDamage| {
+        if ImageDamageKind::OF_BLOCKS.contains(&damage.kind) {
             "block"
-        } else if Kind::OF_FILES.contains(&damage.kind) {
+        } else if ImageDamageKind::OF_FILES.contains(&damage.kind) {
             "file"
         } else {
             "wal.meta"
@@ -107,8 +108,8 @@ fn label(damage: &[Damage]) -> String {
     }
 }
 
-impl Found {
-    fn note(&mut self, replica: &Replica, damage: &[Damage]) {
+impl ReplicaFindings {
+    fn note(&mut self, replica: &KilledReplica, damage: &[ImageDamage]) {
         match judge::start(replica, damage) {
             Ok((start, _)) => {
                 self.examples.entry(start.clone()).or_insert_with(|| damage.to_vec());
@@ -140,11 +141,11 @@ impl Found {
 }
 
 /// Every damage and every pair of damages of one replica.
-fn try_replica(replica: &Replica, options: &Options) -> Found {
+fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindings {
     let damages = replica.damages();
     let threads = options.threads.max(1);
     let work = |worker: usize| {
-        let mut found = Found::default();
+        let mut found = ReplicaFindings::default();
         let mut pair = 0;
         for (place, one) in damages.iter().enumerate() {
             if place % threads == worker {
@@ -160,7 +161,7 @@ fn try_replica(replica: &Replica, options: &Options) -> Found {
         }
         found
     };
-    let mut all = Found::default();
+    let mut all = ReplicaFindings::default();
     std::thread::scope(|scope| {
         let work = &work;
         let workers: Vec<_> = (0..threads).map(|worker| scope.spawn(move || work(worker))).collect();
@@ -175,8 +176,8 @@ fn try_replica(replica: &Replica, options: &Options) -> Found {
 }
 
 /// Counts the outcomes of damage on one, two and three replicas.
-fn combine(scenario: &Scenario, ending: Ending, found: &[Found], report: &mut Report) {
-    let mut known: BTreeMap<Vec<Option<Start>>, Result<Outcome, String>> = BTreeMap::new();
+fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFindings], report: &mut MatrixReport) {
+    let mut known: BTreeMap<Vec<Option<Start>>, Result<CaseOutcome, String>> = BTreeMap::new();
     for set in 1_usize..1 << NODES {
         let damaged = set.count_ones() as usize;
         for pairs in [false, true] {
@@ -196,7 +197,7 @@ fn combine(scenario: &Scenario, ending: Ending, found: &[Found], report: &mut Re
                         of_label.map(|((_, start), count)| (Some(start.clone()), *count)).collect()
                     })
                     .collect();
-                let row = Row { ending, damage: label.clone(), replicas: damaged };
+                let row = MatrixRow { ending, damage: label.clone(), replicas: damaged };
                 for_each_combination(&choices, &mut |starts, count| {
                     let outcome = known.entry(starts.to_vec()).or_insert_with(|| {
                         report.cluster_runs += 1;
@@ -235,7 +236,11 @@ fn for_each_combination(choices: &[Vec<(Option<Start>, u64)>], visit: &mut dyn F
 }
 
 /// Starts the cluster over the first images that led to these starts (`None`: not damaged) and asks for everything.
-fn run_cluster(scenario: &Scenario, found: &[Found], starts: &[Option<Start>]) -> Result<Outcome, String> {
+fn run_cluster(
+    scenario: &CrashScenario,
+    found: &[ReplicaFindings],
+    starts: &[Option<Start>],
+) -> Result<CaseOutcome, String> {
     let mut opened: Vec<(Image, Option<Recovered>)> = Vec::new();
     for (node, start) in starts.iter().enumerate() {
         let damage = start.as_ref().map_or(&[][..], |start| &found[node].examples[start]);
@@ -248,23 +253,23 @@ fn run_cluster(scenario: &Scenario, found: &[Found], starts: &[Option<Start>]) -
     }
     let up = opened.iter().filter(|(_, recovered)| recovered.is_some()).count();
     if up <= NODES / 2 {
-        return Ok(Outcome::Stopped);
+        return Ok(CaseOutcome::Stopped);
     }
     let borrowed: Vec<(&Image, Option<Recovered>)> =
         opened.iter().map(|(image, recovered)| (image, recovered.clone())).collect();
     let cut = starts.iter().filter(|start| matches!(start, Some(Start::Cut { .. }))).count();
     let lost = serve(scenario, &borrowed)?;
     match (lost.is_empty(), cut) {
-        (true, 0) if up == NODES => Ok(Outcome::Recovered),
-        (true, _) => Ok(Outcome::Serves),
-        (false, 2..) => Ok(Outcome::Lost),
+        (true, 0) if up == NODES => Ok(CaseOutcome::Recovered),
+        (true, _) => Ok(CaseOutcome::Serves),
+        (false, 2..) => Ok(CaseOutcome::Lost),
         (false, _) => Err(format!("acknowledged writes are lost: {}", lost.join(", "))),
     }
 }
 
 /// The acknowledged keys that the cluster does not have any more.
-fn serve(scenario: &Scenario, images: &[(&Image, Option<Recovered>)]) -> Result<Vec<String>, String> {
-    let mut cluster = Cluster::start(images);
+fn serve(scenario: &CrashScenario, images: &[(&Image, Option<Recovered>)]) -> Result<Vec<String>, String> {
+    let mut cluster = MatrixCluster::start(images);
     let mut lost = Vec::new();
     for (key, value) in &scenario.acknowledged {
         if cluster.get(key)?.as_ref() != Some(value) {

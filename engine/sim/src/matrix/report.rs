@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::scenario::Ending;
+use super::scenario::ClusterEnding;
 
 /// How a case ended for the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Outcome {
+pub enum CaseOutcome {
     /// All replicas start with everything.
     Recovered,
     /// Some replicas stop or start without their newest batch; the cluster serves everything.
@@ -22,9 +22,9 @@ pub enum Outcome {
 
 /// One line of the table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Row {
+pub struct MatrixRow {
     /// How the cluster had ended.
-    pub ending: Ending,
+    pub ending: ClusterEnding,
     /// What was damaged, on each of the replicas, in places of its own on each.
     pub damage: String,
     /// How many replicas.
@@ -33,24 +33,24 @@ pub struct Row {
 
 /// Cases by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// See [`Outcome::Recovered`].
+pub struct CaseCounts {
+    /// See [`CaseOutcome::Recovered`].
     pub recovered: u64,
-    /// See [`Outcome::Serves`].
+    /// See [`CaseOutcome::Serves`].
     pub serves: u64,
-    /// See [`Outcome::Stopped`].
+    /// See [`CaseOutcome::Stopped`].
     pub stopped: u64,
-    /// See [`Outcome::Lost`].
+    /// See [`CaseOutcome::Lost`].
     pub lost: u64,
 }
 
-impl Counts {
-    pub(super) fn add(&mut self, outcome: Outcome, count: u64) {
+impl CaseCounts {
+    pub(super) fn add(&mut self, outcome: CaseOutcome, count: u64) {
         *match outcome {
-            Outcome::Recovered => &mut self.recovered,
-            Outcome::Serves => &mut self.serves,
-            Outcome::Stopped => &mut self.stopped,
-            Outcome::Lost => &mut self.lost,
+            CaseOutcome::Recovered => &mut self.recovered,
+            CaseOutcome::Serves => &mut self.serves,
+            CaseOutcome::Stopped => &mut self.stopped,
+            CaseOutcome::Lost => &mut self.lost,
         } += count;
     }
 
@@ -63,9 +63,9 @@ impl Counts {
 
 /// What the matrix found.
 #[derive(Clone, Debug, Default)]
-pub struct Report {
+pub struct MatrixReport {
     /// The table.
-    pub rows: BTreeMap<Row, Counts>,
+    pub rows: BTreeMap<MatrixRow, CaseCounts>,
     /// Times a cluster was started.
     pub cluster_runs: u64,
     /// Cases that ended as none may.
@@ -74,17 +74,17 @@ pub struct Report {
     pub violations: Vec<String>,
 }
 
-impl Report {
+impl MatrixReport {
     /// Cases that lost something in the window.
     #[must_use]
-    pub fn lost(&self, ending: Ending) -> u64 {
+    pub fn lost(&self, ending: ClusterEnding) -> u64 {
         self.rows.iter().filter(|(row, _)| row.ending == ending).map(|(_, counts)| counts.lost).sum()
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for MatrixReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for ending in Ending::ALL {
+        for ending in ClusterEnding::ALL {
             writeln!(formatter, "{}", ending.name())?;
             writeln!(
                 formatter,
@@ -92,7 +92,7 @@ impl fmt::Display for Report {
                 "damage", "replicas", "recovered", "serves", "stopped", "lost"
             )?;
             for (row, counts) in self.rows.iter().filter(|(row, _)| row.ending == ending) {
-                let Counts { recovered, serves, stopped, lost } = counts;
+                let CaseCounts { recovered, serves, stopped, lost } = counts;
                 writeln!(
                     formatter,
                     "  {:<32} {:>8} {recovered:>12} {serves:>14} {stopped:>14} {lost:>12}",
@@ -100,7 +100,7 @@ impl fmt::Display for Report {
                 )?;
             }
         }
-        let total: u64 = self.rows.values().map(Counts::total).sum();
+        let total: u64 = self.rows.values().map(CaseCounts::total).sum();
         writeln!(formatter, "{total} cases, {} clusters run, {} violations", self.cluster_runs, self.violation_count)?;
         for violation in &self.violations {
             writeln!(formatter, "  {violation}")?;

@@ -12,8 +12,8 @@ use ringraft_wal::meta::Meta;
 use ringraft_wal::record::RecordView;
 use ringraft_wal::{FileNumber, HardState, Recovered, ValidConfig, Wal};
 
-use super::cluster::{Cluster, GROUPS, NODES, config};
-use super::image::{Damage, Image, Kind};
+use super::cluster::{GROUPS, MatrixCluster, NODES, config};
+use super::image::{Image, ImageDamage, ImageDamageKind};
 
 /// A group that no node hosts: its log only gives the files an earlier use.
 const EARLIER_GROUP: u32 = 99;
@@ -27,7 +27,7 @@ const IDLE_TICKS: usize = 12;
 
 /// How the cluster ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Ending {
+pub enum ClusterEnding {
     /// Killed when it had been idle for a tick: the logs are marked.
     Idle,
     /// Killed at the moment the last write was acknowledged: nothing calls the last batch durable.
@@ -36,7 +36,7 @@ pub enum Ending {
     MidFlush,
 }
 
-impl Ending {
+impl ClusterEnding {
     /// All of them.
     pub const ALL: [Self; 3] = [Self::Idle, Self::AtOnce, Self::MidFlush];
 
@@ -53,7 +53,7 @@ impl Ending {
 
 /// One batch of an undamaged log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Batch {
+pub(super) struct IntactBatch {
     pub(super) file: FileNumber,
     pub(super) blocks: (usize, usize),
     pub(super) sequence: u64,
@@ -62,12 +62,12 @@ pub(super) struct Batch {
 
 /// One replica as it was killed.
 #[derive(Clone, Debug)]
-pub(super) struct Replica {
+pub(super) struct KilledReplica {
     pub(super) config: ValidConfig,
     pub(super) image: Image,
     /// What stood on the disk before the cluster wrote.
     pub(super) before: Image,
-    pub(super) batches: Vec<Batch>,
+    pub(super) batches: Vec<IntactBatch>,
     /// Payload of every entry by group and index, with its term.
     pub(super) entries: BTreeMap<(u32, u64), (u64, Vec<u8>)>,
     /// Term and vote of each group.
@@ -76,19 +76,19 @@ pub(super) struct Replica {
 
 /// A cluster that was killed, and what it had acknowledged.
 #[derive(Clone, Debug)]
-pub(super) struct Scenario {
-    pub(super) replicas: Vec<Replica>,
+pub(super) struct CrashScenario {
+    pub(super) replicas: Vec<KilledReplica>,
     pub(super) acknowledged: BTreeMap<String, String>,
 }
 
-impl Scenario {
-    pub(super) fn new(ending: Ending) -> Result<Self, String> {
+impl CrashScenario {
+    pub(super) fn new(ending: ClusterEnding) -> Result<Self, String> {
         let before: Vec<Image> = (0..NODES).map(used_before).collect::<Result<_, _>>()?;
         let opened = before.iter().enumerate().map(|(node, image)| {
             image.open(&config(node)).map(|recovered| (image, Some(recovered))).map_err(|error| error.to_string())
         });
         let opened: Vec<(&Image, Option<Recovered>)> = opened.collect::<Result<_, _>>()?;
-        let mut cluster = Cluster::start(&opened);
+        let mut cluster = MatrixCluster::start(&opened);
         let mut acknowledged = BTreeMap::new();
         for number in 0..WRITES {
             let (key, value) = (format!("key-{}", number % 40), format!("{number}-{}", "v".repeat(number * 13 % 300)));
@@ -96,13 +96,13 @@ impl Scenario {
             acknowledged.insert(key, value);
         }
         match ending {
-            Ending::Idle => (0..IDLE_TICKS).try_for_each(|_| cluster.tick())?,
-            Ending::AtOnce => {}
-            Ending::MidFlush => cluster.put_without_flush("key-0", &"unfinished".repeat(60))?,
+            ClusterEnding::Idle => (0..IDLE_TICKS).try_for_each(|_| cluster.tick())?,
+            ClusterEnding::AtOnce => {}
+            ClusterEnding::MidFlush => cluster.put_without_flush("key-0", &"unfinished".repeat(60))?,
         }
         let images = cluster.kill();
         let replicas = images.into_iter().zip(before).enumerate();
-        let replicas = replicas.map(|(node, (image, before))| Replica::new(config(node), image, before));
+        let replicas = replicas.map(|(node, (image, before))| KilledReplica::new(config(node), image, before));
         Ok(Self { replicas: replicas.collect::<Result<_, _>>()?, acknowledged })
     }
 }
@@ -132,7 +132,7 @@ fn used_before(node: usize) -> Result<Image, String> {
     Ok(Image { files: disk.files().clone(), meta: Some(Meta::new(&config, count).encode()) })
 }
 
-impl Replica {
+impl KilledReplica {
     fn new(config: ValidConfig, image: Image, before: Image) -> Result<Self, String> {
         let recovered = image.open(&config).map_err(|error| format!("an undamaged log is refused: {error}"))?;
         let mut entries = BTreeMap::new();
@@ -148,7 +148,7 @@ impl Replica {
     }
 
     /// Every damage of one block that belongs to the log or to the space behind it, of one segment file, of `wal.meta`.
-    pub(super) fn damages(&self) -> Vec<Damage> {
+    pub(super) fn damages(&self) -> Vec<ImageDamage> {
         let mut places: Vec<(FileNumber, usize)> = Vec::new();
         for batch in &self.batches {
             places.extend((batch.blocks.0..batch.blocks.1).map(|block| (batch.file, block)));
@@ -160,23 +160,23 @@ impl Replica {
         }
         let mut damages = Vec::new();
         for (file, block) in places {
-            damages.extend(Kind::OF_BLOCKS.map(|kind| Damage { kind, file, block }));
+            damages.extend(ImageDamageKind::OF_BLOCKS.map(|kind| ImageDamage { kind, file, block }));
         }
         for file in self.image.files.keys() {
-            damages.extend(Kind::OF_FILES.map(|kind| Damage { kind, file: *file, block: 0 }));
+            damages.extend(ImageDamageKind::OF_FILES.map(|kind| ImageDamage { kind, file: *file, block: 0 }));
         }
-        damages.extend(Kind::OF_META.map(|kind| Damage { kind, file: FileNumber(0), block: 0 }));
+        damages.extend(ImageDamageKind::OF_META.map(|kind| ImageDamage { kind, file: FileNumber(0), block: 0 }));
         damages
     }
 
     /// The highest batch that a header called durable which `damage` does not touch.
-    pub(super) fn durable_beside(&self, damage: &[Damage]) -> u64 {
-        let touched = |batch: &Batch| {
+    pub(super) fn durable_beside(&self, damage: &[ImageDamage]) -> u64 {
+        let touched = |batch: &IntactBatch| {
             damage.iter().any(|damage| {
-                let whole_file = Kind::OF_FILES.contains(&damage.kind);
+                let whole_file = ImageDamageKind::OF_FILES.contains(&damage.kind);
                 damage.file == batch.file
                     && (whole_file || damage.block == batch.blocks.0)
-                    && !Kind::OF_META.contains(&damage.kind)
+                    && !ImageDamageKind::OF_META.contains(&damage.kind)
             })
         };
         self.batches.iter().filter(|batch| !touched(batch)).map(|batch| batch.durable_sequence).max().unwrap_or(0)
@@ -206,7 +206,7 @@ pub(super) fn hard_states_of(recovered: &Recovered) -> Vec<Option<HardState>> {
 }
 
 /// The batches of an undamaged log in their order, read without recovery.
-fn batches_of(config: &ValidConfig, image: &Image, recovered: &Recovered) -> Vec<Batch> {
+fn batches_of(config: &ValidConfig, image: &Image, recovered: &Recovered) -> Vec<IntactBatch> {
     let mut batches = Vec::new();
     let last_sequence = recovered.last_sequence();
     for file in recovered.replay_order() {
@@ -217,7 +217,7 @@ fn batches_of(config: &ValidConfig, image: &Image, recovered: &Recovered) -> Vec
             }
             let next = block + header.blocks(config.block_bytes) as usize;
             let (sequence, durable_sequence) = (header.sequence, header.durable_sequence);
-            batches.push(Batch { file, blocks: (block, next), sequence, durable_sequence });
+            batches.push(IntactBatch { file, blocks: (block, next), sequence, durable_sequence });
             block = next;
         }
     }

@@ -6,12 +6,12 @@
 //! one before, so that of the voters of every configuration in use, three or more, at most one is ever lost.
 //! Relations: it draws from a stream of its own, last of all, so that a seed without it is what it was.
 
-use super::{Fault, Plan, SECOND_US};
+use super::{Fault, RunPlan, SECOND_US};
 use crate::random::Random;
 
 /// How nodes come and go.
 #[derive(Clone, Debug)]
-pub(crate) struct Members {
+pub(crate) struct MembershipChurn {
     /// Pause of the operator between two changes, on average.
     pub(crate) pause_us: u64,
     /// So many nodes stay at least.
@@ -27,7 +27,7 @@ const REPLICATION_FACTOR: u32 = 3;
 /// Faults after which a node's data is gone, which members that change have no budget for.
 const LOSING: [Fault; 4] = [Fault::Damage, Fault::Wipe, Fault::DeadDisk, Fault::DiskStallForEver];
 
-impl Members {
+impl MembershipChurn {
     /// Changes at the pace of a script.
     pub(crate) fn scripted() -> Self {
         Self { pause_us: u64::MAX, floor: 1, jobs: [0; 4], ambush_per_million: 0 }
@@ -35,14 +35,14 @@ impl Members {
 }
 
 /// Lets members change in a third of the plans.
-pub(super) fn draw(plan: &mut Plan) {
+pub(super) fn draw(plan: &mut RunPlan) {
     let random = &mut Random::stream(plan.seed, "members");
     if !random.chance(333_333) {
         return;
     }
     let floor = if plan.founders < 3 || random.chance(200_000) { random.between(1, 2) } else { 3 } as usize;
     let losses = u32::from(floor >= 3);
-    plan.members = Some(Members {
+    plan.members = Some(MembershipChurn {
         pause_us: random.magnitude(SECOND_US / 2, 6 * SECOND_US),
         floor,
         jobs: [
@@ -65,7 +65,7 @@ pub(super) fn draw(plan: &mut Plan) {
     plan.faults_until_us += random.between(10 * SECOND_US, 30 * SECOND_US);
 }
 
-impl Plan {
+impl RunPlan {
     /// Places for nodes that may join.
     fn make_room(&mut self, spares: usize, random: &mut Random) {
         self.nodes += spares;
@@ -103,7 +103,7 @@ impl Plan {
     pub(crate) fn with_spares(mut self, spares: usize) -> Self {
         let random = &mut Random::stream(self.seed, "members");
         self.make_room(spares, random);
-        self.members = Some(Members::scripted());
+        self.members = Some(MembershipChurn::scripted());
         self.report_us = SECOND_US / 2;
         self
     }

@@ -13,14 +13,14 @@ use ringraft_net::wire::{Operation, OperationRef};
 
 use super::World;
 use super::commands::COMMAND;
-use super::load::{Asking, Freshness};
+use super::load::{Freshness, RequestGenerator};
 use super::users::GUEST;
 use crate::checkers::Checked;
 use crate::checkers::Violation;
 use crate::events::Event;
-use crate::history::{Call, CallOutcome, Ended};
-use crate::network::{LinkId, Part, Party, Side};
-use crate::plan::{self, Plan};
+use crate::history::{CallOutcome, ClientCall, Ended};
+use crate::network::{Delivery, LinkId, Party, Side};
+use crate::plan::{self, RunPlan};
 
 /// One client.
 pub(crate) struct SimClient {
@@ -32,11 +32,11 @@ pub(crate) struct SimClient {
     tick_at_us: u64,
     /// Calls that did not end, by tag: their place in the history.
     pub(crate) open: BTreeMap<u64, usize>,
-    pub(crate) asking: Asking,
+    pub(crate) generator: RequestGenerator,
 }
 
 impl SimClient {
-    pub(crate) fn new(plan: &Plan, client: usize) -> Self {
+    pub(crate) fn new(plan: &RunPlan, client: usize) -> Self {
         Self {
             core: new_core(plan, client, 0),
             generation: 0,
@@ -44,12 +44,12 @@ impl SimClient {
             connections: BTreeMap::new(),
             tick_at_us: u64::MAX,
             open: BTreeMap::new(),
-            asking: Asking::new(plan, client),
+            generator: RequestGenerator::new(plan, client),
         }
     }
 }
 
-fn new_core(plan: &Plan, client: usize, generation: u32) -> Core {
+fn new_core(plan: &RunPlan, client: usize, generation: u32) -> Core {
     let address = |node| plan::address(node, 0).parse::<SocketAddr>().expect("an address of the plan");
     let mut endpoints: Vec<SocketAddr> = (0..plan.nodes).map(address).collect();
     endpoints.rotate_left(client % plan.nodes);
@@ -132,7 +132,7 @@ impl World {
     }
 
     /// Something came for a client.
-    pub(crate) fn client_part(&mut self, client: usize, generation: u32, link: LinkId, part: Part) -> Checked {
+    pub(crate) fn client_part(&mut self, client: usize, generation: u32, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
         let place = &mut self.clients[client];
         if place.generation != generation {
@@ -140,13 +140,13 @@ impl World {
         }
         let Some(connection) = place.connections.get(&link).copied() else { return Ok(()) };
         match part {
-            Part::Open => {}
-            Part::Opened => place.core.connected(connection, now_us),
-            Part::Bytes(bytes) => {
+            Delivery::Open => {}
+            Delivery::Opened => place.core.connected(connection, now_us),
+            Delivery::Bytes(bytes) => {
                 place.core.receive(connection, &bytes, now_us);
                 self.room_again(link, Side::Acceptor)?;
             }
-            Part::End => {
+            Delivery::End => {
                 place.links.remove(&connection);
                 place.connections.remove(&link);
                 place.core.disconnected(connection, now_us);
@@ -213,7 +213,7 @@ impl World {
                     self.bounded.push((tag as usize, max_staleness_ms));
                 }
                 let (client_number, ended) = (client as u32, None);
-                let call = Call { client: client_number, invoked: now_us, operations, consistency, ended };
+                let call = ClientCall { client: client_number, invoked: now_us, operations, consistency, ended };
                 let calls = if tag & COMMAND == 0 { &mut self.history.calls } else { &mut self.commands.calls };
                 calls.push(call);
                 self.statistics.calls += 1;
@@ -249,7 +249,7 @@ impl World {
             match &outcome {
                 CallOutcome::Done { results, .. } => {
                     self.statistics.done += 1;
-                    place.asking.learn(&call.operations, results);
+                    place.generator.learn(&call.operations, results);
                 }
                 CallOutcome::Failed => self.statistics.failed += 1,
                 CallOutcome::Unknown => self.statistics.unknown += 1,

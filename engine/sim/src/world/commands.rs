@@ -9,8 +9,8 @@ use ringraft_net::wire::Operation;
 use super::World;
 use super::load::Freshness;
 use crate::checkers::Checked;
-use crate::history::Call;
-use crate::plan::Plan;
+use crate::history::ClientCall;
+use crate::plan::RunPlan;
 use crate::random::Random;
 
 /// Set in the tags of these calls.
@@ -26,13 +26,13 @@ const KEPT_MS: &str = "3600000";
 /// All of them.
 pub(crate) struct Commands {
     random: Random,
-    pub(crate) calls: Vec<Call>,
+    pub(crate) calls: Vec<ClientCall>,
     /// The last write with a name.
     named: Vec<Operation>,
 }
 
 impl Commands {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &RunPlan) -> Self {
         Self { random: Random::stream(plan.seed, "what commands do"), calls: Vec::new(), named: Vec::new() }
     }
 

@@ -13,11 +13,11 @@ use ringraft_raft::Role;
 
 use super::World;
 use crate::checkers::Checked;
-use crate::disk::Ending;
+use crate::disk::ProcessEnding;
 use crate::events::Event;
-use crate::nemesis::{self, Action, Cut, Target, Undo};
+use crate::nemesis::{self, Cut, FaultAction, FaultTarget, Undo};
 use crate::network::{Party, Side};
-use crate::node::{Lost, Process, SetTrap, State};
+use crate::node::{Lost, Process, SetTrap, SimNodeState};
 use crate::plan::Fault;
 
 /// What is planned for a leader that changes members happens within this.
@@ -26,7 +26,7 @@ const AMBUSH_US: u64 = 150_000;
 impl World {
     /// The nemesis draws its next fault, if it is still allowed to.
     pub(crate) fn nemesis(&mut self) -> Checked {
-        if self.weather.over || self.now_us() >= self.plan.faults_until_us {
+        if self.active_faults.over || self.now_us() >= self.plan.faults_until_us {
             return Ok(());
         }
         let random = &mut self.streams.nemesis;
@@ -43,27 +43,27 @@ impl World {
     pub(crate) fn ambush(&mut self, node: usize) {
         let per_million = self.plan.members.as_ref().map_or(0, |members| members.ambush_per_million);
         let random = &mut self.streams.nemesis;
-        if self.weather.over || self.events.now_us() >= self.plan.faults_until_us || !random.chance(per_million) {
+        if self.active_faults.over || self.events.now_us() >= self.plan.faults_until_us || !random.chance(per_million) {
             return;
         }
-        let action = nemesis::draw_inside_change(Target::Node(node), &self.plan, random);
+        let action = nemesis::draw_inside_change(FaultTarget::Node(node), &self.plan, random);
         let delay_us = random.magnitude(100, AMBUSH_US);
         *self.statistics.faults.entry(Fault::InsideChange).or_default() += 1;
         self.events.after(delay_us, Event::Act(action));
     }
 
     /// The node an action is meant for.
-    pub(crate) fn aim(&mut self, target: Target) -> usize {
+    pub(crate) fn aim(&mut self, target: FaultTarget) -> usize {
         let leads = |world: &Self, node: usize, group: u32| {
             let mut views = world.nodes[node].process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
             views.any(|view| view.group == group && view.role == Role::Leader)
         };
         let any = self.streams.nemesis.below(self.plan.nodes as u64) as usize;
         let (group, leader) = match target {
-            Target::Node(node) => return node,
-            Target::Changing => return self.whom_a_change_needs().unwrap_or(any),
-            Target::Leader(group) => (group, true),
-            Target::Follower(group) => (group, false),
+            FaultTarget::Node(node) => return node,
+            FaultTarget::Changing => return self.whom_a_change_needs().unwrap_or(any),
+            FaultTarget::Leader(group) => (group, true),
+            FaultTarget::Follower(group) => (group, false),
         };
         let order = (0..self.plan.nodes).map(|step| (any + step) % self.plan.nodes);
         let up: Vec<usize> = order.filter(|node| self.nodes[*node].process.is_some()).collect();
@@ -93,68 +93,68 @@ impl World {
     }
 
     /// Does one action.
-    pub(crate) fn act(&mut self, action: Action) -> Checked {
+    pub(crate) fn act(&mut self, action: FaultAction) -> Checked {
         self.note(format_args!("fault: {action:?}"));
         self.trace.event(self.events.now_us(), 8, 0, 0);
         match action {
-            Action::Crash { target, ending, down_us } => {
+            FaultAction::Crash { target, ending, down_us } => {
                 let node = self.aim(target);
                 self.crash(node, ending, down_us)
             }
-            Action::CrashAll { ending, down_us } => {
+            FaultAction::CrashAll { ending, down_us } => {
                 for node in 0..self.plan.nodes {
                     let later_us = self.streams.nemesis.below(down_us + 1);
                     self.crash(node, ending, down_us + later_us)?;
                 }
                 Ok(())
             }
-            Action::Trap { target, trap, ending, down_us } => {
+            FaultAction::Trap { target, trap, ending, down_us } => {
                 let node = self.aim(target);
                 self.nodes[node].trap = Some(SetTrap { trap, ending, down_us, tripped: false });
                 Ok(())
             }
-            Action::Pause { target, for_us } => {
+            FaultAction::Pause { target, for_us } => {
                 let node = self.aim(target);
                 self.pause(node, for_us);
                 Ok(())
             }
-            Action::Stop { target, down_us } => {
+            FaultAction::Stop { target, down_us } => {
                 let node = self.aim(target);
                 self.stop_gracefully(node, down_us);
                 Ok(())
             }
-            Action::Rolling { ending, gap_us } => {
+            FaultAction::Rolling { ending, gap_us } => {
                 for node in 0..self.plan.nodes {
                     let at_us = self.now_us() + gap_us * node as u64 * 2;
-                    let crash = Action::Crash { target: Target::Node(node), ending, down_us: gap_us };
+                    let crash = FaultAction::Crash { target: FaultTarget::Node(node), ending, down_us: gap_us };
                     self.events.at(at_us, Event::Act(crash));
                 }
                 Ok(())
             }
-            Action::Overload { for_us } => {
-                self.weather.overload = true;
+            FaultAction::Overload { for_us } => {
+                self.active_faults.overload = true;
                 self.undo_after(for_us, Undo::Overload);
                 Ok(())
             }
-            Action::RestartClient { client } => self.restart_client(client),
-            Action::Transfer { group, to } => {
+            FaultAction::RestartClient { client } => self.restart_client(client),
+            FaultAction::Transfer { group, to } => {
                 self.ask_for_transfer(group, to);
                 Ok(())
             }
-            Action::Mislead { for_us } => {
+            FaultAction::Mislead { for_us } => {
                 self.mislead(for_us);
                 Ok(())
             }
-            Action::LeadAll { node } => {
+            FaultAction::LeadAll { node } => {
                 (1..self.plan.groups).for_each(|group| self.ask_for_transfer(group, node as u64 + 1));
                 Ok(())
             }
-            Action::Change(wish) => {
-                self.operator.wish(wish);
+            FaultAction::Change(task) => {
+                self.operator.task(task);
                 Ok(())
             }
-            Action::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us),
-            Action::LoseTail { node, down_us } => self.lose_tail(node, down_us),
+            FaultAction::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us),
+            FaultAction::LoseTail { node, down_us } => self.lose_tail(node, down_us),
             _ if is_of_network(action) => {
                 self.act_on_network(action);
                 Ok(())
@@ -165,14 +165,14 @@ impl World {
 
     /// An operator connects to the group's leader, asks it to hand over, and does not wait for the answer.
     fn ask_for_transfer(&mut self, group: u32, to: u64) {
-        let node = self.aim(Target::Leader(group));
+        let node = self.aim(FaultTarget::Leader(group));
         let shard = slots::shard_of_group(group, self.plan.shards).into();
         let (mut bytes, mut received) = (Vec::new(), ReceiveBuffer::new());
         AdminRequest::Transfer { group, to }.append_frame(&mut bytes, 1);
         received.extend(&bytes);
         let place = &mut self.nodes[node];
         let incarnation = place.incarnation;
-        if place.state != State::Running {
+        if place.state != SimNodeState::Running {
             return;
         }
         let Some(host) = place.host(incarnation, shard) else { return };
@@ -186,24 +186,24 @@ impl World {
 
     /// What the node leads it hands over first: changes of members wait for leaders that do not know of them.
     fn mislead(&mut self, for_us: u64) {
-        if self.weather.over {
+        if self.active_faults.over {
             return;
         }
-        let (teller, node) = (self.aim(Target::Leader(0)), self.aim(Target::Follower(0)));
+        let (teller, node) = (self.aim(FaultTarget::Leader(0)), self.aim(FaultTarget::Follower(0)));
         for group in 1..self.plan.groups {
-            if self.aim(Target::Leader(group)) != node {
+            if self.aim(FaultTarget::Leader(group)) != node {
                 continue;
             }
             self.ask_for_transfer(group, 0);
         }
-        self.act_on_network(Action::Cut { cut: Cut::OneWay(teller, node), for_us });
+        self.act_on_network(FaultAction::Cut { cut: Cut::OneWay(teller, node), for_us });
         for tenths in [4, 6, 8, 9] {
-            self.events.after(for_us * tenths / 10, Event::Act(Action::LeadAll { node }));
+            self.events.after(for_us * tenths / 10, Event::Act(FaultAction::LeadAll { node }));
         }
     }
 
-    fn crash(&mut self, node: usize, ending: Ending, down_us: u64) -> Checked {
-        if self.weather.over || self.nodes[node].state == State::Down {
+    fn crash(&mut self, node: usize, ending: ProcessEnding, down_us: u64) -> Checked {
+        if self.active_faults.over || self.nodes[node].state == SimNodeState::Down {
             return Ok(());
         }
         self.statistics.crashes += 1;
@@ -212,43 +212,43 @@ impl World {
     }
 
     fn undo_after(&mut self, for_us: u64, undo: Undo) {
-        let epoch = self.weather.epoch;
+        let epoch = self.active_faults.epoch;
         self.events.after(for_us, Event::Undo { undo, epoch });
     }
 
-    fn act_on_network(&mut self, action: Action) {
+    fn act_on_network(&mut self, action: FaultAction) {
         let now_us = self.now_us();
         match action {
-            Action::Cut { cut, for_us } => {
+            FaultAction::Cut { cut, for_us } => {
                 let number = self.cut(cut);
                 self.undo_after(for_us, Undo::Cut(number));
             }
-            Action::Flap { target, period_us, times } => {
+            FaultAction::Flap { target, period_us, times } => {
                 let node = self.aim(target);
                 self.flap(node, period_us, times);
             }
-            Action::Slow { target, slow_us, for_us } => {
+            FaultAction::Slow { target, slow_us, for_us } => {
                 let node = self.aim(target);
                 for other in 0..self.plan.nodes {
                     self.network.slow(node, other, slow_us, now_us + for_us);
                     self.network.slow(other, node, slow_us, now_us + for_us);
                 }
             }
-            Action::SlowEverything { slow_us, for_us } => {
+            FaultAction::SlowEverything { slow_us, for_us } => {
                 let hosts = self.plan.nodes + self.clients.len();
                 for pair in 0..hosts * hosts {
                     self.network.slow(pair / hosts, pair % hosts, slow_us, now_us + for_us);
                 }
             }
-            Action::LateAnswers { group, for_us } => {
-                let leader = self.aim(Target::Leader(group));
+            FaultAction::LateAnswers { group, for_us } => {
+                let leader = self.aim(FaultTarget::Leader(group));
                 for other in (0..self.plan.nodes).filter(|other| *other != leader) {
                     self.network.congest(other, leader, now_us, now_us + for_us);
                 }
-                let cut = Action::Cut { cut: Cut::Mute(Target::Node(leader)), for_us: 2 * for_us };
+                let cut = FaultAction::Cut { cut: Cut::Mute(FaultTarget::Node(leader)), for_us: 2 * for_us };
                 self.events.after(for_us, Event::Act(cut));
             }
-            Action::Sever { target } => {
+            FaultAction::Sever { target } => {
                 let node = self.aim(target);
                 let mine = |party| matches!(party, Party::Shard { node: of, .. } if of == node);
                 for (link, side) in self.network.links_of(mine) {
@@ -258,12 +258,12 @@ impl World {
                     }
                 }
             }
-            Action::CorruptBytes { per_million, for_us } => {
-                self.weather.corrupt_per_million = per_million;
+            FaultAction::CorruptBytes { per_million, for_us } => {
+                self.active_faults.corrupt_per_million = per_million;
                 self.undo_after(for_us, Undo::CorruptBytes);
             }
-            Action::Datagrams { hazard, for_us } => {
-                self.weather.hazard = Some(hazard);
+            FaultAction::Datagrams { hazard, for_us } => {
+                self.active_faults.hazard = Some(hazard);
                 self.undo_after(for_us, Undo::Datagrams);
             }
             _ => {}
@@ -325,9 +325,9 @@ impl World {
         for (from, to) in &ways {
             self.network.block(*from, *to, true);
         }
-        let number = self.weather.next_cut;
-        self.weather.next_cut += 1;
-        self.weather.cuts.insert(number, ways);
+        let number = self.active_faults.next_cut;
+        self.active_faults.next_cut += 1;
+        self.active_faults.cuts.insert(number, ways);
         number
     }
 
@@ -339,50 +339,50 @@ impl World {
         if times == 0 {
             return;
         }
-        let number = self.cut(Cut::Isolate(Target::Node(node)));
+        let number = self.cut(Cut::Isolate(FaultTarget::Node(node)));
         self.undo_after(period_us, Undo::Cut(number));
         self.undo_after(2 * period_us, Undo::Flap { node, period_us, times: times - 1 });
     }
 
-    fn act_on_disk(&mut self, action: Action) -> Checked {
+    fn act_on_disk(&mut self, action: FaultAction) -> Checked {
         let now_us = self.now_us();
         match action {
-            Action::Stall { target, for_us } => {
+            FaultAction::Stall { target, for_us } => {
                 let node = self.aim(target);
                 let trouble = &mut self.nodes[node].trouble;
                 trouble.stalled_until_us = trouble.stalled_until_us.max(now_us + for_us);
             }
-            Action::SlowDisk { target, slow_us, for_us } => {
+            FaultAction::SlowDisk { target, slow_us, for_us } => {
                 let node = self.aim(target);
                 self.nodes[node].trouble.slow_us = slow_us;
                 self.undo_after(for_us, Undo::SlowDisk(node));
             }
-            Action::WriteErrors { target, count } => {
+            FaultAction::WriteErrors { target, count } => {
                 let node = self.aim(target);
                 let trouble = &mut self.nodes[node].trouble;
                 trouble.failing_writes = trouble.failing_writes.max(count);
             }
-            Action::ReadErrors { target, count } => {
+            FaultAction::ReadErrors { target, count } => {
                 let node = self.aim(target);
                 let trouble = &mut self.nodes[node].trouble;
                 trouble.failing_reads = trouble.failing_reads.max(count);
             }
-            Action::CreateErrors { target, count } => {
+            FaultAction::CreateErrors { target, count } => {
                 let node = self.aim(target);
                 let trouble = &mut self.nodes[node].trouble;
                 trouble.failing_creates = trouble.failing_creates.max(count);
             }
-            Action::SnapshotErrors { target, count } => {
+            FaultAction::SnapshotErrors { target, count } => {
                 let node = self.aim(target);
                 let trouble = &mut self.nodes[node].trouble;
                 trouble.failing_snapshot_writes = trouble.failing_snapshot_writes.max(count);
             }
-            Action::Full { target, for_us } => {
+            FaultAction::Full { target, for_us } => {
                 let node = self.aim(target);
                 self.nodes[node].trouble.full = true;
                 self.undo_after(for_us, Undo::Full(node));
             }
-            Action::FullEverywhere { for_us } => {
+            FaultAction::FullEverywhere { for_us } => {
                 for node in 0..self.plan.nodes {
                     self.nodes[node].trouble.full = true;
                     self.undo_after(for_us, Undo::Full(node));
@@ -394,12 +394,12 @@ impl World {
     }
 
     /// A fault that a node does not come back from; only as long as a majority is left.
-    fn lose_for_good(&mut self, action: Action) -> Checked {
+    fn lose_for_good(&mut self, action: FaultAction) -> Checked {
         let (target, lost) = match action {
-            Action::StallForEver { target } => (target, Lost::Stalled),
-            Action::DeadDisk { target } => (target, Lost::DeadDisk),
-            Action::Damage { target, .. } => (target, Lost::Damaged),
-            Action::Wipe { target } => (target, Lost::Wiped),
+            FaultAction::StallForEver { target } => (target, Lost::Stalled),
+            FaultAction::DeadDisk { target } => (target, Lost::DeadDisk),
+            FaultAction::Damage { target, .. } => (target, Lost::Damaged),
+            FaultAction::Wipe { target } => (target, Lost::Wiped),
             _ => return Ok(()),
         };
         let node = self.aim(target);
@@ -410,13 +410,13 @@ impl World {
         }
         let place = &mut self.nodes[node];
         match action {
-            Action::StallForEver { .. } => place.trouble.stalled_until_us = u64::MAX,
-            Action::DeadDisk { .. } => {
+            FaultAction::StallForEver { .. } => place.trouble.stalled_until_us = u64::MAX,
+            FaultAction::DeadDisk { .. } => {
                 place.trouble.failing_writes = u32::MAX;
                 place.trouble.failing_reads = u32::MAX;
                 place.trouble.failing_snapshot_writes = u32::MAX;
             }
-            Action::Damage { damage, .. } => {
+            FaultAction::Damage { damage, .. } => {
                 let shard = self.streams.crash.below(u64::from(self.plan.shards)) as usize;
                 let Some(where_) = place.media[shard].damage(damage, &mut self.streams.crash) else { return Ok(()) };
                 self.statistics.damages += 1;
@@ -425,7 +425,7 @@ impl World {
             _ => {
                 place.lost = Some(lost);
                 place.media.iter_mut().for_each(crate::disk::Medium::wipe);
-                self.end_process(node, Ending::PowerLost, Some(100_000))?;
+                self.end_process(node, ProcessEnding::PowerLost, Some(100_000))?;
                 self.checkers.wiped(node);
                 self.found_again(node);
                 return Ok(());
@@ -437,20 +437,20 @@ impl World {
 
     /// A fault ends, unless everything was healed meanwhile.
     pub(crate) fn undo(&mut self, undo: Undo, epoch: u32) -> Checked {
-        if epoch != self.weather.epoch {
+        if epoch != self.active_faults.epoch {
             return Ok(());
         }
         match undo {
             Undo::Cut(number) => {
-                for (from, to) in self.weather.cuts.remove(&number).unwrap_or_default() {
+                for (from, to) in self.active_faults.cuts.remove(&number).unwrap_or_default() {
                     self.network.block(from, to, false);
                 }
             }
-            Undo::CorruptBytes => self.weather.corrupt_per_million = 0,
-            Undo::Datagrams => self.weather.hazard = None,
+            Undo::CorruptBytes => self.active_faults.corrupt_per_million = 0,
+            Undo::Datagrams => self.active_faults.hazard = None,
             Undo::SlowDisk(node) => self.nodes[node].trouble.slow_us = 0,
             Undo::Full(node) => self.nodes[node].trouble.full = false,
-            Undo::Overload => self.weather.overload = false,
+            Undo::Overload => self.active_faults.overload = false,
             Undo::Flap { node, period_us, times } => self.flap(node, period_us, times),
         }
         Ok(())
@@ -459,12 +459,12 @@ impl World {
     /// No more faults: what can recover recovers; what is lost stays lost.
     pub(crate) fn heal(&mut self) -> Checked {
         self.note(format_args!("all faults end"));
-        self.weather.epoch += 1;
-        self.weather.over = true;
-        self.weather.corrupt_per_million = 0;
-        self.weather.hazard = None;
-        self.weather.overload = false;
-        self.weather.cuts.clear();
+        self.active_faults.epoch += 1;
+        self.active_faults.over = true;
+        self.active_faults.corrupt_per_million = 0;
+        self.active_faults.hazard = None;
+        self.active_faults.overload = false;
+        self.active_faults.cuts.clear();
         self.network.heal();
         let now_us = self.now_us();
         for node in 0..self.plan.nodes {
@@ -483,26 +483,26 @@ impl World {
             }
             let incarnation = place.incarnation;
             match place.state {
-                State::Down if place.may_start() => self.start_after(node, 100_000),
-                State::Down => {}
-                State::Paused => self.resume(node, incarnation)?,
-                State::Opening | State::Running => {}
+                SimNodeState::Down if place.may_start() => self.start_after(node, 100_000),
+                SimNodeState::Down => {}
+                SimNodeState::Paused => self.resume(node, incarnation)?,
+                SimNodeState::Opening | SimNodeState::Running => {}
             }
         }
         Ok(())
     }
 }
 
-fn is_of_network(action: Action) -> bool {
+fn is_of_network(action: FaultAction) -> bool {
     matches!(
         action,
-        Action::Cut { .. }
-            | Action::Flap { .. }
-            | Action::Slow { .. }
-            | Action::SlowEverything { .. }
-            | Action::LateAnswers { .. }
-            | Action::Sever { .. }
-            | Action::CorruptBytes { .. }
-            | Action::Datagrams { .. }
+        FaultAction::Cut { .. }
+            | FaultAction::Flap { .. }
+            | FaultAction::Slow { .. }
+            | FaultAction::SlowEverything { .. }
+            | FaultAction::LateAnswers { .. }
+            | FaultAction::Sever { .. }
+            | FaultAction::CorruptBytes { .. }
+            | FaultAction::Datagrams { .. }
     )
 }

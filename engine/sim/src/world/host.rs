@@ -10,11 +10,11 @@ use ringraft_engine::shard::life::End;
 
 use super::World;
 use crate::checkers::{Checked, Violation};
-use crate::disk::{Ending, OperationKind, Verdict};
+use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::Party;
-use crate::node::{Lost, Process, SetTrap, State};
+use crate::node::{Lost, Process, SetTrap, SimNodeState};
 
 /// A slice of work ended: the next turn comes after the reactor was polled.
 const NEXT_SLICE_US: u64 = 20;
@@ -25,7 +25,7 @@ impl World {
     /// There is work for a shard's turn task.
     pub(crate) fn raise(&mut self, node: usize, shard: usize) {
         let place = &mut self.nodes[node];
-        let (incarnation, paused) = (place.incarnation, place.state == State::Paused);
+        let (incarnation, paused) = (place.incarnation, place.state == SimNodeState::Paused);
         let Some(host) = place.host(incarnation, shard) else { return };
         if host.turn_scheduled || paused {
             return;
@@ -51,7 +51,7 @@ impl World {
     pub(crate) fn tick(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let now = self.clocks(node);
         let place = &mut self.nodes[node];
-        let (paused, tick_us) = (place.state == State::Paused, place.tick_us);
+        let (paused, tick_us) = (place.state == SimNodeState::Paused, place.tick_us);
         let Some(host) = place.host(incarnation, shard) else { return Ok(()) };
         if paused {
             host.tick_missed = true; // resuming ticks once
@@ -73,7 +73,7 @@ impl World {
     }
 
     pub(crate) fn turn(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
-        let paused = self.nodes[node].state == State::Paused;
+        let paused = self.nodes[node].state == SimNodeState::Paused;
         if !paused {
             self.look_at_clients(node, shard)?;
         }
@@ -186,7 +186,7 @@ impl World {
         let Some(completion) = place.media[shard].finish(operation, verdict, &mut self.streams.disk) else {
             return Ok(());
         };
-        if verdict == Verdict::Failed {
+        if verdict == DiskVerdict::Failed {
             place.may_fail |= !kind.is_of_snapshot(); // such an error fails a snapshot, it is no reason to stop
             self.note(format_args!("n{} shard {shard}: a disk {kind:?} fails", node + 1));
         }
@@ -208,23 +208,23 @@ impl World {
     }
 
     /// How an operation ends by the present trouble of the disk.
-    fn verdict(&mut self, node: usize, kind: OperationKind) -> Verdict {
+    fn verdict(&mut self, node: usize, kind: OperationKind) -> DiskVerdict {
         let trouble = &mut self.nodes[node].trouble;
         let failing = match kind {
             OperationKind::Write => &mut trouble.failing_writes,
             OperationKind::Read | OperationKind::SnapshotRead => &mut trouble.failing_reads,
-            OperationKind::Create | OperationKind::SnapshotWrite if trouble.full => return Verdict::NoSpace,
+            OperationKind::Create | OperationKind::SnapshotWrite if trouble.full => return DiskVerdict::NoSpace,
             OperationKind::Create => &mut trouble.failing_creates,
             OperationKind::SnapshotWrite | OperationKind::SnapshotChange => &mut trouble.failing_snapshot_writes,
         };
         if *failing == 0 {
-            return Verdict::Sound;
+            return DiskVerdict::Sound;
         }
         if *failing != u32::MAX {
             *failing -= 1;
         }
         self.statistics.disk_errors += 1;
-        Verdict::Failed
+        DiskVerdict::Failed
     }
 
     /// A shard says that the node must stop.
@@ -292,11 +292,11 @@ impl World {
             }
             _ => {}
         }
-        self.end_process(node, Ending::Killed, restart_us)
+        self.end_process(node, ProcessEnding::Killed, restart_us)
     }
 
     /// The process is gone: disks keep what they keep, connections end or fall silent. `down_us`: it is started again.
-    pub(crate) fn end_process(&mut self, node: usize, ending: Ending, down_us: Option<u64>) -> Checked {
+    pub(crate) fn end_process(&mut self, node: usize, ending: ProcessEnding, down_us: Option<u64>) -> Checked {
         self.count_reads(node);
         let place = &mut self.nodes[node];
         for shard in place.process.iter().flat_map(Process::shards) {
@@ -309,20 +309,20 @@ impl World {
             }
         }
         place.process = None;
-        place.state = State::Down;
+        place.state = SimNodeState::Down;
         place.deferred.clear();
         place.trap = None;
         place.may_fail = false;
-        place.powered = ending != Ending::PowerLost;
+        place.powered = ending != ProcessEnding::PowerLost;
         let now_us = self.now_us();
-        if ending == Ending::PowerLost {
+        if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;
         }
         let mine = self.network.links_of(|party| is_of_node(party, node));
         for (link, side) in mine {
             let due = match ending {
-                Ending::PowerLost => self.network.fall_silent(link, side, now_us),
-                Ending::Killed => self.network.leave(link, side, now_us),
+                ProcessEnding::PowerLost => self.network.fall_silent(link, side, now_us),
+                ProcessEnding::Killed => self.network.leave(link, side, now_us),
             };
             self.due(due);
         }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use ringraft_engine::shard::introductions::Introductions;
 
 use super::World;
-use crate::disk::Ending;
+use crate::disk::ProcessEnding;
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::node::SetTrap;
@@ -88,7 +88,7 @@ impl World {
         for node in 0..self.plan.founders {
             if self.streams.crash.chance(100_000) {
                 let down_us = self.streams.crash.magnitude(1_000, 1_000_000);
-                let (trap, ending) = (Trap::Opening, Ending::Killed);
+                let (trap, ending) = (Trap::Opening, ProcessEnding::Killed);
                 self.nodes[node].trap = Some(SetTrap { trap, ending, down_us, tripped: false });
             }
         }

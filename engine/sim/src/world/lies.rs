@@ -7,11 +7,11 @@
 
 use super::World;
 use crate::checkers::Checked;
-use crate::checkers::Seen;
-use crate::disk::Ending;
+use crate::checkers::ShardFindings;
+use crate::disk::ProcessEnding;
 use crate::events::Event;
-use crate::nemesis::{Action, Cut, Target, Trap};
-use crate::node::{SetTrap, State};
+use crate::nemesis::{Cut, FaultAction, FaultTarget, Trap};
+use crate::node::{SetTrap, SimNodeState};
 use crate::plan::Fault;
 
 /// A node that was killed with its vote is away for so long: nobody stands in that term any more when it is back.
@@ -31,30 +31,30 @@ impl World {
 
     /// Some disks stand still, so that the others commit without them while their leader goes on; then the target loses the
     /// end of its log.
-    pub(crate) fn lie(&mut self, target: Target, aside_us: u64, down_us: u64) -> Checked {
+    pub(crate) fn lie(&mut self, target: FaultTarget, aside_us: u64, down_us: u64) -> Checked {
         let node = self.aim(target);
         if aside_us == 0 {
             return self.lose_tail(node, down_us);
         }
-        let leader = self.aim(Target::Leader(0));
+        let leader = self.aim(FaultTarget::Leader(0));
         let others = (0..self.plan.nodes).filter(|other| *other != node && *other != leader);
         let aside: Vec<usize> = others.take((self.plan.nodes - 1) / 2).collect();
         for other in aside {
-            self.act(Action::Stall { target: Target::Node(other), for_us: aside_us + STILL_US })?;
+            self.act(FaultAction::Stall { target: FaultTarget::Node(other), for_us: aside_us + STILL_US })?;
         }
         let delay_us = self.streams.nemesis.below(aside_us);
-        self.events.after(delay_us, Event::Act(Action::LoseTail { node, down_us }));
+        self.events.after(delay_us, Event::Act(FaultAction::LoseTail { node, down_us }));
         Ok(())
     }
 
     /// The power of a node fails, and one of its disks had not kept what it called flushed.
     pub(crate) fn lose_tail(&mut self, node: usize, down_us: u64) -> Checked {
         let place = &self.nodes[node];
-        let is_sound = place.state == State::Running && place.lost.is_none();
-        if self.weather.over || !is_sound || self.losers_beside(node) + 1 > (self.plan.nodes - 1) / 2 {
+        let is_sound = place.state == SimNodeState::Running && place.lost.is_none();
+        if self.active_faults.over || !is_sound || self.losers_beside(node) + 1 > (self.plan.nodes - 1) / 2 {
             return Ok(());
         }
-        self.end_process(node, Ending::PowerLost, Some(down_us))?;
+        self.end_process(node, ProcessEnding::PowerLost, Some(down_us))?;
         let random = &mut self.streams.crash;
         let shard = random.below(u64::from(self.plan.shards)) as usize;
         let batches = self.nodes[node].media[shard].lose_tail(random);
@@ -67,14 +67,15 @@ impl World {
     }
 
     /// What follows from what the checkers saw of losses.
-    pub(crate) fn follow_losses(&mut self, node: usize, seen: &Seen) {
+    pub(crate) fn follow_losses(&mut self, node: usize, seen: &ShardFindings) {
         if seen.unaware_vote {
             self.note(format_args!("n{} votes and does not know what it lost", node + 1));
-            let set = SetTrap { trap: Trap::BeforeSend, ending: Ending::Killed, down_us: AWAY_US, tripped: false };
+            let set =
+                SetTrap { trap: Trap::BeforeSend, ending: ProcessEnding::Killed, down_us: AWAY_US, tripped: false };
             self.nodes[node].trap = Some(set);
         }
         self.statistics.losses_told += u64::from(seen.aware.is_some());
-        let may_lie = self.plan.weight(Fault::LyingDisk) > 0 && !self.weather.over;
+        let may_lie = self.plan.weight(Fault::LyingDisk) > 0 && !self.active_faults.over;
         if !may_lie || self.now_us() >= self.plan.faults_until_us {
             return;
         }
@@ -82,20 +83,21 @@ impl World {
         if let Some(Some(leader)) = seen.aware
             && random.chance(AMBUSH_PER_MILLION)
         {
-            let cut = Cut::Isolate(Target::Node(leader.0 as usize - 1));
+            let cut = Cut::Isolate(FaultTarget::Node(leader.0 as usize - 1));
             let for_us = random.magnitude(1_000_000, 5_000_000);
             let down_us = random.magnitude(1_000, 50_000);
-            self.events.after(0, Event::Act(Action::Cut { cut, for_us })); // before it sends again what was lost
+            self.events.after(0, Event::Act(FaultAction::Cut { cut, for_us })); // before it sends again what was lost
             let now_us = self.events.now_us();
             for other in (0..self.plan.nodes).filter(|other| self.nodes[*other].trouble.stalled_until_us > now_us) {
-                let crash = Action::Crash { target: Target::Node(other), ending: Ending::PowerLost, down_us };
+                let crash =
+                    FaultAction::Crash { target: FaultTarget::Node(other), ending: ProcessEnding::PowerLost, down_us };
                 self.events.after(0, Event::Act(crash));
             }
         }
         if seen.replaced {
             // When that was acknowledged, and before much else is: then the old entries are there again.
             let (delay_us, down_us) = (random.magnitude(2_000, 50_000), random.magnitude(1_000, 50_000));
-            self.events.after(delay_us, Event::Act(Action::LoseTail { node, down_us }));
+            self.events.after(delay_us, Event::Act(FaultAction::LoseTail { node, down_us }));
         }
     }
 }

@@ -11,7 +11,7 @@ use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use super::World;
 use crate::checkers::Checked;
 use crate::events::Event;
-use crate::plan::{Load, Plan};
+use crate::plan::{ClientLoad, RunPlan};
 use crate::random::Random;
 
 /// Keys that share a tag.
@@ -34,7 +34,7 @@ impl Freshness {
 }
 
 /// The part of a client that thinks of requests.
-pub(crate) struct Asking {
+pub(crate) struct RequestGenerator {
     random: Random,
     /// Draws the kinds of reads.
     kinds: Random,
@@ -43,19 +43,19 @@ pub(crate) struct Asking {
     known: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 }
 
-impl Asking {
-    pub(crate) fn new(plan: &Plan, client: usize) -> Self {
+impl RequestGenerator {
+    pub(crate) fn new(plan: &RunPlan, client: usize) -> Self {
         let random = Random::stream(plan.seed, &format!("client {client}"));
         let kinds = Random::stream(plan.seed, &format!("kinds of reads of client {client}"));
         Self { random, kinds, client, written: 0, known: BTreeMap::new() }
     }
 
-    fn key(&mut self, load: &Load) -> Vec<u8> {
+    fn key(&mut self, load: &ClientLoad) -> Vec<u8> {
         let tag = self.tag(load);
         self.key_of(tag)
     }
 
-    fn tag(&mut self, load: &Load) -> u64 {
+    fn tag(&mut self, load: &ClientLoad) -> u64 {
         if self.random.chance(load.hot_per_million) {
             self.random.below(load.hot_tags)
         } else {
@@ -67,7 +67,7 @@ impl Asking {
         key(tag, self.random.below(KEYS_PER_TAG))
     }
 
-    fn value(&mut self, load: &Load) -> Vec<u8> {
+    fn value(&mut self, load: &ClientLoad) -> Vec<u8> {
         self.written += 1;
         let mut value = format!("{}.{}.", self.client, self.written).into_bytes();
         let length = self.random.magnitude(8, load.value_bytes_max.max(8)) as usize;
@@ -77,17 +77,17 @@ impl Asking {
         value
     }
 
-    fn put(&mut self, load: &Load, key: Vec<u8>) -> Operation {
+    fn put(&mut self, load: &ClientLoad, key: Vec<u8>) -> Operation {
         Operation::Put { key, value: self.value(load) }
     }
 
-    fn compare_and_set(&mut self, load: &Load, key: Vec<u8>) -> Operation {
+    fn compare_and_set(&mut self, load: &ClientLoad, key: Vec<u8>) -> Operation {
         let expected = self.known.get(&key).cloned().flatten();
         Operation::CompareAndSet { key, expected, value: self.value(load) }
     }
 
     /// How fresh the next request must be, with the bound of a stale read in milliseconds.
-    fn freshness(&mut self, load: &Load, stale: bool) -> Freshness {
+    fn freshness(&mut self, load: &ClientLoad, stale: bool) -> Freshness {
         const FRESH: [Consistency; 3] = [Consistency::Linearizable, Consistency::Lease, Consistency::Follower];
         if stale {
             return Freshness { consistency: Consistency::Stale, max_staleness_ms: *self.kinds.pick(&load.bounds_ms) };
@@ -96,7 +96,7 @@ impl Asking {
     }
 
     /// The next request.
-    fn next(&mut self, load: &Load) -> (Vec<Operation>, Freshness) {
+    fn next(&mut self, load: &ClientLoad) -> (Vec<Operation>, Freshness) {
         let what = self.random.weighted(&load.mix).unwrap_or(0);
         let freshness = self.freshness(load, what == 1);
         let operations = match what {
@@ -120,7 +120,7 @@ impl Asking {
     }
 
     /// Several operations of one tag, all or nothing.
-    fn several(&mut self, load: &Load) -> Vec<Operation> {
+    fn several(&mut self, load: &ClientLoad) -> Vec<Operation> {
         let tag = self.tag(load);
         let count = self.random.between(2, 4);
         let mut operations = Vec::new();
@@ -165,7 +165,7 @@ fn key(tag: u64, number: u64) -> Vec<u8> {
 }
 
 /// Every key the load may touch.
-pub(crate) fn all_keys(load: &Load) -> impl Iterator<Item = (u64, Vec<Vec<u8>>)> {
+pub(crate) fn all_keys(load: &ClientLoad) -> impl Iterator<Item = (u64, Vec<Vec<u8>>)> {
     let tags = load.hot_tags + load.cold_tags;
     (0..tags).map(|tag| (tag, (0..KEYS_PER_TAG).map(|number| key(tag, number)).collect()))
 }
@@ -173,18 +173,18 @@ pub(crate) fn all_keys(load: &Load) -> impl Iterator<Item = (u64, Vec<Vec<u8>>)>
 impl World {
     /// A client thinks of something to ask, and of when it will again.
     pub(crate) fn client_ask(&mut self, client: usize, generation: u32) -> Checked {
-        if self.clients[client].generation != generation || !self.asking {
+        if self.clients[client].generation != generation || !self.clients_active {
             return Ok(());
         }
-        let factor = if self.weather.overload { OVERLOAD } else { 1 };
+        let factor = if self.active_faults.overload { OVERLOAD } else { 1 };
         let load = &self.plan.load;
-        let pause_us = 1 + self.clients[client].asking.random.waiting_us(load.pause_us / factor);
+        let pause_us = 1 + self.clients[client].generator.random.waiting_us(load.pause_us / factor);
         let outstanding_max = load.outstanding_max * factor as usize;
         self.events.after(pause_us, Event::ClientAsk { client, generation });
         if self.clients[client].open.len() >= outstanding_max {
             return Ok(());
         }
-        let (operations, freshness) = self.clients[client].asking.next(load);
+        let (operations, freshness) = self.clients[client].generator.next(load);
         self.submit(client, operations, freshness, None)?;
         self.client_command(client)
     }

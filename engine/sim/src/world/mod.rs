@@ -29,15 +29,15 @@ use std::sync::Arc;
 use self::client::SimClient;
 use self::commands::Commands;
 use self::operator::Operator;
-use self::users::Users;
+use self::users::AccessAdmin;
 use crate::checkers::{Checked, Checkers};
 use crate::disk::Medium;
-use crate::events::{Event, Events};
+use crate::events::{Event, EventQueue};
 use crate::history::History;
 use crate::nemesis::Hazard;
-use crate::network::{Arrival, Due, LinkId, Network, Part, Party, Side};
-use crate::node::{Deferred, Node, State};
-use crate::plan::Plan;
+use crate::network::{Arrival, Delivery, Due, LinkId, Network, Party, Side};
+use crate::node::{Deferred, SimNode, SimNodeState};
+use crate::plan::RunPlan;
 use crate::random::Random;
 use crate::statistics::Statistics;
 use crate::trace::{Trace, TraceMode};
@@ -55,7 +55,7 @@ pub(crate) struct Streams {
 
 /// Faults that are on at the moment and have no place of their own.
 #[derive(Default)]
-pub(crate) struct Weather {
+pub(crate) struct ActiveFaults {
     /// Bits flipped in so many of a million parts.
     pub(crate) corrupt_per_million: u32,
     pub(crate) hazard: Option<Hazard>,
@@ -71,11 +71,11 @@ pub(crate) struct Weather {
 
 /// One run.
 pub(crate) struct World {
-    pub(crate) plan: Plan,
-    pub(crate) events: Events,
+    pub(crate) plan: RunPlan,
+    pub(crate) events: EventQueue,
     pub(crate) trace: Trace,
     pub(crate) network: Network,
-    pub(crate) nodes: Vec<Node>,
+    pub(crate) nodes: Vec<SimNode>,
     pub(crate) clients: Vec<SimClient>,
     pub(crate) history: History,
     pub(crate) commands: Commands,
@@ -83,24 +83,24 @@ pub(crate) struct World {
     pub(crate) bounded: Vec<(usize, u32)>,
     pub(crate) checkers: Checkers,
     pub(crate) operator: Operator,
-    pub(crate) users: Users,
+    pub(crate) users: AccessAdmin,
     pub(crate) streams: Streams,
-    pub(crate) weather: Weather,
+    pub(crate) active_faults: ActiveFaults,
     pub(crate) statistics: Statistics,
     /// Clients ask for something new.
-    pub(crate) asking: bool,
+    pub(crate) clients_active: bool,
 }
 
 impl World {
     /// A world in which nothing has happened yet.
-    pub(crate) fn new(plan: Plan, mode: TraceMode) -> Self {
+    pub(crate) fn new(plan: RunPlan, mode: TraceMode) -> Self {
         let seed = plan.seed;
         let topology = Arc::new(plan.initial_topology());
         let nodes = (0..plan.nodes).map(|node| {
             let media = (0..usize::from(plan.shards)).map(|shard| Medium::new(plan.wal_of(node, shard)));
             let tick_us = plan.node_tick_us[node];
             let mut made =
-                Node::new(media.collect(), tick_us, plan.tick_us, node < plan.founders, Arc::clone(&topology));
+                SimNode::new(media.collect(), tick_us, plan.tick_us, node < plan.founders, Arc::clone(&topology));
             made.first_us = 1 + node as u64 * HOUR_US;
             made.newcomer = made.founder && plan.founders > 1;
             made
@@ -109,7 +109,7 @@ impl World {
         let clients: Vec<_> = (0..=plan.load.clients).map(|client| SimClient::new(&plan, client)).collect();
         let hosts = plan.nodes + clients.len();
         Self {
-            events: Events::default(),
+            events: EventQueue::default(),
             trace: Trace::new(mode),
             network: Network::new(hosts, plan.latency, Random::stream(seed, "network")),
             nodes: nodes.collect(),
@@ -119,16 +119,16 @@ impl World {
             bounded: Vec::new(),
             checkers: Checkers::new(&plan, &topology),
             operator: Operator::new(&plan),
-            users: Users::new(&plan),
+            users: AccessAdmin::new(&plan),
             streams: Streams {
                 disk: Random::stream(seed, "disk"),
                 host: Random::stream(seed, "host"),
                 nemesis: Random::stream(seed, "nemesis"),
                 crash: Random::stream(seed, "crash"),
             },
-            weather: Weather::default(),
+            active_faults: ActiveFaults::default(),
             statistics: Statistics::default(),
-            asking: true,
+            clients_active: true,
             plan,
         }
     }
@@ -238,9 +238,9 @@ impl World {
                 if sender_is_there {
                     let due = self.network.give_up(link, side, now_us);
                     self.due(due);
-                    self.deliver(link, side.other(), Part::End)
+                    self.deliver(link, side.other(), Delivery::End)
                 } else {
-                    self.deliver(link, side, Part::End)
+                    self.deliver(link, side, Delivery::End)
                 }
             }
             Arrival::Nothing => {
@@ -259,26 +259,26 @@ impl World {
     }
 
     /// Bytes of a part, perhaps with a bit flipped on the way.
-    fn corrupted(&mut self, part: Part) -> Part {
-        let per_million = self.weather.corrupt_per_million;
+    fn corrupted(&mut self, part: Delivery) -> Delivery {
+        let per_million = self.active_faults.corrupt_per_million;
         match part {
-            Part::Bytes(mut bytes) if per_million > 0 && self.streams.host.chance(per_million) => {
+            Delivery::Bytes(mut bytes) if per_million > 0 && self.streams.host.chance(per_million) => {
                 let bit = self.streams.host.below(bytes.len() as u64 * 8) as usize;
                 bytes[bit / 8] ^= 1 << (bit % 8);
                 self.statistics.corrupted_parts += 1;
-                Part::Bytes(bytes)
+                Delivery::Bytes(bytes)
             }
             part => part,
         }
     }
 
     /// A part of a stream reached its receiver.
-    pub(crate) fn deliver(&mut self, link: LinkId, side: Side, part: Part) -> Checked {
+    pub(crate) fn deliver(&mut self, link: LinkId, side: Side, part: Delivery) -> Checked {
         let Some(found) = self.network.link(link) else { return Ok(()) };
         match found.party(side) {
             Party::Client { client, generation } => self.client_part(client, generation, link, part),
-            Party::Shard { node, .. } if self.nodes[node].state == State::Paused => {
-                if let (Side::Acceptor, Part::Bytes(bytes)) = (side, &part) {
+            Party::Shard { node, .. } if self.nodes[node].state == SimNodeState::Paused => {
+                if let (Side::Acceptor, Delivery::Bytes(bytes)) = (side, &part) {
                     self.network.wait(link, side, bytes.len());
                 }
                 self.nodes[node].deferred.push(Deferred::Part(link, side, part));

@@ -27,11 +27,11 @@ use ringraft_raft::Role;
 use super::World;
 use crate::checkers::Checked;
 use crate::checkers::Violation;
-use crate::disk::{Ending, Medium};
+use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
-use crate::nemesis::{Action, Wish};
-use crate::node::{Lost, Process, State};
-use crate::plan::Plan;
+use crate::nemesis::{FaultAction, OperatorTask};
+use crate::node::{Lost, Process, SimNodeState};
+use crate::plan::RunPlan;
 use crate::random::Random;
 
 /// What he is doing, by places of nodes.
@@ -44,7 +44,7 @@ enum Job {
 
 /// A question to a node that waits for its answer.
 #[derive(Debug)]
-struct Question {
+struct PendingRequest {
     node: usize,
     incarnation: u32,
     connection: ConnectionId,
@@ -58,10 +58,10 @@ pub(crate) struct Operator {
     random: Random,
     /// Places of the nodes that are to stay.
     members: Vec<usize>,
-    wishes: VecDeque<Wish>,
-    next_wish_us: u64,
+    tasks: VecDeque<OperatorTask>,
+    next_task_us: u64,
     job: Option<Job>,
-    question: Option<Question>,
+    pending: Option<PendingRequest>,
     correlation: u32,
 }
 
@@ -75,38 +75,38 @@ const MISLED_PER_MILLION: u32 = 400_000;
 const STEP_US: u64 = 150_000;
 
 impl Operator {
-    pub(crate) fn new(plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &RunPlan) -> Self {
         Self {
             random: Random::stream(plan.seed, "operator"),
             members: (0..plan.founders).collect(),
-            wishes: VecDeque::new(),
-            next_wish_us: plan.faults_from_us,
+            tasks: VecDeque::new(),
+            next_task_us: plan.faults_from_us,
             job: None,
-            question: None,
+            pending: None,
             correlation: 0,
         }
     }
 
     /// A script wants something done.
-    pub(crate) fn wish(&mut self, wish: Wish) {
-        self.wishes.push_back(wish);
+    pub(crate) fn task(&mut self, task: OperatorTask) {
+        self.tasks.push_back(task);
     }
 
     /// Nothing is under way or wished for.
     pub(crate) fn is_idle(&self) -> bool {
-        self.job.is_none() && self.wishes.is_empty()
+        self.job.is_none() && self.tasks.is_empty()
     }
 
     /// Draws something to do, now and then.
-    fn think(&mut self, plan: &Plan, now_us: u64) {
+    fn think(&mut self, plan: &RunPlan, now_us: u64) {
         let Some(members) = &plan.members else { return };
-        if now_us < self.next_wish_us || members.jobs.iter().all(|weight| *weight == 0) {
+        if now_us < self.next_task_us || members.jobs.iter().all(|weight| *weight == 0) {
             return;
         }
-        self.next_wish_us = now_us + self.random.waiting_us(members.pause_us);
-        let all = [Wish::Add, Wish::Remove, Wish::Replace, Wish::ReplaceBurnt];
+        self.next_task_us = now_us + self.random.waiting_us(members.pause_us);
+        let all = [OperatorTask::Add, OperatorTask::Remove, OperatorTask::Replace, OperatorTask::ReplaceBurnt];
         if let Some(drawn) = self.random.weighted(&members.jobs) {
-            self.wishes.push_back(all[drawn]);
+            self.tasks.push_back(all[drawn]);
         }
     }
 }
@@ -123,19 +123,19 @@ impl World {
         let now_us = self.now_us();
         let pause_us = STEP_US + self.operator.random.below(2 * STEP_US);
         self.events.after(pause_us, Event::Operator);
-        if let Some(question) = &self.operator.question {
-            let waits = now_us < question.until_us && self.nodes[question.node].is(question.incarnation);
+        if let Some(pending) = &self.operator.pending {
+            let waits = now_us < pending.until_us && self.nodes[pending.node].is(pending.incarnation);
             if waits {
                 return Ok(());
             }
             self.hang_up();
         }
         if self.operator.job.is_none() {
-            if !self.weather.over {
+            if !self.active_faults.over {
                 self.operator.think(&self.plan, now_us);
             }
-            if let Some(wish) = self.operator.wishes.pop_front() {
-                self.begin_job(wish)?;
+            if let Some(task) = self.operator.tasks.pop_front() {
+                self.begin_job(task)?;
             }
         }
         if let Some(job) = self.operator.job {
@@ -145,29 +145,32 @@ impl World {
     }
 
     /// Begins what is wished for, if it may be done.
-    fn begin_job(&mut self, wish: Wish) -> Checked {
+    fn begin_job(&mut self, task: OperatorTask) -> Checked {
         let Some(newest) = self.newest_topology().map(Arc::clone).filter(|_| self.has_begun()) else { return Ok(()) };
         let members = self.operator.members.clone();
         let floor = self.plan.members.as_ref().map_or(1, |members| members.floor);
         let new = self.nodes.iter().position(|node| !node.born);
         let may_burn = |node: usize| self.nodes[node].lost.is_none() || newest.removed().contains(&(node as u64 + 1));
-        let one_burns = wish != Wish::ReplaceBurnt || (members.len() >= 3 && (0..self.plan.nodes).all(may_burn));
+        let one_burns =
+            task != OperatorTask::ReplaceBurnt || (members.len() >= 3 && (0..self.plan.nodes).all(may_burn));
         // What a newcomer took over goes back to where it was.
-        let newest_goes = wish == Wish::Remove && self.operator.random.chance(500_000);
+        let newest_goes = task == OperatorTask::Remove && self.operator.random.chance(500_000);
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
-        let job = match (wish, new) {
-            (Wish::Remove, _) => (members.len() > floor).then_some(Job::Remove { old }),
-            (Wish::Add, Some(new)) => Some(Job::Add { new }),
-            (Wish::Replace | Wish::ReplaceBurnt, Some(new)) => one_burns.then_some(Job::Replace { old, new }),
+        let job = match (task, new) {
+            (OperatorTask::Remove, _) => (members.len() > floor).then_some(Job::Remove { old }),
+            (OperatorTask::Add, Some(new)) => Some(Job::Add { new }),
+            (OperatorTask::Replace | OperatorTask::ReplaceBurnt, Some(new)) => {
+                one_burns.then_some(Job::Replace { old, new })
+            }
             (_, None) => None,
         };
         let Some(job) = job else { return Ok(()) };
-        self.note(format_args!("operator: {wish:?}, {job:?}"));
+        self.note(format_args!("operator: {task:?}, {job:?}"));
         self.operator.job = Some(job);
         if let Job::Add { new } | Job::Replace { new, .. } = job {
             self.make_folder(new, newest);
         }
-        if wish == Wish::ReplaceBurnt {
+        if task == OperatorTask::ReplaceBurnt {
             self.burn(old)?;
         }
         Ok(())
@@ -201,7 +204,7 @@ impl World {
     /// A machine and its disk are gone.
     fn burn(&mut self, node: usize) -> Checked {
         self.statistics.nodes_burnt += 1;
-        self.end_process(node, Ending::PowerLost, None)?;
+        self.end_process(node, ProcessEnding::PowerLost, None)?;
         let place = &mut self.nodes[node];
         place.lost = Some(Lost::Burnt);
         place.refused = Some(String::from("it burnt down"));
@@ -212,7 +215,7 @@ impl World {
     /// Asks somebody who may know for what the job needs.
     fn ask(&mut self, job: Job) {
         let running: Vec<usize> =
-            (0..self.nodes.len()).filter(|node| self.nodes[*node].state == State::Running).collect();
+            (0..self.nodes.len()).filter(|node| self.nodes[*node].state == SimNodeState::Running).collect();
         if running.is_empty() {
             return;
         }
@@ -244,27 +247,27 @@ impl World {
         let shard = host.server.shard_mut();
         let Some(connection) = shard.clients().open() else { return };
         shard.client_bytes(connection, &mut received).expect("a good frame is taken");
-        self.operator.question = Some(Question { node, incarnation, connection, received: Vec::new(), until_us });
+        self.operator.pending = Some(PendingRequest { node, incarnation, connection, received: Vec::new(), until_us });
         self.raise(node, CONTROL_SHARD);
     }
 
     fn hang_up(&mut self) {
-        let Some(Question { node, incarnation, connection, .. }) = self.operator.question.take() else { return };
+        let Some(PendingRequest { node, incarnation, connection, .. }) = self.operator.pending.take() else { return };
         if let Some(host) = self.nodes[node].host(incarnation, CONTROL_SHARD) {
             host.server.shard_mut().clients().close(connection);
         }
     }
 
     /// A node may have replied to the operator, who reads it, unless it gets lost.
-    pub(crate) fn operator_hears(&mut self, node: usize) -> Checked {
-        let Some(question) = self.operator.question.as_mut().filter(|question| question.node == node) else {
+    pub(crate) fn operator_receives(&mut self, node: usize) -> Checked {
+        let Some(pending) = self.operator.pending.as_mut().filter(|pending| pending.node == node) else {
             return Ok(());
         };
-        let Some(host) = self.nodes[node].host(question.incarnation, CONTROL_SHARD) else { return Ok(()) };
+        let Some(host) = self.nodes[node].host(pending.incarnation, CONTROL_SHARD) else { return Ok(()) };
         let mut bytes = Vec::new();
-        host.server.shard_mut().clients().take_outgoing(question.connection, &mut bytes);
-        question.received.extend_from_slice(&bytes);
-        let Ok(Some(answer)) = frame::parse(&question.received, &Limits::CLIENT) else { return Ok(()) };
+        host.server.shard_mut().clients().take_outgoing(pending.connection, &mut bytes);
+        pending.received.extend_from_slice(&bytes);
+        let Ok(Some(answer)) = frame::parse(&pending.received, &Limits::CLIENT) else { return Ok(()) };
         let correlation = self.operator.correlation;
         if answer.kind != FrameKind::AdminReply || answer.correlation != correlation {
             return Err(Violation::new("operators are answered", format!("with a {:?} frame", answer.kind)));
@@ -306,7 +309,7 @@ impl World {
         {
             // The node goes a few reports later; by then somebody who has not heard of it is to lead.
             let for_us = self.operator.random.between(6, 20) * self.plan.report_us;
-            self.events.after(1, Event::Act(Action::Mislead { for_us }));
+            self.events.after(1, Event::Act(FaultAction::Mislead { for_us }));
         }
         if let Some(old) = old {
             self.operator.members.retain(|member| *member != old);
@@ -315,7 +318,7 @@ impl World {
         if let Some(new) = new {
             self.operator.members.push(new);
             self.statistics.nodes_added += 1;
-            if self.nodes[new].state == State::Down {
+            if self.nodes[new].state == SimNodeState::Down {
                 let delay_us = self.operator.random.magnitude(1_000, 500_000);
                 self.start_after(new, delay_us);
             }

@@ -9,7 +9,7 @@ use super::World;
 use super::sockets::HANDSHAKE_PATIENCE_US;
 use crate::checkers::Checked;
 use crate::events::Event;
-use crate::network::{LinkId, Part, Party, Side};
+use crate::network::{Delivery, LinkId, Party, Side};
 use crate::node::Dialed;
 use crate::plan;
 
@@ -57,7 +57,7 @@ impl World {
         incarnation: u32,
         shard: usize,
         link: LinkId,
-        part: Part,
+        part: Delivery,
     ) -> Checked {
         let now_us = self.now_us();
         if !self.nodes[node].is(incarnation) {
@@ -67,8 +67,8 @@ impl World {
         let Some(dialed) = host.dialed.get_mut(&link) else { return Ok(()) };
         let sender = dialed.sender;
         match part {
-            Part::Open => {}
-            Part::Opened => {
+            Delivery::Open => {}
+            Delivery::Opened => {
                 let mut hello = Vec::new();
                 if !host.server.connected(sender, link, board, &mut hello) {
                     return self.end_dialed(node, shard, link, "it is not wanted any more");
@@ -77,7 +77,7 @@ impl World {
                 self.due(due);
                 self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
             }
-            Part::Bytes(bytes) if !dialed.stands => {
+            Delivery::Bytes(bytes) if !dialed.stands => {
                 dialed.received.extend(&bytes);
                 match host.server.answered(sender, dialed.received.filled(), board) {
                     Answered::Read => {}
@@ -91,7 +91,9 @@ impl World {
                 }
             }
             // Peers never send on this connection after the handshake: any byte, and the end, end it.
-            Part::Bytes(_) | Part::End => return self.end_dialed(node, shard, link, "closed by the other side"),
+            Delivery::Bytes(_) | Delivery::End => {
+                return self.end_dialed(node, shard, link, "closed by the other side");
+            }
         }
         self.obey(node, shard)
     }

@@ -24,8 +24,8 @@ use crate::checkers::{Checked, Violation};
 use crate::disk::{OpenError, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
-use crate::network::{LinkId, Part, Side};
-use crate::node::{Deferred, Host, Keeper, Lost, Process, State};
+use crate::network::{Delivery, LinkId, Side};
+use crate::node::{Deferred, Keeper, Lost, Process, SimHost, SimNodeState};
 
 /// Segments a disk has room for while it is not full.
 const SPACE_SEGMENTS: u32 = 1 << 16;
@@ -46,7 +46,8 @@ impl World {
     /// Somebody starts the process of a node that is down.
     pub(crate) fn start(&mut self, node: usize, attempt: u32) -> Checked {
         let place = &mut self.nodes[node];
-        if place.state != State::Down || place.starts != attempt || place.refused.is_some() || !place.may_start() {
+        if place.state != SimNodeState::Down || place.starts != attempt || place.refused.is_some() || !place.may_start()
+        {
             return Ok(());
         }
         if place.lost == Some(Lost::Wiped) && !place.newcomer {
@@ -56,7 +57,7 @@ impl World {
             self.note(format_args!("n{} refuses to start over an empty folder", node + 1));
             return Ok(());
         }
-        place.state = State::Opening;
+        place.state = SimNodeState::Opening;
         place.incarnation += 1;
         place.powered = true;
         place.may_fail = false;
@@ -79,7 +80,7 @@ impl World {
     /// A shard of the process has read its log.
     pub(crate) fn opened(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let place = &mut self.nodes[node];
-        if place.incarnation != incarnation || place.state != State::Opening {
+        if place.incarnation != incarnation || place.state != SimNodeState::Opening {
             return Ok(());
         }
         let is_ending = place.process.as_ref().is_some_and(|process| process.board.life().end().is_some());
@@ -95,7 +96,7 @@ impl World {
         if place.process.is_none() {
             self.begin_process(node)?;
         }
-        if self.nodes[node].state != State::Opening {
+        if self.nodes[node].state != SimNodeState::Opening {
             return Ok(()); // it did not come to that
         }
         if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
@@ -143,13 +144,13 @@ impl World {
     }
 
     /// A shard begins to serve.
-    fn serve(&mut self, node: usize, shard: usize, host: Host) -> Checked {
+    fn serve(&mut self, node: usize, shard: usize, host: SimHost) -> Checked {
         let place = &mut self.nodes[node];
         let Some(process) = &mut place.process else { return Ok(()) };
         self.checkers.shard_starts(node, shard, host.server.shard())?;
         process.hosts[shard] = Some(host);
         if process.hosts.iter().all(Option::is_some) {
-            (place.state, place.being_made) = (State::Running, false);
+            (place.state, place.being_made) = (SimNodeState::Running, false);
             self.checkers.losses.is_open(node);
             self.statistics.starts += 1;
             let incarnation = place.incarnation;
@@ -164,7 +165,7 @@ impl World {
         self.observe(node, shard)
     }
 
-    fn open_shard(&mut self, node: usize, shard: usize) -> Result<Result<Host, OpenError>, Violation> {
+    fn open_shard(&mut self, node: usize, shard: usize) -> Result<Result<SimHost, OpenError>, Violation> {
         let settings = self.settings(node, shard);
         let place = &mut self.nodes[node];
         let space = if place.trouble.full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
@@ -194,7 +195,7 @@ impl World {
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
             stop_ticks_max: self.plan.ticks(STOP_PATIENCE_US),
         };
-        Ok(Ok(Host::new(ShardServer::new(machine, local))))
+        Ok(Ok(SimHost::new(ShardServer::new(machine, local))))
     }
 
     fn settings(&self, node: usize, shard: usize) -> ShardSettings {
@@ -256,10 +257,10 @@ impl World {
     /// The process stands still: no ticks, no turns; what comes for it waits.
     pub(crate) fn pause(&mut self, node: usize, for_us: u64) {
         let place = &mut self.nodes[node];
-        if place.state != State::Running {
+        if place.state != SimNodeState::Running {
             return;
         }
-        place.state = State::Paused;
+        place.state = SimNodeState::Paused;
         let incarnation = place.incarnation;
         self.events.after(for_us, Event::Resume { node, incarnation });
     }
@@ -268,10 +269,10 @@ impl World {
     /// it was to tick in it.
     pub(crate) fn resume(&mut self, node: usize, incarnation: u32) -> Checked {
         let place = &mut self.nodes[node];
-        if place.incarnation != incarnation || place.state != State::Paused {
+        if place.incarnation != incarnation || place.state != SimNodeState::Paused {
             return Ok(());
         }
-        place.state = State::Running;
+        place.state = SimNodeState::Running;
         let deferred = std::mem::take(&mut place.deferred);
         self.note(format_args!("n{} goes on; {} things waited", node + 1, deferred.len()));
         let ticks_first = self.streams.host.chance(500_000);
@@ -302,7 +303,7 @@ impl World {
 
     /// Readers wake in any order, connection by connection, and turns run in between.
     fn read_what_waited(&mut self, node: usize, incarnation: u32, deferred: Vec<Deferred>) -> Checked {
-        let mut by_link: BTreeMap<LinkId, Vec<(Side, Part)>> = BTreeMap::new();
+        let mut by_link: BTreeMap<LinkId, Vec<(Side, Delivery)>> = BTreeMap::new();
         for waited in deferred {
             match waited {
                 Deferred::Part(link, side, part) => by_link.entry(link).or_default().push((side, part)),

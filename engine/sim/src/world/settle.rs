@@ -12,8 +12,8 @@ use ringraft_raft::{GroupId, NodeId, Role};
 use super::World;
 use crate::checkers::Checked;
 use crate::checkers::Violation;
-use crate::disk::{Ending, SimDisk};
-use crate::node::{Process, State};
+use crate::disk::{ProcessEnding, SimDisk};
+use crate::node::{Process, SimNodeState};
 
 /// Pending changes end within this.
 const SETTLE_US: u64 = 120_000_000;
@@ -47,15 +47,15 @@ impl World {
         for node in 0..self.nodes.len() {
             let id = NodeId(node as u64 + 1);
             let Some(process) = &self.nodes[node].process else { continue };
-            let hears_most = |known: &Topology| {
+            let reaches_majority = |known: &Topology| {
                 let others = || known.nodes().iter().map(|other| other.id).filter(|other| *other != id);
                 2 * others().filter(|other| newest.node(*other).is_some()).count() > others().count()
             };
-            let is_stranger = newest.removed().contains(&id.0) && !hears_most(process.board.topology());
+            let is_stranger = newest.removed().contains(&id.0) && !reaches_majority(process.board.topology());
             if is_stranger {
                 self.note(format_args!("n{} is switched off: most of those it knows are gone", node + 1));
                 self.nodes[node].removed = true;
-                self.end_process(node, Ending::PowerLost, None)?;
+                self.end_process(node, ProcessEnding::PowerLost, None)?;
             }
         }
         Ok(())
@@ -94,7 +94,7 @@ impl World {
     fn why_node_not_settled(&self, node: usize, newest: &Topology) -> Option<String> {
         let (place, id) = (&self.nodes[node], NodeId(node as u64 + 1));
         let is_member = newest.node(id).is_some();
-        let Some(process) = place.process.as_ref().filter(|_| place.state == State::Running) else {
+        let Some(process) = place.process.as_ref().filter(|_| place.state == SimNodeState::Running) else {
             return is_member.then(|| format!("node {id} is a member and does not run: {:?}", place.state));
         };
         if !is_member {

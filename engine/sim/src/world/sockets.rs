@@ -16,8 +16,8 @@ use super::World;
 use crate::checkers::{Checked, Violation};
 use crate::events::Event;
 use crate::nemesis::Hazard;
-use crate::network::{LinkId, Part, Party, Side};
-use crate::node::{Accepted, Deferred, Reading, State, Writer};
+use crate::network::{Delivery, LinkId, Party, Side};
+use crate::node::{Deferred, InboundLink, Reading, SimNodeState, Writer};
 use crate::trace::Trace;
 
 /// As in the production host.
@@ -51,7 +51,7 @@ impl World {
         if !self.nodes[node].is(incarnation) {
             return Ok(());
         }
-        if self.nodes[node].state == State::Paused {
+        if self.nodes[node].state == SimNodeState::Paused {
             self.nodes[node].deferred.push(Deferred::Event(event));
             return Ok(());
         }
@@ -103,7 +103,7 @@ impl World {
     }
 
     /// Something came for the accepting side of a link.
-    pub(crate) fn accepted_part(&mut self, node: usize, shard: usize, link: LinkId, part: Part) -> Checked {
+    pub(crate) fn accepted_part(&mut self, node: usize, shard: usize, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
         let incarnation = self.nodes[node].incarnation;
         let dialer = self.network.link(link).map(|link| link.dialer);
@@ -113,24 +113,24 @@ impl World {
             return Ok(());
         };
         match part {
-            Part::Open => {
+            Delivery::Open => {
                 let here = Party::Shard { node, incarnation, shard };
                 let mut guest = host.server.accepted(link, machine(dialer), machine(here));
                 guest.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
-                host.accepted.insert(link, Accepted { guest, received, unread: 0, reading });
+                host.accepted.insert(link, InboundLink { guest, received, unread: 0, reading });
                 let due = self.network.accept(link, here, now_us);
                 self.due(due);
                 self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
             }
-            Part::Bytes(bytes) => {
+            Delivery::Bytes(bytes) => {
                 let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
                 accepted.received.extend(&bytes);
                 accepted.unread += bytes.len();
                 self.network.wait(link, Side::Acceptor, bytes.len());
             }
-            Part::End => return self.end_accepted(node, shard, link),
-            Part::Opened => return Ok(()),
+            Delivery::End => return self.end_accepted(node, shard, link),
+            Delivery::Opened => return Ok(()),
         }
         self.read(node, shard, link)
     }
@@ -254,7 +254,7 @@ impl World {
     pub(crate) fn send_all(&mut self, node: usize, shard: usize) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         if shard == 0 {
-            self.operator_hears(node)?;
+            self.operator_receives(node)?;
         }
         if let Some(host) = self.nodes[node].host(incarnation, shard) {
             std::mem::take(&mut host.lost).into_iter().for_each(|parcel| host.server.not_sent(parcel));
@@ -291,7 +291,7 @@ impl World {
             if self.trace.prints() {
                 print_messages(&mut self.trace, now_us, node, peer, bytes);
             }
-            if let Some(hazard) = self.weather.hazard {
+            if let Some(hazard) = self.active_faults.hazard {
                 self.send_loose(node, shard, peer, bytes, hazard);
                 return Ok(bytes.len());
             }
@@ -343,7 +343,7 @@ impl World {
         else {
             return Ok(());
         };
-        if self.nodes[node].state == State::Paused {
+        if self.nodes[node].state == SimNodeState::Paused {
             return Ok(());
         }
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
@@ -373,7 +373,7 @@ impl World {
         let Some((from, bytes)) = self.network.take_datagram(datagram, to) else { return Ok(()) };
         let now = self.clocks(to);
         let place = &mut self.nodes[to];
-        if place.state == State::Paused {
+        if place.state == SimNodeState::Paused {
             return Ok(()); // lost
         }
         let incarnation = place.incarnation;

@@ -22,10 +22,10 @@ use ringraft_net::wire::AdminRequest;
 use super::World;
 use crate::checkers::{Checked, Violation};
 use crate::events::Event;
-use crate::history::Call;
+use crate::history::ClientCall;
 use crate::network::Party;
-use crate::node::{Node, Process};
-use crate::plan::Plan;
+use crate::node::{Process, SimNode};
+use crate::plan::RunPlan;
 use crate::random::Random;
 
 /// The client whose rights change.
@@ -37,10 +37,10 @@ const STEP_US: u64 = 150_000;
 
 /// Who changes the rights, and what is known of them.
 #[derive(Debug)]
-pub(crate) struct Users {
+pub(crate) struct AccessAdmin {
     random: Random,
     /// The last change that was asked for, on a connection that is closed at the next look.
-    question: Option<(usize, u32, ConnectionId)>,
+    pending: Option<(usize, u32, ConnectionId)>,
     correlation: u32,
     /// The newest document when rights were last given back: that change may still come.
     given_on: u64,
@@ -48,14 +48,14 @@ pub(crate) struct Users {
     barred_since_us: Option<u64>,
 }
 
-impl Users {
-    pub(crate) fn new(plan: &Plan) -> Self {
+impl AccessAdmin {
+    pub(crate) fn new(plan: &RunPlan) -> Self {
         let random = Random::stream(plan.seed, "changes of users");
-        Self { random, question: None, correlation: 0, given_on: 0, barred_since_us: None }
+        Self { random, pending: None, correlation: 0, given_on: 0, barred_since_us: None }
     }
 
     /// Nothing that the guest asks is done while he can do nothing.
-    pub(crate) fn check(&self, call: &Call) -> Checked {
+    pub(crate) fn check(&self, call: &ClientCall) -> Checked {
         let Some(since_us) = self.barred_since_us.filter(|since_us| call.invoked > *since_us) else { return Ok(()) };
         let text = format!("since {since_us} us the client {GUEST} can do nothing, and this was done: {call:?}");
         Err(Violation::new("nobody does what the users' rights deny", text))
@@ -86,7 +86,7 @@ fn salt() -> u64 {
     0x5eed
 }
 
-impl Plan {
+impl RunPlan {
     /// What a shard is told of certificates.
     pub(crate) fn security(&self) -> SecuritySettings {
         let cluster = self.cluster();
@@ -115,7 +115,7 @@ impl World {
     pub(crate) fn change_users(&mut self) {
         let pause_us = STEP_US / 2 + self.users.random.below(STEP_US);
         self.events.after(pause_us, Event::Users);
-        if let Some((node, incarnation, connection)) = self.users.question.take()
+        if let Some((node, incarnation, connection)) = self.users.pending.take()
             && let Some(host) = self.nodes[node].host(incarnation, CONTROL_SHARD)
         {
             host.server.shard_mut().clients().close(connection); // nobody reads the answer: it may be lost
@@ -129,7 +129,7 @@ impl World {
             self.users.barred_since_us = Some(self.now_us());
             self.note(format_args!("users: the guest can do nothing, by document {epoch}"));
         }
-        let wants_change = if self.weather.over { is_barred } else { self.users.random.chance(250_000) };
+        let wants_change = if self.active_faults.over { is_barred } else { self.users.random.chance(250_000) };
         if wants_change {
             self.ask_for_users(epoch, !is_barred);
         }
@@ -153,14 +153,14 @@ impl World {
         let shard = host.server.shard_mut();
         let Some(connection) = shard.clients().open_for(names, Caller::UNBOUND) else { return };
         shard.client_bytes(connection, &mut received).expect("a good frame is taken");
-        self.users.question = Some((node, incarnation, connection));
+        self.users.pending = Some((node, incarnation, connection));
         self.statistics.users_changed += 1;
         self.raise(node, CONTROL_SHARD);
     }
 }
 
 /// Whether a node goes by this document or a newer one, and will when it is started again.
-fn goes_by(node: &Node, epoch: u64) -> bool {
+fn goes_by(node: &SimNode, epoch: u64) -> bool {
     let has_kept = node.access.as_ref().is_none_or(|(kept, _)| *kept >= epoch);
     let runs_by = |process: &Process| {
         let is_up_to_date = |shard: &Shard<_>| shard.access().epoch() >= epoch || shard.access().text().is_none();

@@ -3,12 +3,12 @@
 //! For a handful of calls only.
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{Call, CallOutcome, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, History};
 
 use crate::script::{State, execute};
 
 struct Item<'a> {
-    call: &'a Call,
+    call: &'a ClientCall,
     /// Place in the log, results and end; nothing for a call whose outcome is unknown.
     answer: Option<(Position, &'a [OperationResult], u64)>,
     stale: bool,
@@ -35,7 +35,7 @@ pub(crate) fn is_linearizable(history: &History, positions: bool) -> bool {
     explain(&State::new(), &mut left, positions)
 }
 
-fn item(call: &Call) -> Option<Item<'_>> {
+fn item(call: &ClientCall) -> Option<Item<'_>> {
     let reads = call.operations.iter().all(|operation| matches!(operation, Operation::Get { .. }));
     let stale = reads && call.consistency == Consistency::Stale;
     match call.ended.as_ref().map(|ended| (&ended.outcome, ended.returned)) {

@@ -2,7 +2,7 @@
 
 use rand::{Rng, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{Call, CallOutcome, Ended, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, Ended, History};
 
 use crate::script::{State, execute};
 
@@ -35,7 +35,7 @@ struct World {
     written: u32,
     /// Unknown writes that take effect later.
     later: Vec<Vec<Operation>>,
-    calls: Vec<Call>,
+    calls: Vec<ClientCall>,
 }
 
 /// A history that is linearizable in the order of its positions.
@@ -159,7 +159,7 @@ impl World {
 
     fn push(&mut self, invoked: u64, operations: Vec<Operation>, consistency: Consistency, ended: Option<Ended>) {
         let client = self.random.random_range(0..5);
-        self.calls.push(Call { client, invoked, operations, consistency, ended });
+        self.calls.push(ClientCall { client, invoked, operations, consistency, ended });
     }
 }
 
@@ -204,7 +204,7 @@ fn value_of(operation: &Operation) -> Option<Vec<u8>> {
     }
 }
 
-fn damage_result(random: &mut SmallRng, values: &[Vec<u8>], call: &mut Call) {
+fn damage_result(random: &mut SmallRng, values: &[Vec<u8>], call: &mut ClientCall) {
     let Some(Ended { outcome: CallOutcome::Done { results, .. }, .. }) = &mut call.ended else { return };
     let at = random.random_range(0..results.len());
     match &mut results[at] {
@@ -219,7 +219,7 @@ fn damage_result(random: &mut SmallRng, values: &[Vec<u8>], call: &mut Call) {
     }
 }
 
-fn place_of(call: &Call) -> Option<Position> {
+fn place_of(call: &ClientCall) -> Option<Position> {
     match &call.ended {
         Some(Ended { outcome: CallOutcome::Done { position, .. }, .. }) => Some(*position),
         _ => None,
@@ -227,7 +227,7 @@ fn place_of(call: &Call) -> Option<Position> {
 }
 
 /// A read keeps the position of reads, a write that of writes: only the index moves between the two kinds.
-fn set_place(call: &mut Call, place: Option<Position>) {
+fn set_place(call: &mut ClientCall, place: Option<Position>) {
     let (Some(place), Some(Ended { outcome: CallOutcome::Done { position, .. }, .. })) = (place, &mut call.ended)
     else {
         return;

@@ -1,11 +1,11 @@
 //! Histories written by hand: each kind of lie, and the honest ones that look like it.
 
 use ringraft_net::wire::OperationResult;
-use ringraft_sim::linearizability::{Rule, Summary, Violation, check, check_without_positions};
+use ringraft_sim::linearizability::{CheckSummary, Rule, Violation, check, check_without_positions};
 
 use crate::script::{ABSENT, NEW, REPLACED, SWAPPED, Script, compare, delete, found, get, put};
 
-fn rule(script: &Script) -> Result<Summary, Rule> {
+fn rule(script: &Script) -> Result<CheckSummary, Rule> {
     check(&script.history).map_err(|violation| violation.rule)
 }
 
@@ -13,7 +13,7 @@ fn violation(script: &Script) -> Violation {
     check(&script.history).expect_err("this history is bad")
 }
 
-fn accepted(script: &Script) -> Summary {
+fn accepted(script: &Script) -> CheckSummary {
     assert_eq!(check_without_positions(&script.history).map(|summary| summary.undecided), Ok(0));
     check(&script.history).unwrap_or_else(|violation| panic!("{violation}"))
 }
@@ -24,7 +24,7 @@ fn overlapping_calls_may_take_effect_in_either_order() {
     script.write(10..50, 2, 1, vec![put("x", "1")], vec![REPLACED]);
     script.write(10..50, 2, 0, vec![put("x", "2")], vec![NEW]);
     script.read(20..60, 2, "x", found("1")).read(0..60, 1, "x", ABSENT);
-    assert_eq!(accepted(&script), Summary { answered: 4, ..Summary::default() });
+    assert_eq!(accepted(&script), CheckSummary { answered: 4, ..CheckSummary::default() });
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use proptest::prelude::*;
-use ringraft_sim::history::{Call, CallOutcome, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, History};
 use ringraft_sim::linearizability::{Rule, check, check_without_positions};
 
 use crate::brute;
@@ -151,11 +151,11 @@ fn one_lost_write_among_many_is_found() {
     assert_eq!((found, undecided), (tried, 0));
 }
 
-fn saw_a_value(call: &Call) -> bool {
+fn saw_a_value(call: &ClientCall) -> bool {
     !value_seen(call).is_empty()
 }
 
-fn value_seen(call: &Call) -> Vec<u8> {
+fn value_seen(call: &ClientCall) -> Vec<u8> {
     use ringraft_net::wire::OperationResult;
     match call.ended.as_ref().map(|ended| &ended.outcome) {
         Some(CallOutcome::Done { results, .. }) if call.operations.len() == 1 => match &results[0] {
@@ -166,7 +166,7 @@ fn value_seen(call: &Call) -> Vec<u8> {
     }
 }
 
-fn is_known_write_of(call: &Call, value: &[u8]) -> bool {
+fn is_known_write_of(call: &ClientCall, value: &[u8]) -> bool {
     use ringraft_net::wire::Operation;
     let writes = call.operations.iter().any(|operation| match operation {
         Operation::Put { value: written, .. } | Operation::CompareAndSet { value: written, .. } => written == value,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
-use ringraft_sim::history::{Call, CallOutcome, Ended, History};
+use ringraft_sim::history::{CallOutcome, ClientCall, Ended, History};
 
 pub(crate) type State = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -43,7 +43,7 @@ impl Script {
     fn call(&mut self, invoked: u64, operations: Vec<Operation>, ended: Option<Ended>) -> &mut Self {
         let client = self.history.calls.len() as u32;
         let consistency = Consistency::Linearizable;
-        self.history.calls.push(Call { client, invoked, operations, consistency, ended });
+        self.history.calls.push(ClientCall { client, invoked, operations, consistency, ended });
         self
     }
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 /// What a request does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum IoKind {
     Read,
     Write,
     Flush,
@@ -44,7 +44,7 @@ pub struct Settings {
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct FaultState {
     settings: Settings,
     /// The power is off.
     off: bool,
@@ -54,14 +54,14 @@ struct State {
     landing: bool,
 }
 
-impl State {
-    fn fault(&self, kind: Kind) -> Option<Fault> {
+impl FaultState {
+    fn fault(&self, kind: IoKind) -> Option<Fault> {
         let fails = match kind {
-            Kind::Read => self.settings.fail_reads,
-            Kind::Write => self.settings.fail_writes,
-            Kind::Flush => self.settings.fail_flushes,
+            IoKind::Read => self.settings.fail_reads,
+            IoKind::Write => self.settings.fail_writes,
+            IoKind::Flush => self.settings.fail_flushes,
         };
-        match (self.off, fails, self.settings.lie && kind != Kind::Read) {
+        match (self.off, fails, self.settings.lie && kind != IoKind::Read) {
             (true, _, _) => Some(Fault::PowerLoss),
             (false, true, _) => Some(Fault::Error),
             (false, false, lie) => lie.then_some(Fault::Lie),
@@ -72,12 +72,12 @@ impl State {
 /// The switches of one disk.
 #[derive(Debug, Default)]
 pub(super) struct Faults {
-    state: Mutex<State>,
+    state: Mutex<FaultState>,
     changed: Condvar,
 }
 
 impl Faults {
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, FaultState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -95,9 +95,9 @@ impl Faults {
     }
 
     /// Whether a request that arrives now is set aside.
-    pub(super) fn sets_aside(&self, kind: Kind) -> bool {
+    pub(super) fn sets_aside(&self, kind: IoKind) -> bool {
         let mut state = self.lock();
-        let aside = kind == Kind::Write && state.settings.late_writes && !state.off;
+        let aside = kind == IoKind::Write && state.settings.late_writes && !state.off;
         state.hit += u64::from(aside);
         state.landing &= !aside;
         aside
@@ -129,7 +129,7 @@ impl Faults {
 
     /// Waits until a request may go on and does it; it gets the fault it meets. The switches do not turn meanwhile: a
     /// request is done wholly before or wholly behind a turn.
-    pub(super) fn pass(&self, kind: Kind, arrived: Instant, work: impl FnOnce(Result<(), Fault>)) {
+    pub(super) fn pass(&self, kind: IoKind, arrived: Instant, work: impl FnOnce(Result<(), Fault>)) {
         let mut state = self.lock();
         let mut met = false;
         loop {
@@ -155,7 +155,7 @@ impl Faults {
 mod tests {
     use super::*;
 
-    fn fault(faults: &Faults, kind: Kind, arrived: Instant) -> Result<(), Fault> {
+    fn fault(faults: &Faults, kind: IoKind, arrived: Instant) -> Result<(), Fault> {
         let mut met = Ok(());
         faults.pass(kind, arrived, |fault| met = fault);
         met
@@ -165,23 +165,23 @@ mod tests {
     fn each_switch_stops_its_kind() {
         let faults = Faults::default();
         let now = Instant::now();
-        assert!(fault(&faults, Kind::Flush, now).is_ok());
+        assert!(fault(&faults, IoKind::Flush, now).is_ok());
         faults.set(Settings { fail_flushes: true, ..Settings::default() });
-        assert_eq!(fault(&faults, Kind::Flush, now), Err(Fault::Error));
-        assert!(fault(&faults, Kind::Write, now).is_ok());
+        assert_eq!(fault(&faults, IoKind::Flush, now), Err(Fault::Error));
+        assert!(fault(&faults, IoKind::Write, now).is_ok());
         faults.switch_off();
-        assert_eq!(fault(&faults, Kind::Read, now), Err(Fault::PowerLoss));
+        assert_eq!(fault(&faults, IoKind::Read, now), Err(Fault::PowerLoss));
         assert_eq!(faults.hit(), 2);
     }
 
     #[test]
     fn only_new_writes_are_set_aside_and_until_they_may_land() {
         let faults = Faults::default();
-        assert!(!faults.sets_aside(Kind::Write));
+        assert!(!faults.sets_aside(IoKind::Write));
         faults.set(Settings { late_writes: true, ..Settings::default() });
-        assert!(faults.sets_aside(Kind::Write) && !faults.sets_aside(Kind::Read));
+        assert!(faults.sets_aside(IoKind::Write) && !faults.sets_aside(IoKind::Read));
         faults.set(Settings::default());
-        assert!(!faults.sets_aside(Kind::Write) && !faults.is_landing(), "those set aside still wait");
+        assert!(!faults.sets_aside(IoKind::Write) && !faults.is_landing(), "those set aside still wait");
         faults.land();
         assert!(faults.is_landing());
     }
@@ -192,11 +192,11 @@ mod tests {
         let delay = Duration::from_millis(30);
         faults.set(Settings { delay, ..Settings::default() });
         let start = Instant::now();
-        fault(&faults, Kind::Write, start).unwrap();
+        fault(&faults, IoKind::Write, start).unwrap();
         assert!(start.elapsed() >= delay);
         faults.hold_all();
         std::thread::scope(|scope| {
-            let held = scope.spawn(|| fault(&faults, Kind::Write, Instant::now()));
+            let held = scope.spawn(|| fault(&faults, IoKind::Write, Instant::now()));
             std::thread::sleep(Duration::from_millis(50));
             assert!(!held.is_finished());
             faults.switch_off();

@@ -19,7 +19,7 @@ use fuser::{
 };
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
-use super::faults::{Fault, Faults, Kind};
+use super::faults::{Fault, Faults, IoKind};
 use super::files::{Files, ROOT};
 use super::queue::Queue;
 
@@ -248,7 +248,7 @@ impl Filesystem for FileSystem {
         reply: ReplyData,
     ) {
         let files = Arc::clone(&self.files);
-        self.queue.push(Kind::Read, move |fault| {
+        self.queue.push(IoKind::Read, move |fault| {
             let read = fault.or_else(refused).and_then(|()| files.read(inode.0, handle.0, offset, size as usize));
             match read {
                 Ok(bytes) => reply.data(&bytes),
@@ -271,7 +271,7 @@ impl Filesystem for FileSystem {
     ) {
         let (files, bytes) = (Arc::clone(&self.files), data.to_vec());
         let durable = flags.0 & libc::O_DSYNC != 0;
-        self.queue.push(Kind::Write, move |fault| {
+        self.queue.push(IoKind::Write, move |fault| {
             let result = match fault {
                 Ok(()) => files.write(inode.0, handle.0, offset, &bytes, durable),
                 Err(Fault::PowerLoss) => files
@@ -295,7 +295,7 @@ impl Filesystem for FileSystem {
 
     fn fsync(&self, _request: &Request, inode: INodeNo, handle: FileHandle, _datasync: bool, reply: ReplyEmpty) {
         let files = Arc::clone(&self.files);
-        self.queue.push(Kind::Flush, move |fault| {
+        self.queue.push(IoKind::Flush, move |fault| {
             let result = match fault {
                 Ok(()) => files.flush(inode.0, handle.0),
                 Err(Fault::Lie) => Ok(()),
@@ -310,7 +310,7 @@ impl Filesystem for FileSystem {
 
     fn fsyncdir(&self, _request: &Request, inode: INodeNo, _handle: FileHandle, _datasync: bool, reply: ReplyEmpty) {
         let files = Arc::clone(&self.files);
-        self.queue.push(Kind::Flush, move |fault| {
+        self.queue.push(IoKind::Flush, move |fault| {
             let result = match fault {
                 Ok(()) => files.flush_names(inode.0),
                 Err(Fault::Lie) => Ok(()),

@@ -14,16 +14,16 @@ use anyhow::{Context, Result};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use super::names::{Names, Undone};
-use super::unsynced::{Unsynced, Write};
+use super::names::{NameChanges, Undone};
+use super::unsynced::{Unsynced, UnsyncedWrite};
 use super::{Loss, Lost};
 
 /// The inode of the folder itself.
 pub(super) const ROOT: u64 = 1;
 
 #[derive(Debug)]
-struct State {
-    names: Names,
+struct FilesState {
+    names: NameChanges,
     /// Below the folder, of each inode that has a name.
     paths: BTreeMap<u64, PathBuf>,
     inodes: BTreeMap<PathBuf, u64>,
@@ -37,7 +37,7 @@ struct State {
     lost: Lost,
 }
 
-impl State {
+impl FilesState {
     fn forget(&mut self, name: &Path) {
         if let Some(inode) = self.inodes.remove(name) {
             self.paths.remove(&inode);
@@ -57,14 +57,14 @@ impl State {
 #[derive(Debug)]
 pub(super) struct Files {
     folder: PathBuf,
-    state: Mutex<State>,
+    state: Mutex<FilesState>,
 }
 
 impl Files {
     /// The files of `folder`; what is removed is kept in `aside` for as long as a loss of power could bring it back.
     pub(super) fn over(folder: &Path, aside: &Path) -> io::Result<Self> {
-        let state = State {
-            names: Names::keeping_in(aside)?,
+        let state = FilesState {
+            names: NameChanges::keeping_in(aside)?,
             paths: BTreeMap::from([(ROOT, PathBuf::new())]),
             inodes: BTreeMap::from([(PathBuf::new(), ROOT)]),
             inode_last: ROOT,
@@ -77,7 +77,7 @@ impl Files {
         Ok(Self { folder: folder.to_owned(), state: Mutex::new(state) })
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, FilesState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -261,7 +261,7 @@ impl Files {
         self.spare(&mut self.lock(), inode, unsynced)
     }
 
-    fn spare(&self, state: &mut State, inode: u64, mut unsynced: Unsynced) -> Result<()> {
+    fn spare(&self, state: &mut FilesState, inode: u64, mut unsynced: Unsynced) -> Result<()> {
         let chance = &mut state.chance;
         let (survivors, lost, kept) = unsynced.lose(|| chance.as_mut().is_some_and(|chance| chance.random()));
         state.lost.sectors += lost;
@@ -280,7 +280,7 @@ impl Files {
     }
 }
 
-fn apply(file: &File, writes: &[Write]) -> io::Result<()> {
+fn apply(file: &File, writes: &[UnsyncedWrite]) -> io::Result<()> {
     writes.iter().try_for_each(|write| file.write_all_at(&write.bytes, write.offset))
 }
 

@@ -8,13 +8,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 #[derive(Debug)]
-enum Change {
+enum NameChange {
     Made { path: PathBuf },
     Removed { path: PathBuf, aside: PathBuf },
     Renamed { from: PathBuf, to: PathBuf, replaced: Option<PathBuf> },
 }
 
-impl Change {
+impl NameChange {
     /// The folder whose flush makes it last.
     fn folder(&self) -> Option<&Path> {
         match self {
@@ -44,14 +44,14 @@ pub(super) enum Undone {
 
 /// The changes, oldest first.
 #[derive(Debug)]
-pub(super) struct Names {
+pub(super) struct NameChanges {
     /// Where removed files are kept.
     aside: PathBuf,
-    pending: Vec<Change>,
+    pending: Vec<NameChange>,
     kept: u64,
 }
 
-impl Names {
+impl NameChanges {
     pub(super) fn keeping_in(aside: &Path) -> io::Result<Self> {
         fs::create_dir_all(aside)?;
         Ok(Self { aside: aside.to_owned(), pending: Vec::new(), kept: 0 })
@@ -59,13 +59,13 @@ impl Names {
 
     /// A file or folder was made.
     pub(super) fn made(&mut self, path: &Path) {
-        self.pending.push(Change::Made { path: path.to_owned() });
+        self.pending.push(NameChange::Made { path: path.to_owned() });
     }
 
     /// Removes a file.
     pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
         let aside = self.keep(path)?;
-        self.pending.push(Change::Removed { path: path.to_owned(), aside });
+        self.pending.push(NameChange::Removed { path: path.to_owned(), aside });
         Ok(())
     }
 
@@ -73,7 +73,7 @@ impl Names {
     pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let replaced = if to.exists() { Some(self.keep(to)?) } else { None };
         fs::rename(from, to)?;
-        self.pending.push(Change::Renamed { from: from.to_owned(), to: to.to_owned(), replaced });
+        self.pending.push(NameChange::Renamed { from: from.to_owned(), to: to.to_owned(), replaced });
         Ok(())
     }
 
@@ -86,7 +86,7 @@ impl Names {
 
     /// A folder was flushed.
     pub(super) fn flush(&mut self, folder: &Path) -> io::Result<()> {
-        let flushed = |change: &mut Change| change.folder() == Some(folder);
+        let flushed = |change: &mut NameChange| change.folder() == Some(folder);
         let asides = self.pending.extract_if(.., flushed).filter_map(|change| change.aside().map(Path::to_owned));
         asides.collect::<Vec<_>>().iter().try_for_each(fs::remove_file)
     }
@@ -104,7 +104,7 @@ impl Names {
                 (number, change) if number < kept => {
                     change.aside().map_or(Ok(()), fs::remove_file)?;
                 }
-                (_, Change::Made { path }) => {
+                (_, NameChange::Made { path }) => {
                     if path.is_dir() {
                         fs::remove_dir(&path)?;
                     } else {
@@ -112,8 +112,8 @@ impl Names {
                     }
                     undone.push(Undone::Gone(path));
                 }
-                (_, Change::Removed { path, aside }) => fs::rename(aside, path)?,
-                (_, Change::Renamed { from, to, replaced }) => {
+                (_, NameChange::Removed { path, aside }) => fs::rename(aside, path)?,
+                (_, NameChange::Renamed { from, to, replaced }) => {
                     fs::rename(&to, &from)?;
                     undone.push(Undone::Renamed(to.clone(), from));
                     replaced.map_or(Ok(()), |replaced| fs::rename(replaced, to))?;
@@ -130,14 +130,14 @@ mod tests {
 
     struct Folder {
         whole: tempfile::TempDir,
-        names: Names,
+        names: NameChanges,
     }
 
     impl Folder {
         fn new() -> Self {
             let whole = tempfile::tempdir().unwrap();
             fs::create_dir(whole.path().join("disk")).unwrap();
-            let names = Names::keeping_in(&whole.path().join("aside")).unwrap();
+            let names = NameChanges::keeping_in(&whole.path().join("aside")).unwrap();
             Self { whole, names }
         }
 

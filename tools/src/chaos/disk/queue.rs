@@ -10,14 +10,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 
-use super::faults::{Fault, Faults, Kind};
+use super::faults::{Fault, Faults, IoKind};
 
-type Work = Box<dyn FnOnce(Result<(), Fault>) + Send>;
+type QueuedIo = Box<dyn FnOnce(Result<(), Fault>) + Send>;
 
 struct Job {
-    kind: Kind,
+    kind: IoKind,
     arrived: Instant,
-    work: Work,
+    work: QueuedIo,
 }
 
 /// The way into the queue. The thread behind it ends with it.
@@ -36,7 +36,7 @@ impl Queue {
     }
 
     /// Adds a request; `work` gets the fault it meets, if any, and answers.
-    pub(super) fn push(&self, kind: Kind, work: impl FnOnce(Result<(), Fault>) + Send + 'static) {
+    pub(super) fn push(&self, kind: IoKind, work: impl FnOnce(Result<(), Fault>) + Send + 'static) {
         let job = Job { kind, arrived: Instant::now(), work: Box::new(work) };
         // The thread lives as long as `self`; a request dropped all the same is answered with EIO by its drop.
         let _ = self.jobs.send(job);

@@ -7,14 +7,14 @@ const SECTOR_BYTES: usize = 512;
 
 /// Bytes at a place.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Write {
+pub(super) struct UnsyncedWrite {
     pub(super) offset: u64,
     pub(super) bytes: Vec<u8>,
     /// Made by a write that was its own flush.
     durable: bool,
 }
 
-impl Write {
+impl UnsyncedWrite {
     fn end(&self) -> u64 {
         self.offset + self.bytes.len() as u64
     }
@@ -23,13 +23,13 @@ impl Write {
 /// The writes, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Unsynced {
-    writes: Vec<Write>,
+    writes: Vec<UnsyncedWrite>,
 }
 
 impl Unsynced {
     /// Adds a write. Returns what may go to the folder at once: everything, when nothing is unsynced any more.
-    pub(super) fn push(&mut self, offset: u64, bytes: &[u8], durable: bool) -> Vec<Write> {
-        self.writes.push(Write { offset, bytes: bytes.to_vec(), durable });
+    pub(super) fn push(&mut self, offset: u64, bytes: &[u8], durable: bool) -> Vec<UnsyncedWrite> {
+        self.writes.push(UnsyncedWrite { offset, bytes: bytes.to_vec(), durable });
         if self.writes.iter().all(|write| write.durable) { self.flush() } else { Vec::new() }
     }
 
@@ -48,11 +48,11 @@ impl Unsynced {
 
     /// How far the writes reach.
     pub(super) fn end(&self) -> u64 {
-        self.writes.iter().map(Write::end).max().unwrap_or(0)
+        self.writes.iter().map(UnsyncedWrite::end).max().unwrap_or(0)
     }
 
     /// Everything goes to the folder.
-    pub(super) fn flush(&mut self) -> Vec<Write> {
+    pub(super) fn flush(&mut self) -> Vec<UnsyncedWrite> {
         std::mem::take(&mut self.writes)
     }
 
@@ -65,7 +65,7 @@ impl Unsynced {
     }
 
     /// Power is lost: what survives, in order, and (sectors lost, unsynced sectors kept).
-    pub(super) fn lose(&mut self, mut keep: impl FnMut() -> bool) -> (Vec<Write>, u64, u64) {
+    pub(super) fn lose(&mut self, mut keep: impl FnMut() -> bool) -> (Vec<UnsyncedWrite>, u64, u64) {
         let (mut survivors, mut lost, mut kept) = (Vec::new(), 0, 0);
         for write in self.flush() {
             if write.durable {
@@ -76,7 +76,7 @@ impl Unsynced {
                 if keep() {
                     kept += 1;
                     let offset = write.offset + (number * SECTOR_BYTES) as u64;
-                    survivors.push(Write { offset, bytes: sector.to_vec(), durable: false });
+                    survivors.push(UnsyncedWrite { offset, bytes: sector.to_vec(), durable: false });
                 } else {
                     lost += 1;
                 }

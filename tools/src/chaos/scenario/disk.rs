@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 use ringraft_engine::exit;
 
 use crate::chaos::disk::{Loss, Lost, Settings};
-use crate::chaos::stage::{PATIENCE, Stage};
+use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const WRITES: u64 = 100;
 const VERY_SLOW: Duration = Duration::from_millis(100);
@@ -17,7 +17,7 @@ const SLOWER: Duration = Duration::from_millis(10);
 /// Longer than a leader's patience with its disk.
 const STALL: Duration = Duration::from_secs(8);
 
-pub(super) fn slow_leader(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn slow_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     stage.fault(leader, Settings { delay: SLOWER, ..Settings::default() })?;
     let before = stage.load()?.acknowledged();
@@ -31,7 +31,7 @@ pub(super) fn slow_leader(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 /// Flushes so slow that heartbeats, if they waited for them, would come too late.
-pub(super) fn slow_all(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn slow_all(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let before = stage.load()?.acknowledged();
     for id in stage.ids() {
@@ -48,7 +48,7 @@ pub(super) fn slow_all(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn stalled_all(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn stalled_all(stage: &mut ChaosStage<'_>) -> Result<()> {
     for id in stage.ids() {
         stage.fault(id, Settings { stalled: true, ..Settings::default() })?;
     }
@@ -65,7 +65,7 @@ pub(super) fn stalled_all(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn stalled_leader(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn stalled_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     let old = stage.leader()?;
     let mark = stage.fault(old, Settings { stalled: true, ..Settings::default() })?;
     stage.note(format!("the disk of node {old}, the leader, answers nothing"));
@@ -79,7 +79,7 @@ pub(super) fn stalled_leader(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn stalled_follower(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn stalled_follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let follower = stage.others(&[leader])[0];
     stage.fault(follower, Settings { stalled: true, ..Settings::default() })?;
@@ -96,7 +96,7 @@ pub(super) fn stalled_follower(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn flush_failure(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn flush_failure(stage: &mut ChaosStage<'_>) -> Result<()> {
     let fault = Settings { fail_flushes: true, ..Settings::default() };
     for role in ["the leader", "a follower"] {
         poison(stage, role, "a flush", fault)?;
@@ -104,12 +104,12 @@ pub(super) fn flush_failure(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn write_failure(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn write_failure(stage: &mut ChaosStage<'_>) -> Result<()> {
     poison(stage, "the leader", "a write", Settings { fail_writes: true, ..Settings::default() })
 }
 
 /// A node whose disk failed must end, and come back with all it had promised.
-fn poison(stage: &mut Stage<'_>, role: &str, what: &str, fault: Settings) -> Result<()> {
+fn poison(stage: &mut ChaosStage<'_>, role: &str, what: &str, fault: Settings) -> Result<()> {
     let leader = stage.leader()?;
     let node = if role == "the leader" { leader } else { stage.others(&[leader])[0] };
     let mark = stage.fault(node, fault)?;
@@ -128,7 +128,7 @@ fn poison(stage: &mut Stage<'_>, role: &str, what: &str, fault: Settings) -> Res
     Ok(())
 }
 
-pub(super) fn read_failure(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn read_failure(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let follower = stage.others(&[leader])[0];
     stage.kill(follower)?;
@@ -143,7 +143,7 @@ pub(super) fn read_failure(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn power_loss(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn power_loss(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let ids = stage.ids();
         let losses: Vec<(u64, Loss)> = ids.iter().map(|id| (*id, loss_of(stage, round, *id))).collect();
@@ -165,7 +165,7 @@ pub(super) fn power_loss(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn lying(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn lying(stage: &mut ChaosStage<'_>) -> Result<()> {
     let ids = stage.ids();
     for id in &ids {
         stage.fault(*id, Settings { lie: true, ..Settings::default() })?;
@@ -184,7 +184,7 @@ const GROWING_BYTES: usize = 64 << 10;
 const GROWING_MAX: u64 = 2_000;
 
 /// Power is lost while files of the log are made: zeros, lengths and names are on their way, not only records.
-pub(super) fn growing(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn growing(stage: &mut ChaosStage<'_>) -> Result<()> {
     let mut random = SmallRng::seed_from_u64(stage.seed());
     let mut written = 0;
     for round in 1..=4 {
@@ -211,7 +211,7 @@ pub(super) fn growing(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-fn lose_all_at(stage: &mut Stage<'_>, time: Duration, round: u64) -> Result<Lost> {
+fn lose_all_at(stage: &mut ChaosStage<'_>, time: Duration, round: u64) -> Result<Lost> {
     stage.sleep(time)?;
     let losses: Vec<(u64, Loss)> = stage.ids().iter().map(|id| (*id, loss_of(stage, round, *id))).collect();
     let (_, lost) = if round.is_multiple_of(2) { stage.cut_power(&losses)? } else { stage.cut_power_now(&losses)? };
@@ -219,11 +219,11 @@ fn lose_all_at(stage: &mut Stage<'_>, time: Duration, round: u64) -> Result<Lost
 }
 
 /// The first round loses everything, the others tear what was being written.
-fn loss_of(stage: &Stage<'_>, round: u64, id: u64) -> Loss {
+fn loss_of(stage: &ChaosStage<'_>, round: u64, id: u64) -> Loss {
     if round == 1 { Loss::All } else { Loss::SomeSectors(stage.seed() ^ (round << 8) ^ id) }
 }
 
-pub(super) fn power_loss_leader(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn power_loss_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let old = stage.leader()?;
         let loss = loss_of(stage, round, old);
@@ -244,7 +244,7 @@ pub(super) fn power_loss_leader(stage: &mut Stage<'_>) -> Result<()> {
 const MISSED: u64 = 6_000;
 const MISSED_BYTES: usize = 4 << 10;
 
-pub(super) fn slow_recovery(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn slow_recovery(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let follower = stage.others(&[leader])[0];
     stage.kill(follower)?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::chaos::stage::{PATIENCE, Stage};
+use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const WRITES: u64 = 100;
 /// Too little for one more file of the log.
@@ -14,7 +14,7 @@ const VALUE_BYTES: usize = 64 << 10;
 const VALUES: u64 = 1_600;
 const VALUES_AT_ONCE: u64 = 64;
 
-pub(super) fn leader(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     stage.image(leader)?.fill(LEFT_BYTES)?;
     stage.note(format!("the disk of node {leader}, the leader, is filled up"));
@@ -29,7 +29,7 @@ pub(super) fn leader(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn follower(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let follower = stage.others(&[leader])[0];
     stage.image(follower)?.fill(LEFT_BYTES)?;
@@ -49,7 +49,7 @@ pub(super) fn follower(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 /// Writes values until the log of the node has no place left; how many were acknowledged.
-fn write_until_full(stage: &mut Stage<'_>, node: u64) -> Result<u64> {
+fn write_until_full(stage: &mut ChaosStage<'_>, node: u64) -> Result<u64> {
     let console = stage.short_console()?;
     let mut written = 0;
     while written < VALUES {
@@ -63,6 +63,6 @@ fn write_until_full(stage: &mut Stage<'_>, node: u64) -> Result<u64> {
     Ok(written)
 }
 
-fn is_full(stage: &Stage<'_>, node: u64) -> bool {
+fn is_full(stage: &ChaosStage<'_>, node: u64) -> bool {
     stage.ask(&[node]).shards.iter().any(|shard| shard.rest["wal"]["full"] == true)
 }

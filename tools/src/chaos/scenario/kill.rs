@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use crate::chaos::stage::{PATIENCE, Stage};
+use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const KEYS: u64 = 100;
 /// Less than the patience of a node that stops with what it has to finish.
 const STOP_WITHIN: Duration = Duration::from_millis(2_500);
 const VALUE_BYTES: usize = 64;
 
-pub(super) fn leader_kill_catchup(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn leader_kill_catchup(stage: &mut ChaosStage<'_>) -> Result<()> {
     let console = stage.console()?;
     console.write(0, KEYS, VALUE_BYTES)?;
     stage.note(format!("{KEYS} keys are written"));
@@ -36,7 +36,7 @@ pub(super) fn leader_kill_catchup(stage: &mut Stage<'_>) -> Result<()> {
     console.verify(0, 2 * KEYS, VALUE_BYTES)
 }
 
-pub(super) fn leader_kill(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn leader_kill(stage: &mut ChaosStage<'_>) -> Result<()> {
     let old = stage.leader()?;
     let mark = stage.kill(old)?;
     let took = stage.first_write(mark)?;
@@ -47,7 +47,7 @@ pub(super) fn leader_kill(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(KEYS)
 }
 
-pub(super) fn majority(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn majority(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let killed = stage.others(&[leader]);
     for id in &killed {
@@ -64,7 +64,7 @@ pub(super) fn majority(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(KEYS)
 }
 
-pub(super) fn all(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn all(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let ids = stage.ids();
         for id in &ids {
@@ -84,7 +84,7 @@ pub(super) fn all(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn rolling(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn rolling(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let mut order = stage.others(&[leader]);
     order.push(leader);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use crate::chaos::disk::Settings;
-use crate::chaos::stage::Stage;
+use crate::chaos::stage::ChaosStage;
 
 const WRITES: u64 = 100;
 /// So many writes are on their way when a node is killed.
@@ -16,7 +16,7 @@ const ON_THEIR_WAY: Duration = Duration::from_millis(300);
 /// A node that does not wait for late writes serves sooner.
 const LATE: Duration = Duration::from_secs(4);
 
-pub(super) fn writes(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn writes(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let old = stage.leader()?;
         let met = stage.disk(old)?.faults_met();

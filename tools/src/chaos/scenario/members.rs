@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::super::stage::Stage;
+use super::super::stage::ChaosStage;
 
 /// Longest a change may take.
 const CHANGE_PATIENCE: Duration = Duration::from_secs(120);
@@ -16,7 +16,7 @@ const STAYS: u64 = 3;
 /// Writes acknowledged between two changes.
 const WRITES: u64 = 200;
 
-pub(super) fn grow_and_shrink(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn grow_and_shrink(stage: &mut ChaosStage<'_>) -> Result<()> {
     for _ in 0..4 {
         add(stage, None)?;
     }
@@ -34,13 +34,13 @@ pub(super) fn grow_and_shrink(stage: &mut Stage<'_>) -> Result<()> {
     add(stage, Some(wiped))
 }
 
-fn add(stage: &mut Stage<'_>, replaced: Option<u64>) -> Result<()> {
+fn add(stage: &mut ChaosStage<'_>, replaced: Option<u64>) -> Result<()> {
     let id = stage.cluster.add_node(replaced, CHANGE_PATIENCE, |_| {})?;
     let old = replaced.map(|old| format!(" in the place of node {old}")).unwrap_or_default();
     stage.note(format!("node {id} has joined{old}: {} nodes", stage.ids().len()));
     stage.progress(WRITES)
 }
 
-fn oldest(stage: &Stage<'_>) -> Result<u64> {
+fn oldest(stage: &ChaosStage<'_>) -> Result<u64> {
     stage.others(&[STAYS]).into_iter().min().context("the cluster has no other nodes")
 }

@@ -15,11 +15,11 @@ mod pause;
 use anyhow::Result;
 
 use super::rights::Need;
-use super::stage::{Setup, Stage};
+use super::stage::{ChaosStage, Setup};
 
 /// A scenario.
 #[derive(Clone, Copy, Debug)]
-pub struct Scenario {
+pub struct ChaosScenario {
     /// Its name on the command line.
     pub name: &'static str,
     /// What happens.
@@ -31,11 +31,15 @@ pub struct Scenario {
     /// Whether acknowledged writes are lost on purpose: then the check must say so, or it is no check.
     pub loses_writes: bool,
     /// The steps.
-    pub steps: fn(&mut Stage<'_>) -> Result<()>,
+    pub steps: fn(&mut ChaosStage<'_>) -> Result<()>,
 }
 
-const fn scenario(name: &'static str, about: &'static str, steps: fn(&mut Stage<'_>) -> Result<()>) -> Scenario {
-    Scenario {
+const fn scenario(
+    name: &'static str,
+    about: &'static str,
+    steps: fn(&mut ChaosStage<'_>) -> Result<()>,
+) -> ChaosScenario {
+    ChaosScenario {
         name,
         about,
         setup: Setup { nodes: 3, groups: 1, shards: 1, needs: &[], arguments: &[], node_arguments: &[] },
@@ -45,7 +49,7 @@ const fn scenario(name: &'static str, about: &'static str, steps: fn(&mut Stage<
     }
 }
 
-impl Scenario {
+impl ChaosScenario {
     const fn nodes(self, nodes: u64) -> Self {
         Self { setup: Setup { nodes, ..self.setup }, ..self }
     }
@@ -103,7 +107,7 @@ const TIGHT: &[&str] = &[
 const FLUSH_METHODS: &[&[&str]] = &[&["--flush-method=fdatasync"], &["--flush-method=dsync"], &["--flush-method=auto"]];
 
 /// All scenarios, in the order in which `all` runs them.
-pub const SCENARIOS: &[Scenario] = &[
+pub const SCENARIOS: &[ChaosScenario] = &[
     scenario(
         "leader-kill-catchup",
         "100 keys, kill -9 of the leader, reads and 100 more keys on the next one, the old one comes back and catches up",
@@ -168,7 +172,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("power-loss-growing", "all nodes lose power while their logs grow by new files, four times", disk::growing)
         .needs(DISK)
         .node_arguments(FLUSH_METHODS),
-    Scenario {
+    ChaosScenario {
         loses_writes: true,
         ..scenario("lying-disks", "disks that only say they flush lose power: the check must find it", disk::lying)
     }
@@ -198,7 +202,7 @@ pub const SCENARIOS: &[Scenario] = &[
 
 /// The scenario of that name.
 #[must_use]
-pub fn find(name: &str) -> Option<&'static Scenario> {
+pub fn find(name: &str) -> Option<&'static ChaosScenario> {
     SCENARIOS.iter().find(|scenario| scenario.name == name)
 }
 

@@ -10,13 +10,13 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, SeedableRng};
 
 use crate::chaos::disk::{Loss, Settings};
-use crate::chaos::network::Member;
-use crate::chaos::stage::Stage;
+use crate::chaos::network::NetworkMember;
+use crate::chaos::stage::ChaosStage;
 
 const ROUNDS: u32 = 40;
 const WRITES: u64 = 100;
 
-pub(super) fn random(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn random(stage: &mut ChaosStage<'_>) -> Result<()> {
     let mut random = SmallRng::seed_from_u64(stage.seed().wrapping_mul(0x9E37_79B9_7F4A_7C15));
     for round in 1..=ROUNDS {
         let what = fault(stage, &mut random)?;
@@ -30,7 +30,7 @@ pub(super) fn random(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-fn fault(stage: &mut Stage<'_>, random: &mut SmallRng) -> Result<String> {
+fn fault(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     let (mut running, down) = (stage.running(&stage.ids()), stage.down());
     running.shuffle(random);
     // Without a majority little happens: not for long.
@@ -68,18 +68,18 @@ fn fault(stage: &mut Stage<'_>, random: &mut SmallRng) -> Result<String> {
 
 /// Mends a majority by chance; the others stay as they are, and must not keep it from serving. But clients reach all:
 /// the leader may be another node that is fit to lead, and then only it can answer.
-fn serve_with_a_majority(stage: &mut Stage<'_>, random: &mut SmallRng) -> Result<String> {
+fn serve_with_a_majority(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     let mut ids = stage.ids();
     ids.shuffle(random);
     ids.truncate(ids.len() / 2 + 1);
     let mark = stage.load()?.mark();
     stage.mend(&ids)?;
-    stage.network()?.heal_of(Member::Clients)?;
+    stage.network()?.heal_of(NetworkMember::Clients)?;
     let took = stage.first_write(mark).with_context(|| format!("with nodes {ids:?} in order and connected"))?;
     Ok(format!("nodes {ids:?} are in order and connected; first write acknowledged after {took:.2?}"))
 }
 
-fn kill(stage: &mut Stage<'_>, ids: &[u64]) -> Result<String> {
+fn kill(stage: &mut ChaosStage<'_>, ids: &[u64]) -> Result<String> {
     for id in ids {
         // A process that waits for a stalled disk cannot be killed.
         stage.disk(*id)?.power_on();
@@ -88,7 +88,7 @@ fn kill(stage: &mut Stage<'_>, ids: &[u64]) -> Result<String> {
     Ok(format!("kill of {ids:?}"))
 }
 
-fn lose_power(stage: &mut Stage<'_>, ids: &[u64], random: &mut SmallRng) -> Result<String> {
+fn lose_power(stage: &mut ChaosStage<'_>, ids: &[u64], random: &mut SmallRng) -> Result<String> {
     let losses: Vec<(u64, Loss)> = ids.iter().map(|id| (*id, loss(random))).collect();
     let (_, lost) = if random.random() { stage.cut_power(&losses)? } else { stage.cut_power_now(&losses)? };
     Ok(format!("loss of power of {ids:?}: {} unflushed sectors are lost, {} are not", lost.sectors, lost.kept))
@@ -98,7 +98,7 @@ fn loss(random: &mut SmallRng) -> Loss {
     if random.random() { Loss::All } else { Loss::SomeSectors(random.random()) }
 }
 
-fn pause(stage: &mut Stage<'_>, id: u64) -> Result<String> {
+fn pause(stage: &mut ChaosStage<'_>, id: u64) -> Result<String> {
     if stage.is_paused(id) {
         stage.resume(id)?;
         return Ok(format!("node {id} wakes"));
@@ -107,10 +107,10 @@ fn pause(stage: &mut Stage<'_>, id: u64) -> Result<String> {
     Ok(format!("node {id} sleeps"))
 }
 
-fn cut(stage: &mut Stage<'_>, node: u64, random: &mut SmallRng) -> Result<String> {
+fn cut(stage: &mut ChaosStage<'_>, node: u64, random: &mut SmallRng) -> Result<String> {
     let others = stage.others(&[node]);
     let other = *others.choose(random).context("a cluster of one has no links")?;
-    let (one, two) = (Member::Node(node), Member::Node(other));
+    let (one, two) = (NetworkMember::Node(node), NetworkMember::Node(other));
     let network = stage.network()?;
     match random.random_range(0..4) {
         0 => {
@@ -122,22 +122,22 @@ fn cut(stage: &mut Stage<'_>, node: u64, random: &mut SmallRng) -> Result<String
             Ok(format!("no link between {node} and {other}"))
         }
         2 => {
-            network.split(&[Member::Clients], &[one])?;
+            network.split(&[NetworkMember::Clients], &[one])?;
             Ok(format!("clients do not reach node {node}"))
         }
         _ => {
-            network.split(&[one], &others.iter().copied().map(Member::Node).collect::<Vec<_>>())?;
+            network.split(&[one], &others.iter().copied().map(NetworkMember::Node).collect::<Vec<_>>())?;
             Ok(format!("node {node} is cut off"))
         }
     }
 }
 
-fn disk(stage: &mut Stage<'_>, id: u64, settings: Settings, what: &str) -> Result<String> {
+fn disk(stage: &mut ChaosStage<'_>, id: u64, settings: Settings, what: &str) -> Result<String> {
     stage.fault(id, settings)?;
     Ok(format!("the disk of node {id} {what}"))
 }
 
-fn start(stage: &mut Stage<'_>, ids: &[u64]) -> Result<String> {
+fn start(stage: &mut ChaosStage<'_>, ids: &[u64]) -> Result<String> {
     for id in ids {
         stage.start(*id)?;
     }

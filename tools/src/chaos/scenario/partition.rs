@@ -6,8 +6,8 @@ use anyhow::{Context, Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::chaos::network::Member;
-use crate::chaos::stage::{ELECTION_PATIENCE, Stage};
+use crate::chaos::network::NetworkMember;
+use crate::chaos::stage::{ChaosStage, ELECTION_PATIENCE};
 
 const WRITES: u64 = 100;
 /// Several times the longest election timeout.
@@ -15,7 +15,7 @@ const LONG: Duration = Duration::from_secs(5);
 /// After it a leader without followers has stepped down, whatever the timers drew.
 const STEP_DOWN: Duration = Duration::from_secs(4);
 
-pub(super) fn minority(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn minority(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let follower = stage.others(&[leader])[0];
     let others = stage.others(&[follower]);
@@ -31,7 +31,7 @@ pub(super) fn minority(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn majority(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn majority(stage: &mut ChaosStage<'_>) -> Result<()> {
     let old = stage.leader()?;
     let follower = stage.others(&[old])[0];
     let many = stage.others(&[old, follower]);
@@ -49,7 +49,7 @@ pub(super) fn majority(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn full(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn full(stage: &mut ChaosStage<'_>) -> Result<()> {
     let ids = stage.ids();
     for id in &ids {
         let others = stage.others(&[*id]);
@@ -68,13 +68,13 @@ pub(super) fn full(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn asymmetric(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn asymmetric(stage: &mut ChaosStage<'_>) -> Result<()> {
     for deaf in [true, false] {
         let old = stage.leader()?;
         let others = stage.others(&[old]);
         let mark = stage.load()?.mark();
         for other in &others {
-            let (leader, other) = (Member::Node(old), Member::Node(*other));
+            let (leader, other) = (NetworkMember::Node(old), NetworkMember::Node(*other));
             let (from, to) = if deaf { (other, leader) } else { (leader, other) };
             stage.network()?.cut(from, to)?;
         }
@@ -89,7 +89,7 @@ pub(super) fn asymmetric(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn bridge(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn bridge(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let others = stage.others(&[leader]);
     let (with_leader, bridge, far) = ([leader, others[0]], others[1], [others[2], others[3]]);
@@ -135,9 +135,9 @@ pub(super) fn bridge(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn clients(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn clients(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
-    stage.network()?.split(&[Member::Clients], &[Member::Node(leader)])?;
+    stage.network()?.split(&[NetworkMember::Clients], &[NetworkMember::Node(leader)])?;
     stage.note(format!("clients do not reach node {leader}, the leader"));
     stage.sleep(LONG)?;
     let mark = stage.load()?.mark();
@@ -149,7 +149,7 @@ pub(super) fn clients(stage: &mut Stage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-pub(super) fn flapping(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn flapping(stage: &mut ChaosStage<'_>) -> Result<()> {
     let mut random = SmallRng::seed_from_u64(stage.seed());
     let ids = stage.ids();
     for _ in 0..15 {
@@ -158,9 +158,12 @@ pub(super) fn flapping(stage: &mut Stage<'_>) -> Result<()> {
         let other = others[random.random_range(0..others.len())];
         let network = stage.network()?;
         match random.random_range(0..3) {
-            0 => network.cut(Member::Node(one), Member::Node(other))?,
-            1 => network.split(&[Member::Node(one)], &[Member::Node(other)])?,
-            _ => network.split(&[Member::Node(one)], &others.iter().copied().map(Member::Node).collect::<Vec<_>>())?,
+            0 => network.cut(NetworkMember::Node(one), NetworkMember::Node(other))?,
+            1 => network.split(&[NetworkMember::Node(one)], &[NetworkMember::Node(other)])?,
+            _ => network.split(
+                &[NetworkMember::Node(one)],
+                &others.iter().copied().map(NetworkMember::Node).collect::<Vec<_>>(),
+            )?,
         }
         stage.sleep(Duration::from_millis(random.random_range(100..1_200)))?;
         if random.random_range(0..3) > 0 {

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use crate::chaos::stage::Stage;
+use crate::chaos::stage::ChaosStage;
 
 const WRITES: u64 = 100;
 const QUIET: Duration = Duration::from_secs(5);
 
-pub(super) fn leader(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
         let old = stage.leader()?;
         let mark = stage.pause(old)?;
@@ -30,7 +30,7 @@ pub(super) fn leader(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn follower(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let follower = stage.others(&[leader])[0];
     stage.pause(follower)?;
@@ -45,7 +45,7 @@ pub(super) fn follower(stage: &mut Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn clock_skew(stage: &mut Stage<'_>) -> Result<()> {
+pub(super) fn clock_skew(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     stage.sleep(2 * QUIET)?;
     let after = stage.leader_and_term()?;

@@ -21,8 +21,8 @@ use serde_json::json;
 
 use self::token::SetToken;
 use super::change::refused;
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -76,7 +76,7 @@ const SILENT_PATIENCE: Duration = Duration::from_secs(2);
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Access {
-    Show(Show),
+    Show(ShowAccess),
     Role(SetRole),
     User(SetUser),
     Token(SetToken),
@@ -87,9 +87,9 @@ pub(crate) enum Access {
 /// Shows the users and their roles.
 #[derive(Debug, Args)]
 #[command(after_help = SHOW_EXAMPLES)]
-pub(crate) struct Show {
+pub(crate) struct ShowAccess {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// Creates a role, or replaces what it allows.
@@ -114,7 +114,7 @@ pub(crate) struct SetRole {
     #[arg(long, conflicts_with_all = ["read", "write", "watch", "cluster"])]
     remove: bool,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// What a role may allow with the cluster.
@@ -169,7 +169,7 @@ pub(crate) struct SetUser {
     #[arg(long, conflicts_with_all = ["role", "certificate", "operations_per_second", "bytes_per_second", "connections"])]
     remove: bool,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// From now on, users may do only what their roles allow.
@@ -177,7 +177,7 @@ pub(crate) struct SetUser {
 #[command(after_help = ON_EXAMPLES)]
 pub(crate) struct On {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// From now on, everybody with a certificate of the cluster may do everything. Users and roles are kept.
@@ -185,7 +185,7 @@ pub(crate) struct On {
 #[command(after_help = OFF_EXAMPLES)]
 pub(crate) struct Off {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 impl Access {
@@ -195,9 +195,9 @@ impl Access {
     }
 }
 
-pub(crate) fn run(arguments: &Access) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Access) -> Result<CommandOutcome> {
     match arguments {
-        Access::Show(Show { target }) => show(target),
+        Access::Show(ShowAccess { target }) => show(target),
         Access::Role(role) => role.run(),
         Access::User(user) => user.run(),
         Access::Token(token) => token.run(),
@@ -216,7 +216,7 @@ pub(crate) fn run(arguments: &Access) -> Result<Outcome> {
 }
 
 /// Without certificates nobody could be told from others.
-fn check_certificates(target: &Target) -> Result<()> {
+fn check_certificates(target: &ClusterArgs) -> Result<()> {
     let status = status::cluster(&target.all_addresses()?);
     if let Some(silent) = status.unreachable.first() {
         bail!("{} does not tell whether it asks for certificates: {}", silent.address, silent.error);
@@ -232,7 +232,7 @@ fn check_certificates(target: &Target) -> Result<()> {
 }
 
 impl SetRole {
-    fn run(&self) -> Result<Outcome> {
+    fn run(&self) -> Result<CommandOutcome> {
         let rights = [(&self.read, KeyRight::Read), (&self.write, KeyRight::Write), (&self.watch, KeyRight::Watch)];
         let mut role = Role::default();
         for (prefixes, right) in rights {
@@ -262,7 +262,7 @@ impl SetRole {
 }
 
 impl SetUser {
-    fn run(&self) -> Result<Outcome> {
+    fn run(&self) -> Result<CommandOutcome> {
         change(&self.target, |document, is_first| {
             if self.remove {
                 let was_there = document.users.remove(&self.name).is_some();
@@ -283,7 +283,7 @@ impl SetUser {
     }
 }
 
-fn ask(target: &Target, request: &AdminRequest, deadline: Instant) -> Result<AdminReply> {
+fn ask(target: &ClusterArgs, request: &AdminRequest, deadline: Instant) -> Result<AdminReply> {
     let reply = admin::ask_leader(target.topology()?, 0, request, deadline)?;
     reply.ok_or_else(|| {
         MayBeMade(String::from("the connection broke before the answer: look at `ringraft access show`")).into()
@@ -292,7 +292,7 @@ fn ask(target: &Target, request: &AdminRequest, deadline: Instant) -> Result<Adm
 
 /// Lets the cluster have other users. `edit` is told whether it is called for the first time: later on, what it does may have
 /// been done by the time before.
-fn change(target: &Target, edit: impl Fn(&mut Document, bool) -> Result<()>) -> Result<Outcome> {
+fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>) -> Result<CommandOutcome> {
     let (deadline, mut is_first, mut may_be_made) = (Instant::now() + target.timeout(), true, false);
     let epoch = loop {
         let seen = ask(target, &AdminRequest::Access, deadline).map_err(|error| match may_be_made {
@@ -331,7 +331,7 @@ fn change(target: &Target, edit: impl Fn(&mut Document, bool) -> Result<()>) -> 
 }
 
 /// Waits until every shard goes by a change; those of which that is not known.
-fn wait_for(target: &Target, epoch: u64, deadline: Instant) -> Vec<String> {
+fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> {
     let Ok(addresses) = target.all_addresses() else { return target.endpoints().unwrap_or_default() };
     let started = Instant::now();
     loop {
@@ -356,7 +356,7 @@ fn print_table<const N: usize>(header: [&str; N], rows: Vec<[String; N]>) {
     println!("{table}");
 }
 
-fn show(target: &Target) -> Result<Outcome> {
+fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
     let document = match ask(target, &AdminRequest::Access, Instant::now() + target.timeout())? {
         AdminReply::Access { text } => Document::decode(text.as_bytes())?,
         other => return Ok(refused(&other, target.json)),

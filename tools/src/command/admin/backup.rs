@@ -23,8 +23,8 @@ use ringraft_tools::probe::Connection;
 use ringraft_tools::{admin, output};
 use serde_json::json;
 
-use crate::command::shared::client::{Target, with_client};
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::{ClusterArgs, with_client};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -51,7 +51,7 @@ const SILENCE: Duration = Duration::from_secs(10);
 const LAG_PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 /// Between two lines about the progress.
-const TELL_EVERY: Duration = Duration::from_secs(5);
+const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// How often a group is begun anew when a node fails.
 const ATTEMPTS: usize = 5;
 const READ_BYTES: usize = 1 << 20;
@@ -68,7 +68,7 @@ pub(crate) struct Backup {
     #[arg(long, value_name = "FILE", required = true)]
     to: Option<PathBuf>,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -87,7 +87,7 @@ struct BackupFile {
     json: bool,
 }
 
-pub(crate) fn run(arguments: &Backup) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Backup) -> Result<CommandOutcome> {
     match (&arguments.verify, &arguments.to) {
         (Some(Verify::Verify(BackupFile { file, json })), _) => {
             let (head, groups) = verify(file)?;
@@ -154,10 +154,10 @@ pub(crate) fn tell(head: &BackupHead, groups: &[BackupGroup], as_json: bool) {
     );
 }
 
-fn write(target: &Target, to: &Path) -> Result<Outcome> {
+fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     keep_files_private();
     let begun_s = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?.as_secs();
-    let mut out = Out::create(to)?;
+    let mut out = BackupOutput::create(to)?;
     with_client(target, async |client| {
         let topology = admin::welcome(&target.endpoints()?)?;
         let cluster = client.info().await?.cluster;
@@ -181,7 +181,7 @@ async fn copy_group(
     client: &Client,
     topology: &Topology,
     group: u32,
-    out: &mut Out,
+    out: &mut BackupOutput,
     failed: &mut BTreeSet<u64>,
 ) -> Result<()> {
     // Whatever was acknowledged so far is at this place in the log, or before it.
@@ -208,7 +208,7 @@ async fn copy_group(
     bail!("no node gives all of group {group}: {}", problems.join("; "))
 }
 
-fn copy_from(address: &str, group: u32, needed: u64, out: &mut Out) -> Result<()> {
+fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> Result<()> {
     let connect = || -> Result<Connection> {
         let (mut connection, _) = Connection::open(address)?;
         connection.set_patience(SILENCE)?;
@@ -251,18 +251,18 @@ fn copy_from(address: &str, group: u32, needed: u64, out: &mut Out) -> Result<()
 }
 
 /// Where a backup is written. Every byte is looked at before.
-pub(crate) struct Out {
+pub(crate) struct BackupOutput {
     file: Option<File>,
     path: PathBuf,
     part: PathBuf,
     reader: BackupReader,
     bytes: u64,
-    told: Instant,
+    reported_at: Instant,
 }
 
-impl Out {
+impl BackupOutput {
     pub(crate) fn create(path: &Path) -> Result<Self> {
-        let (mut part, told) = (path.as_os_str().to_owned(), Instant::now());
+        let (mut part, reported_at) = (path.as_os_str().to_owned(), Instant::now());
         part.push(".part");
         let (path, part, reader) = (path.to_owned(), PathBuf::from(part), BackupReader::default());
         if path == Path::new("-") {
@@ -270,14 +270,14 @@ impl Out {
                 !io::stdout().is_terminal(),
                 "a backup is no text: give --to a file, or pass it to another program"
             );
-            return Ok(Self { file: None, path, part, reader, bytes: 0, told });
+            return Ok(Self { file: None, path, part, reader, bytes: 0, reported_at });
         }
         ensure!(!path.exists(), "{} exists already: choose another name", path.display());
         let file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&part);
         let file = file.with_context(|| format!("cannot write {}", part.display()))?;
         file.try_lock().with_context(|| format!("another backup is being written to {}", part.display()))?;
         file.set_len(0).with_context(|| format!("cannot write {}", part.display()))?;
-        Ok(Self { file: Some(file), path, part, reader, bytes: 0, told })
+        Ok(Self { file: Some(file), path, part, reader, bytes: 0, reported_at })
     }
 
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
@@ -309,8 +309,8 @@ impl Out {
     }
 
     fn tell(&mut self, group: u32) {
-        if self.told.elapsed() >= TELL_EVERY {
-            self.told = Instant::now();
+        if self.reported_at.elapsed() >= REPORT_EVERY {
+            self.reported_at = Instant::now();
             eprintln!("ringraft: group {group}, {} MiB so far", self.bytes >> 20);
         }
     }
@@ -334,7 +334,7 @@ impl Out {
     }
 }
 
-impl Drop for Out {
+impl Drop for BackupOutput {
     /// What has no other name is not whole.
     fn drop(&mut self) {
         if self.file.is_some() {

@@ -8,11 +8,11 @@ use ringraft_client::addresses;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use serde_json::json;
 
-use crate::command::shared::outcome::{FAILURE, OUTCOME_UNKNOWN, Outcome, Usage};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, OUTCOME_UNKNOWN, Usage};
 
 /// How long a change is waited for.
 #[derive(Debug, Args)]
-pub(crate) struct Waiting {
+pub(crate) struct WaitArgs {
     /// Return as soon as the cluster has accepted the change; do not wait until it is complete.
     #[arg(long)]
     pub(super) no_wait: bool,
@@ -43,7 +43,7 @@ pub(crate) fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<Strin
 }
 
 /// Prints why a change was not made.
-pub(crate) fn refused(reply: &AdminReply, as_json: bool) -> Outcome {
+pub(crate) fn refused(reply: &AdminReply, as_json: bool) -> CommandOutcome {
     let AdminReply::Refused { code, message } = reply else { return FAILURE };
     if as_json {
         println!("{}", json!({ "error": format!("{code:?}"), "message": message, "retryable": code.is_retryable() }));

@@ -7,11 +7,11 @@ use clap::{Args, Subcommand, ValueEnum};
 use comfy_table::{Table, presets};
 use ringraft_engine::config::{Format, NodeArgs, SETTINGS, default_file};
 use ringraft_net::wire::{AdminReply, AdminRequest};
-use ringraft_tools::admin::{self, Watch};
+use ringraft_tools::admin::{self, TopologyPoller};
 use serde_json::{Value, json};
 
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -59,14 +59,14 @@ Exit code 1: a node does not answer, or its new configuration is invalid; that n
 /// Prints, checks, shows and reloads node configurations.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub(crate) enum Config {
+pub(crate) enum ConfigCommand {
     Default(Defaults),
     Check(Check),
-    Show(Box<Show>),
+    Show(Box<ShowConfig>),
     Reload(Reload),
 }
 
-impl Config {
+impl ConfigCommand {
     /// Whether running nodes have another configuration behind it.
     pub(crate) fn makes_a_change(&self) -> bool {
         matches!(self, Self::Reload(_))
@@ -107,7 +107,7 @@ pub(crate) struct Check {
 /// Shows the value that every setting of a node would have, and where the value comes from.
 #[derive(Debug, Args)]
 #[command(after_help = SHOW_EXAMPLES)]
-pub(crate) struct Show {
+pub(crate) struct ShowConfig {
     #[command(flatten)]
     node: NodeArgs,
     /// Print one JSON object instead of a table.
@@ -120,21 +120,21 @@ pub(crate) struct Show {
 #[command(after_help = RELOAD_EXAMPLES)]
 pub(crate) struct Reload {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// Only this node.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     node: Option<u64>,
 }
 
-pub(crate) fn run(arguments: &Config) -> Result<Outcome> {
+pub(crate) fn run(arguments: &ConfigCommand) -> Result<CommandOutcome> {
     match arguments {
-        Config::Default(arguments) => {
+        ConfigCommand::Default(arguments) => {
             print!("{}", default_file(arguments.format()));
             Ok(SUCCESS)
         }
-        Config::Check(arguments) => check(arguments),
-        Config::Show(arguments) => show(arguments),
-        Config::Reload(arguments) => reload(arguments),
+        ConfigCommand::Check(arguments) => check(arguments),
+        ConfigCommand::Show(arguments) => show(arguments),
+        ConfigCommand::Reload(arguments) => reload(arguments),
     }
 }
 
@@ -149,7 +149,7 @@ impl Defaults {
     }
 }
 
-fn check(arguments: &Check) -> Result<Outcome> {
+fn check(arguments: &Check) -> Result<CommandOutcome> {
     let node = NodeArgs { config: Some(arguments.file.clone()), ..NodeArgs::default() };
     let resolved = node.resolve_file();
     let checked = resolved.as_ref().map_err(Clone::clone).and_then(|resolved| resolved.check());
@@ -170,10 +170,10 @@ fn check(arguments: &Check) -> Result<Outcome> {
             None => println!("valid; flags or environment must still give: {}", missing.join(", ")),
         }
     }
-    Ok(Outcome::of(problem.is_none()))
+    Ok(CommandOutcome::of(problem.is_none()))
 }
 
-fn show(arguments: &Show) -> Result<Outcome> {
+fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
     let resolved = match arguments.node.resolve() {
         Ok(resolved) => resolved,
         Err(error) => bail!(error),
@@ -204,12 +204,12 @@ fn show(arguments: &Show) -> Result<Outcome> {
         resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
         problem.iter().for_each(|problem| eprintln!("ringraft: {problem}"));
     }
-    Ok(Outcome::of(problem.is_none()))
+    Ok(CommandOutcome::of(problem.is_none()))
 }
 
-fn reload(arguments: &Reload) -> Result<Outcome> {
+fn reload(arguments: &Reload) -> Result<CommandOutcome> {
     let target = &arguments.target;
-    let mut watch = Watch::new(&target.endpoints()?);
+    let mut watch = TopologyPoller::new(&target.endpoints()?);
     let topology = &watch.look()?.topology;
     let nodes = topology.nodes().iter().filter(|node| arguments.node.is_none_or(|asked| asked == node.id.0));
     let (mut rows, mut outcome) = (Vec::new(), SUCCESS);

@@ -11,14 +11,14 @@ use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::wire::AdminRequest;
-use ringraft_tools::admin::{self, Changed, Goal, Watch};
+use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::probe::Connection;
 use serde_json::{Value, json};
 
-use super::change::{Waiting, refused, shard_addresses};
+use super::change::{WaitArgs, refused, shard_addresses};
 use super::relocate::{self, Move};
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 
 const LIST_EXAMPLES: &str = "\
 Examples:
@@ -60,15 +60,15 @@ command.";
 
 /// The subcommands of `ringraft node`.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Members {
-    List(List),
+pub(crate) enum MembersCommand {
+    List(ListNodes),
     Add(Add),
     Remove(Remove),
     Replace(Replace),
     Move(Move),
 }
 
-impl Members {
+impl MembersCommand {
     /// Whether the nodes are others behind it.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::List(_))
@@ -78,9 +78,9 @@ impl Members {
 /// Shows the nodes of a cluster, their states, and how many groups are assigned to each.
 #[derive(Debug, Args)]
 #[command(after_help = LIST_EXAMPLES)]
-pub(crate) struct List {
+pub(crate) struct ListNodes {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// Adds a node that `ringraft join` has prepared, and waits until it has caught up.
@@ -93,9 +93,9 @@ pub(crate) struct Add {
     #[command(flatten)]
     newcomer: Newcomer,
     #[command(flatten)]
-    waiting: Waiting,
+    waiting: WaitArgs,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// Moves all replicas off a node, then removes it from the cluster.
@@ -106,9 +106,9 @@ pub(crate) struct Remove {
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     node: u64,
     #[command(flatten)]
-    waiting: Waiting,
+    waiting: WaitArgs,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// Replaces a node by a new one, for example after its disk was lost.
@@ -124,9 +124,9 @@ pub(crate) struct Replace {
     #[command(flatten)]
     newcomer: Newcomer,
     #[command(flatten)]
-    waiting: Waiting,
+    waiting: WaitArgs,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// What is said of a new node.
@@ -141,35 +141,35 @@ struct Newcomer {
     instance: u64,
 }
 
-pub(crate) fn run(arguments: &Members) -> Result<Outcome> {
+pub(crate) fn run(arguments: &MembersCommand) -> Result<CommandOutcome> {
     match arguments {
-        Members::List(arguments) => list(&arguments.target),
-        Members::Add(Add { node, newcomer, waiting, target }) => {
+        MembersCommand::List(arguments) => list(&arguments.target),
+        MembersCommand::Add(Add { node, newcomer, waiting, target }) => {
             let addresses = newcomer.addresses(target)?;
             change(target, waiting, &AdminRequest::AddNode { node: *node, addresses, instance: newcomer.instance })
         }
-        Members::Remove(Remove { node, waiting, target }) => {
+        MembersCommand::Remove(Remove { node, waiting, target }) => {
             change(target, waiting, &AdminRequest::RemoveNode { node: *node })
         }
-        Members::Replace(Replace { node: old, with, newcomer, waiting, target }) => {
+        MembersCommand::Replace(Replace { node: old, with, newcomer, waiting, target }) => {
             let (addresses, instance) = (newcomer.addresses(target)?, newcomer.instance);
             change(target, waiting, &AdminRequest::ReplaceNode { old: *old, node: *with, addresses, instance })
         }
-        Members::Move(arguments) => relocate::run(arguments),
+        MembersCommand::Move(arguments) => relocate::run(arguments),
     }
 }
 
 impl Newcomer {
-    fn addresses(&self, target: &Target) -> Result<Vec<String>> {
+    fn addresses(&self, target: &ClusterArgs) -> Result<Vec<String>> {
         shard_addresses(&self.address, target.topology()?.shards)
     }
 }
 
-fn list(target: &Target) -> Result<Outcome> {
-    let mut watch = Watch::new(&target.endpoints()?);
+fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
+    let mut watch = TopologyPoller::new(&target.endpoints()?);
     let topology = &watch.look()?.topology;
     let down = down(topology);
-    let outcome = Outcome::of(down.is_empty());
+    let outcome = CommandOutcome::of(down.is_empty());
     if target.json {
         let mut object = document(topology);
         for node in object["nodes"].as_array_mut().into_iter().flatten() {
@@ -181,7 +181,7 @@ fn list(target: &Target) -> Result<Outcome> {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING).set_header(["node", "state", "addresses", "groups", "votes in group 0"]);
     for node in topology.nodes() {
-        let row = Row::of(topology, node);
+        let row = MemberRow::of(topology, node);
         let votes = if row.is_control_voter { "yes" } else { "no" };
         let (id, addresses, groups) = (row.id.to_string(), row.addresses.join(","), row.groups.to_string());
         let state = if down.contains(&row.id) { format!("{}, down", row.state) } else { row.state.to_owned() };
@@ -202,7 +202,7 @@ fn down(topology: &Topology) -> Vec<u64> {
     })
 }
 
-struct Row<'a> {
+struct MemberRow<'a> {
     id: u64,
     state: &'static str,
     addresses: &'a [String],
@@ -210,7 +210,7 @@ struct Row<'a> {
     is_control_voter: bool,
 }
 
-impl<'a> Row<'a> {
+impl<'a> MemberRow<'a> {
     fn of(topology: &Topology, node: &'a NodeRecord) -> Self {
         let state = match node.state {
             NodeState::Joining => "joining",
@@ -225,7 +225,7 @@ impl<'a> Row<'a> {
 
 fn document(topology: &Topology) -> Value {
     let nodes = topology.nodes().iter().map(|node| {
-        let Row { id, state, addresses, groups, is_control_voter } = Row::of(topology, node);
+        let MemberRow { id, state, addresses, groups, is_control_voter } = MemberRow::of(topology, node);
         json!({ "id": id, "state": state, "addresses": addresses, "groups": groups, "control_voter": is_control_voter })
     });
     let (nodes, removed) = (nodes.collect::<Vec<_>>(), topology.removed());
@@ -233,13 +233,13 @@ fn document(topology: &Topology) -> Value {
 }
 
 /// Asks for a change, and waits until it is complete.
-fn change(target: &Target, waiting: &Waiting, request: &AdminRequest) -> Result<Outcome> {
+fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
     match admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
         Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
         Changed::Accepted => {}
     }
-    let mut watch = Watch::new(&endpoints);
+    let mut watch = TopologyPoller::new(&endpoints);
     let deadline = Instant::now() + Duration::from_secs(waiting.timeout);
     let complete =
         !waiting.no_wait && admin::wait_for(&mut watch, &Goal::of(request), deadline, |line| eprintln!("{line}"))?;

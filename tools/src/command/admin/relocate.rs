@@ -9,14 +9,14 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use ringraft_net::wire::AdminRequest;
 use ringraft_raft::NodeId;
-use ringraft_tools::admin::{self, Changed, Watch};
+use ringraft_tools::admin::{self, Changed, TopologyPoller};
 use ringraft_tools::probe::Connection;
 use ringraft_tools::status;
 use serde_json::json;
 
-use super::change::{Waiting, refused, shard_addresses};
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, Usage};
+use super::change::{WaitArgs, refused, shard_addresses};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -42,15 +42,15 @@ pub(crate) struct Move {
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true)]
     address: Vec<String>,
     #[command(flatten)]
-    waiting: Waiting,
+    waiting: WaitArgs,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
-pub(crate) fn run(arguments: &Move) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
     let Move { node, address, waiting, target } = arguments;
     let (node, given) = (*node, target.endpoints()?);
-    let mut watch = Watch::new(&given);
+    let mut watch = TopologyPoller::new(&given);
     let view = watch.look()?;
     let addresses = shard_addresses(address, view.topology.shards())?;
     let known = view.topology.node(NodeId(node));
@@ -85,7 +85,7 @@ pub(crate) fn run(arguments: &Move) -> Result<Outcome> {
     } else {
         eprintln!("ringraft: the cluster has the new address, but node {node} does not answer at {new} yet");
     }
-    Ok(Outcome::of(answers || waiting.no_wait))
+    Ok(CommandOutcome::of(answers || waiting.no_wait))
 }
 
 /// The node behind an address, with its cluster: `node 3 of cluster 0001...`.
@@ -109,8 +109,9 @@ fn wait(address: &str, wanted: &str, patience: Duration) -> bool {
 /// The instance of a node's data directory, as any node knows it.
 fn instance(addresses: &[String], node: u64) -> Result<u64> {
     let status = status::cluster(addresses);
-    let told = |shard: &status::ShardStatus| shard.rest.get("instances")?.get(node.to_string())?.as_str()?.parse().ok();
-    let instance = status.shards.iter().find_map(told);
+    let reported =
+        |shard: &status::ShardStatus| shard.rest.get("instances")?.get(node.to_string())?.as_str()?.parse().ok();
+    let instance = status.shards.iter().find_map(reported);
     instance.with_context(|| {
         format!("none of the nodes that answer knows the data directory of node {node}: start node {node} once, where it was or at its new address")
     })

@@ -9,11 +9,11 @@ use clap::Args;
 use ringraft_net::slots;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_tools::admin::{self, View, Watch};
+use ringraft_tools::admin::{self, TopologyPoller, TopologyView};
 use serde_json::{Value, json};
 
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -27,7 +27,7 @@ Exit code 1: some replicas took no snapshot; the others did.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Snapshot {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The group.
     #[arg(long, required_unless_present = "all")]
     group: Option<u32>,
@@ -36,9 +36,9 @@ pub(crate) struct Snapshot {
     all: bool,
 }
 
-pub(crate) fn run(arguments: &Snapshot) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Snapshot) -> Result<CommandOutcome> {
     let target = &arguments.target;
-    let mut watch = Watch::new(&target.endpoints()?);
+    let mut watch = TopologyPoller::new(&target.endpoints()?);
     let view = watch.look()?;
     let groups = view.topology.groups();
     let chosen = match arguments.group {
@@ -62,7 +62,7 @@ pub(crate) fn run(arguments: &Snapshot) -> Result<Outcome> {
     if target.json {
         println!("{}", Value::from(rows));
     }
-    Ok(if failed { Outcome::of(false) } else { SUCCESS })
+    Ok(if failed { CommandOutcome::of(false) } else { SUCCESS })
 }
 
 fn row(group: u32, node: u64, taken: &Result<u64>) -> Value {
@@ -73,7 +73,7 @@ fn row(group: u32, node: u64, taken: &Result<u64>) -> Value {
 }
 
 /// All replicas of a group at once: node and last entry covered.
-fn snapshots_of(view: &View, group: u32, target: &Target) -> Vec<(u64, Result<u64>)> {
+fn snapshots_of(view: &TopologyView, group: u32, target: &ClusterArgs) -> Vec<(u64, Result<u64>)> {
     let topology = &view.topology;
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));
     let shard = usize::from(slots::shard_of_group(group, topology.shards()));

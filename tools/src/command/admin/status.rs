@@ -8,8 +8,8 @@ use comfy_table::{Table, presets};
 use ringraft_tools::status::{self, ClusterStatus};
 
 use super::tls;
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,15 +23,15 @@ Exit code 1: a group has no leader that serves requests, a shard does not answer
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Status {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
-pub(crate) fn run(arguments: &Status) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Status) -> Result<CommandOutcome> {
     print(&look(&arguments.target)?, arguments.target.json)
 }
 
 /// Asks every shard that the cluster knows, and the given addresses too: a node may have moved, or belong to another cluster.
-fn look(target: &Target) -> Result<ClusterStatus> {
+fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
     if target.dir.is_some() {
         return Ok(status::cluster(&target.all_addresses()?));
     }
@@ -60,7 +60,7 @@ fn look(target: &Target) -> Result<ClusterStatus> {
 }
 
 /// Prints a status and says by the exit code whether the cluster is whole.
-pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<Outcome> {
+pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutcome> {
     if as_json {
         println!("{}", serde_json::to_string_pretty(status)?);
     } else {

@@ -7,12 +7,12 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
 use ringraft_tools::authority::Authority;
-use ringraft_tools::protection::{self, NodeProtection, Step};
+use ringraft_tools::protection::{self, NodeProtection, Recommendation};
 use ringraft_tools::status::{self, ClusterStatus};
 use serde_json::json;
 
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -52,14 +52,14 @@ Exit code 1: a node does not answer.";
 /// Makes certificates for the nodes and users of a cluster, and shows how well a cluster is protected.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub(crate) enum Tls {
+pub(crate) enum TlsCommand {
     Authority(Create),
-    Node(Node),
+    Node(NodeCertificate),
     User(User),
     Status(Status),
 }
 
-impl Tls {
+impl TlsCommand {
     /// See the method of `Command`.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::Status(_))
@@ -71,7 +71,7 @@ impl Tls {
 #[command(after_help = STATUS_EXAMPLES)]
 pub(crate) struct Status {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 /// Makes the authority of a cluster, which signs the certificates of its nodes and users.
@@ -89,7 +89,7 @@ pub(crate) struct Create {
 /// Makes the certificate of a node.
 #[derive(Debug, Args)]
 #[command(after_help = NODE_EXAMPLES)]
-pub(crate) struct Node {
+pub(crate) struct NodeCertificate {
     /// Folder of the authority.
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
@@ -126,12 +126,12 @@ pub(crate) struct User {
 }
 
 /// What the operator of this cluster should do next.
-pub(super) fn next_step(status: &ClusterStatus) -> Option<Step> {
+pub(super) fn next_step(status: &ClusterStatus) -> Option<Recommendation> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     protection::next_step(&protection::nodes(status), status.unreachable.is_empty(), now)
 }
 
-fn show(arguments: &Status) -> Result<Outcome> {
+fn show(arguments: &Status) -> Result<CommandOutcome> {
     let status = status::cluster(&arguments.target.all_addresses()?);
     let nodes = protection::nodes(&status);
     let unknown = || String::from("no node shows its state, so nothing is known: see the errors");
@@ -146,7 +146,7 @@ fn show(arguments: &Status) -> Result<Outcome> {
         }
         println!("next: {}", next_step.as_deref().unwrap_or("nothing; the cluster is secured"));
     }
-    Ok(Outcome::of(status.unreachable.is_empty()))
+    Ok(CommandOutcome::of(status.unreachable.is_empty()))
 }
 
 fn table(nodes: &[NodeProtection]) -> Table {
@@ -164,18 +164,20 @@ fn table(nodes: &[NodeProtection]) -> Table {
     table
 }
 
-pub(crate) fn run(arguments: &Tls) -> Result<Outcome> {
+pub(crate) fn run(arguments: &TlsCommand) -> Result<CommandOutcome> {
     keep_files_private();
     let made = match arguments {
-        Tls::Status(arguments) => return show(arguments),
-        Tls::Authority(Create { dir, cluster_id }) => {
+        TlsCommand::Status(arguments) => return show(arguments),
+        TlsCommand::Authority(Create { dir, cluster_id }) => {
             Authority::create(dir, cluster_id)?;
             dir.join("authority.pem")
         }
-        Tls::Node(Node { dir, id, host, days, renew }) => {
+        TlsCommand::Node(NodeCertificate { dir, id, host, days, renew }) => {
             Authority::open(dir)?.renewing(*renew).node(*id, host, *days)?
         }
-        Tls::User(User { dir, name, days, renew }) => Authority::open(dir)?.renewing(*renew).user(name, *days)?,
+        TlsCommand::User(User { dir, name, days, renew }) => {
+            Authority::open(dir)?.renewing(*renew).user(name, *days)?
+        }
     };
     println!("{}", made.display());
     Ok(SUCCESS)

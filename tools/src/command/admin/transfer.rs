@@ -11,8 +11,8 @@ use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Topology};
 use ringraft_tools::admin;
 use serde_json::{Value, json};
 
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{FAILURE, OUTCOME_UNKNOWN, Outcome, SUCCESS};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, OUTCOME_UNKNOWN, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,9 +29,9 @@ const NO_ANSWER: &str = "NoAnswer";
 /// Hands the leadership of a group to another node; no request is lost.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Transfer {
+pub(crate) struct TransferLeader {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The group.
     #[arg(long)]
     group: u32,
@@ -41,15 +41,15 @@ pub(crate) struct Transfer {
 }
 
 /// How it ended.
-struct Ending {
-    outcome: Outcome,
+struct TransferReport {
+    outcome: CommandOutcome,
     object: Value,
     text: String,
 }
 
-impl Ending {
+impl TransferReport {
     /// It was not done, or nobody knows.
-    fn not_done(outcome: Outcome, error: &str, message: String, is_retryable: bool) -> Self {
+    fn not_done(outcome: CommandOutcome, error: &str, message: String, is_retryable: bool) -> Self {
         let object = json!({ "error": error, "message": message, "retryable": is_retryable });
         let text = if outcome == FAILURE { format!("not done: {message}") } else { message };
         Self { outcome, object, text }
@@ -70,11 +70,11 @@ impl Ending {
     }
 }
 
-pub(crate) fn run(arguments: &Transfer) -> Result<Outcome> {
+pub(crate) fn run(arguments: &TransferLeader) -> Result<CommandOutcome> {
     let deadline = Instant::now() + arguments.target.timeout();
     let ending = match arguments.target.topology() {
         Ok(topology) => ask(topology, arguments.group, arguments.to.unwrap_or(0), deadline),
-        Err(error) => Ending::not_done(FAILURE, NO_ANSWER, format!("{error:#}"), true),
+        Err(error) => TransferReport::not_done(FAILURE, NO_ANSWER, format!("{error:#}"), true),
     };
     if arguments.target.json {
         println!("{}", ending.object);
@@ -86,18 +86,18 @@ pub(crate) fn run(arguments: &Transfer) -> Result<Outcome> {
     Ok(ending.outcome)
 }
 
-fn ask(topology: Topology, group: u32, to: u64, deadline: Instant) -> Ending {
+fn ask(topology: Topology, group: u32, to: u64, deadline: Instant) -> TransferReport {
     if group >= topology.groups {
         let message = format!("there is no group {group}; groups are 0 to {}", topology.groups.saturating_sub(1));
-        return Ending::not_done(FAILURE, &format!("{:?}", AdminRefusal::UnknownGroup), message, false);
+        return TransferReport::not_done(FAILURE, &format!("{:?}", AdminRefusal::UnknownGroup), message, false);
     }
     match admin::ask_leader(topology, group, &AdminRequest::Transfer { group, to }, deadline) {
-        Ok(Some(reply)) => Ending::of(reply),
+        Ok(Some(reply)) => TransferReport::of(reply),
         Ok(None) => {
             let message = "the connection broke before the answer; `ringraft status` shows who leads";
-            Ending::not_done(OUTCOME_UNKNOWN, "OutcomeUnknown", message.to_owned(), true)
+            TransferReport::not_done(OUTCOME_UNKNOWN, "OutcomeUnknown", message.to_owned(), true)
         }
-        Err(error) => Ending::not_done(FAILURE, "NoLeader", format!("{error:#}"), true),
+        Err(error) => TransferReport::not_done(FAILURE, "NoLeader", format!("{error:#}"), true),
     }
 }
 
@@ -121,15 +121,16 @@ mod tests {
             assert_eq!(ending.object["retryable"], json!(retryable));
             assert!(ending.object["message"].as_str().is_some_and(|message| message.contains("group")), "{error}");
         }
-        let pending = Ending::of(AdminReply::Refused { code: AdminRefusal::Pending, message: "later".to_owned() });
+        let pending =
+            TransferReport::of(AdminReply::Refused { code: AdminRefusal::Pending, message: "later".to_owned() });
         assert_eq!(pending.object, json!({ "error": "Pending", "message": "later", "retryable": true }));
-        let done = Ending::of(AdminReply::Transferred { group: 1, leader: 2, term: 3 });
+        let done = TransferReport::of(AdminReply::Transferred { group: 1, leader: 2, term: 3 });
         assert_eq!((done.outcome, done.object), (SUCCESS, json!({ "group": 1, "leader": 2, "term": 3 })));
     }
 
     #[test]
     fn a_connection_that_breaks_leaves_the_outcome_open() {
-        let ending = Ending::not_done(OUTCOME_UNKNOWN, "OutcomeUnknown", "it broke".to_owned(), true);
+        let ending = TransferReport::not_done(OUTCOME_UNKNOWN, "OutcomeUnknown", "it broke".to_owned(), true);
         assert_eq!((ending.outcome, &ending.object["error"]), (OUTCOME_UNKNOWN, &json!("OutcomeUnknown")));
         assert_eq!(ending.text, "it broke");
     }

@@ -11,8 +11,8 @@ use clap::Args;
 use ringraft_tools::{health, status};
 use serde_json::json;
 
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, Usage};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -39,13 +39,13 @@ pub(crate) struct Wait {
     #[arg(long, value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     node: Option<u64>,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
-pub(crate) fn run(arguments: &Wait) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Wait) -> Result<CommandOutcome> {
     let Wait { node, target, .. } = arguments;
     let deadline = Instant::now() + target.timeout();
-    let (mut before, mut told, mut looks) = (BTreeMap::new(), Vec::new(), 0);
+    let (mut before, mut reported, mut looks) = (BTreeMap::new(), Vec::new(), 0);
     let problems = loop {
         looks += 1;
         let problems = match target.topology() {
@@ -64,9 +64,9 @@ pub(crate) fn run(arguments: &Wait) -> Result<Outcome> {
         if problems.is_empty() || looks > 1 && Instant::now() + PAUSE >= deadline {
             break problems;
         }
-        if looks > 1 && problems != told {
+        if looks > 1 && problems != reported {
             eprintln!("ringraft: waiting: {}", problems.join("; "));
-            told = problems;
+            reported = problems;
         }
         thread::sleep(PAUSE);
     };
@@ -82,5 +82,5 @@ pub(crate) fn run(arguments: &Wait) -> Result<Outcome> {
         let what = node.map_or_else(|| "not healthy".to_owned(), |node| format!("node {node} must not be stopped yet"));
         eprintln!("ringraft: {what}: {}", problems.join("; "));
     }
-    Ok(Outcome::of(is_healthy))
+    Ok(CommandOutcome::of(is_healthy))
 }

@@ -6,8 +6,8 @@ use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::{Value, json};
 
 use crate::command::shared::bytes::{argument_bytes, put_bytes};
-use crate::command::shared::client::{self, Answer, Target};
-use crate::command::shared::outcome::{COMPARE_FAILED, Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
+use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,7 +29,7 @@ Exit code 4: the key has another value or version, which is printed.";
 #[command(group(ArgGroup::new("condition").required(true).args(["expected", "absent", "expected_version"])))]
 pub(crate) struct Cas {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The key.
     key: String,
     /// Set the key only if it has this value.
@@ -46,14 +46,14 @@ pub(crate) struct Cas {
     value: String,
 }
 
-pub(crate) fn run(arguments: Cas) -> Result<Outcome> {
+pub(crate) fn run(arguments: Cas) -> Result<CommandOutcome> {
     let (key, value) = (arguments.key.into_bytes(), argument_bytes(&arguments.value)?);
     let operation = match arguments.expected_version {
         Some(version) => Operation::CompareVersion { key, version, value: Some(value) },
         None => Operation::CompareAndSet { key, expected: arguments.expected.map(String::into_bytes), value },
     };
     let answer = client::execute(&arguments.target, operation)?;
-    let (swapped, object, text) = told(&answer)?;
+    let (swapped, object, text) = describe(&answer)?;
     if arguments.target.json {
         println!("{}", answer.with_position(object));
     } else {
@@ -63,7 +63,7 @@ pub(crate) fn run(arguments: Cas) -> Result<Outcome> {
 }
 
 /// Whether it was done, and what is said of that: to programs and to people.
-fn told(answer: &Answer) -> Result<(bool, Value, String)> {
+fn describe(answer: &OperationAnswer) -> Result<(bool, Value, String)> {
     match &answer.result {
         OperationResult::Compared { swapped: true, .. } => Ok(done(answer.version())),
         OperationResult::ComparedVersion { swapped: true, version } => Ok(done(*version)),

@@ -5,8 +5,8 @@ use clap::Args;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::json;
 
-use crate::command::shared::client::{self, Target};
-use crate::command::shared::outcome::{NOT_FOUND, Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::outcome::{CommandOutcome, NOT_FOUND, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -20,12 +20,12 @@ Exit code 3: the key did not exist.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Delete {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The key.
     key: String,
 }
 
-pub(crate) fn run(arguments: Delete) -> Result<Outcome> {
+pub(crate) fn run(arguments: Delete) -> Result<CommandOutcome> {
     let answer = client::execute(&arguments.target, Operation::Delete { key: arguments.key.into_bytes() })?;
     let OperationResult::Deleted { existed } = answer.result else { return Err(answer.unexpected()) };
     if arguments.target.json {

@@ -6,8 +6,8 @@ use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use serde_json::json;
 
 use crate::command::shared::bytes::{print_bytes, put_bytes};
-use crate::command::shared::client::{self, Target};
-use crate::command::shared::outcome::{NOT_FOUND, Outcome, SUCCESS, Usage};
+use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::outcome::{CommandOutcome, NOT_FOUND, SUCCESS, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,7 +29,7 @@ Exit code 3: the key does not exist.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Get {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The key.
     key: String,
     /// How fresh the value must be: `linearizable` (the leader checks with a majority that it still leads), `lease`
@@ -42,7 +42,7 @@ pub(crate) struct Get {
     max_staleness_ms: Option<u32>,
 }
 
-pub(crate) fn run(arguments: &Get) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Get) -> Result<CommandOutcome> {
     let (consistency, bound) = (arguments.consistency, arguments.max_staleness_ms);
     if bound.is_some() && consistency != Consistency::Stale {
         return Err(Usage::of("--max-staleness-ms bounds stale reads only; add --consistency stale").into());
@@ -62,7 +62,7 @@ pub(crate) fn run(arguments: &Get) -> Result<Outcome> {
 }
 
 /// One JSON object, the version of the key in it.
-fn with_version(arguments: &Get, max_staleness_ms: u32) -> Result<Outcome> {
+fn with_version(arguments: &Get, max_staleness_ms: u32) -> Result<CommandOutcome> {
     let answer = client::with_client(&arguments.target, async |client| {
         let key = arguments.key.clone();
         client.get_versioned(key, arguments.consistency, max_staleness_ms).await.context("not done")

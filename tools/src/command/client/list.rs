@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::batch::{line_of, object_of};
 use crate::command::shared::bytes::{print_bytes, put_bytes};
-use crate::command::shared::client::{self, Target};
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -30,9 +30,9 @@ appear in one group and not in another.";
 /// Lists keys and their values in byte order, one pair per line.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct List {
+pub(crate) struct ListKeys {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// List only keys that begin with this.
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["start", "end"])]
     prefix: Option<String>,
@@ -56,7 +56,7 @@ pub(crate) struct List {
     consistency: Consistency,
 }
 
-impl List {
+impl ListKeys {
     fn query(&self) -> RangeQuery {
         let bytes = |text: &Option<String>| text.clone().unwrap_or_default().into_bytes();
         let (start, end) = match &self.prefix {
@@ -69,7 +69,7 @@ impl List {
     }
 }
 
-pub(crate) fn run(arguments: &List) -> Result<Outcome> {
+pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
     let (items, more) = client::with_client(&arguments.target, async |client| {
         let (mut items, mut query) = (Vec::new(), arguments.query());
         loop {

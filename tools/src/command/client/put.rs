@@ -6,8 +6,8 @@ use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::json;
 
 use crate::command::shared::bytes::argument_bytes;
-use crate::command::shared::client::{self, Target};
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -23,7 +23,7 @@ For a key or a value that is not UTF-8 use `ringraft put-batch`, which takes the
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Put {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// The key.
     key: String,
     /// The new value; `-` reads it from standard input.
@@ -31,7 +31,7 @@ pub(crate) struct Put {
     value: String,
 }
 
-pub(crate) fn run(arguments: Put) -> Result<Outcome> {
+pub(crate) fn run(arguments: Put) -> Result<CommandOutcome> {
     let operation = Operation::Put { key: arguments.key.into_bytes(), value: argument_bytes(&arguments.value)? };
     let answer = client::execute(&arguments.target, operation)?;
     let OperationResult::Put { replaced } = answer.result else { return Err(answer.unexpected()) };

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::list::for_people;
 use crate::command::shared::bytes::put_bytes;
-use crate::command::shared::client::{self, Target};
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,9 +24,9 @@ dropped some changes of a group before they could be sent: list the keys again."
 /// Prints every change of keys that begin with a prefix.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Watch {
+pub(crate) struct WatchKeys {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// Prefix of the keys; empty: every key.
     prefix: String,
     /// Start with changes at this log index, in each group [default: only new changes].
@@ -37,7 +37,7 @@ pub(crate) struct Watch {
     count: Option<u64>,
 }
 
-pub(crate) fn run(arguments: &Watch) -> Result<Outcome> {
+pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
     client::with_client(&arguments.target, async |client| {
         let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
         let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;

@@ -12,7 +12,7 @@ use anyhow::{Context, Error, Result, ensure};
 use clap::{Args, Subcommand};
 use ringraft_bench::machine::CountFlushes;
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
-use ringraft_bench::{BenchArgs, Cluster, Ended, Floor, Protocol, RunSignals, TargetName};
+use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
 use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes};
@@ -29,7 +29,7 @@ use super::sweep::{self, Sweep};
 use super::{idle, interrupt};
 use crate::command::machine::doctor;
 use crate::command::shared::client::runtime;
-use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::removal;
 
 /// Loads a cluster, by default a temporary one of three nodes on this machine, and reports throughput and latency.
@@ -39,7 +39,7 @@ use crate::command::shared::removal;
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Bench {
     #[command(subcommand)]
-    further: Option<Further>,
+    further: Option<BenchCommand>,
     #[command(flatten)]
     pub(super) bench: BenchArgs,
     /// Where to create the folder of the temporary cluster; must be on a real disk [default: the temporary folder, or
@@ -76,7 +76,7 @@ pub(crate) struct Bench {
 }
 
 #[derive(Debug, Subcommand)]
-enum Further {
+enum BenchCommand {
     Compare(Compare),
     Suite(Suite),
     Sweep(Sweep),
@@ -112,12 +112,12 @@ impl Bench {
     }
 }
 
-pub(crate) fn run(arguments: &Bench) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     let stop = interrupt::stop_flag()?;
     match &arguments.further {
-        Some(Further::Compare(compare)) => return compare::run(compare, &stop).map(Outcome::of),
-        Some(Further::Suite(suite)) => return suite::run(suite, &stop).map(Outcome::of),
-        Some(Further::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
+        Some(BenchCommand::Compare(compare)) => return compare::run(compare, &stop).map(CommandOutcome::of),
+        Some(BenchCommand::Suite(suite)) => return suite::run(suite, &stop).map(CommandOutcome::of),
+        Some(BenchCommand::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
         None => {}
     }
     arguments.bench.validate().map_err(Usage::of)?;
@@ -128,14 +128,14 @@ pub(crate) fn run(arguments: &Bench) -> Result<Outcome> {
         let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
         let good = course::run(course, &arguments.bench, &mut local.cluster, &stop);
         local.stop()?;
-        return good.map(Outcome::of);
+        return good.map(CommandOutcome::of);
     }
     if arguments.idle {
         let started = Instant::now();
         let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
         let good = idle::run(&arguments.bench, &mut local.cluster, started, &stop);
         local.stop()?;
-        return good.map(Outcome::of);
+        return good.map(CommandOutcome::of);
     }
     if let Some(folder) = &arguments.bench.output {
         ringraft_bench::prepare_output(folder)?;
@@ -149,7 +149,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<Outcome> {
 }
 
 /// Writes the report and prints it; one that cannot be written is printed all the same.
-fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> Outcome {
+fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> CommandOutcome {
     let written = bench.output.as_deref().map_or(Ok(()), |folder| ended.write(folder));
     // Before the report is printed: whoever reads it may go away, which ends this process.
     if let Err(error) = &written {
@@ -159,7 +159,7 @@ fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> Outcome {
         eprintln!("ringraft: {error:#}");
     }
     output::checked(ended.print(bench.json));
-    Outcome::of(written.is_ok() && trouble.is_none() && ended.report.ok())
+    CommandOutcome::of(written.is_ok() && trouble.is_none() && ended.report.ok())
 }
 
 /// A run in a cluster that is somebody's, which is left as it was; and what went wrong behind it. Keys that are deleted afterwards
@@ -173,7 +173,7 @@ fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, 
     }
     let first_key = if is_cleaned { rand::random_range(0..=KEYS_MAX - bench.keys) } else { 0 };
     let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
-    let cluster = Cluster { endpoints: &bench.endpoints, ..Cluster::default() };
+    let cluster = ClusterUnderLoad { endpoints: &bench.endpoints, ..ClusterUnderLoad::default() };
     let ended = ringraft_bench::run_until(bench, &cluster, RunSignals { begun: &AtomicBool::new(false), stop });
     let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + bench.keys) } else { Ok(()) };
     let trouble =
@@ -211,7 +211,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
     let count_flushes = || flushes_by_node(&addresses);
     let count_flushes = Some(&count_flushes as &CountFlushes<'_>);
     let ask_times = || times_by_node(&addresses);
-    let cluster = Cluster {
+    let cluster = ClusterUnderLoad {
         servers: &processes,
         endpoints: &endpoints,
         folder: Some(&folder),

@@ -15,9 +15,9 @@ const BEGIN_LOOK: Duration = Duration::from_millis(5);
 pub(super) const LOAD_MAX: Duration = Duration::from_secs(86_400);
 
 /// Ends the load, also when the step panics.
-struct Ends<'a>(&'a AtomicBool);
+struct StopOnDrop<'a>(&'a AtomicBool);
 
-impl Drop for Ends<'_> {
+impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
     }
@@ -38,7 +38,7 @@ pub(super) fn beside<L: Send, S>(
             thread::sleep(BEGIN_LOOK);
         }
         let is_loaded = begun.load(Ordering::Acquire) && !stop.load(Ordering::Relaxed);
-        let ends = Ends(&done);
+        let ends = StopOnDrop(&done);
         if is_loaded {
             thread::sleep(before);
         }

@@ -7,14 +7,14 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_tools::chaos::load::LoadOptions;
-use ringraft_tools::chaos::runner::{RunResult, Runner, Verdict};
-use ringraft_tools::chaos::scenario::{SCENARIOS, Scenario, find};
+use ringraft_tools::chaos::runner::{RunResult, RunVerdict, Runner};
+use ringraft_tools::chaos::scenario::{ChaosScenario, SCENARIOS, find};
 use ringraft_tools::chaos::stage::Environment;
 use ringraft_tools::folder::real_folder;
 use serde_json::{Value, json};
 
 use super::interrupt;
-use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -68,7 +68,7 @@ pub(crate) struct Chaos {
     json: bool,
 }
 
-pub(crate) fn run(arguments: &Chaos) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Chaos) -> Result<CommandOutcome> {
     if arguments.list {
         list(arguments.json);
         return Ok(SUCCESS);
@@ -87,7 +87,7 @@ pub(crate) fn run(arguments: &Chaos) -> Result<Outcome> {
             say(&format!("{}: {}", scenario.name, scenario.about));
             let result = runner.run(scenario, number)?;
             say(&format!("{}\n", result.line()));
-            let skipped = result.verdict == Verdict::Skipped;
+            let skipped = result.verdict == RunVerdict::Skipped;
             results.push(result);
             if stop.load(std::sync::atomic::Ordering::Relaxed) {
                 break 'all;
@@ -102,10 +102,10 @@ pub(crate) fn run(arguments: &Chaos) -> Result<Outcome> {
     } else {
         print_totals(&results);
     }
-    Ok(Outcome::of(results.iter().all(|result| result.verdict != Verdict::Failed)))
+    Ok(CommandOutcome::of(results.iter().all(|result| result.verdict != RunVerdict::Failed)))
 }
 
-fn chosen(arguments: &Chaos) -> Result<Vec<&'static Scenario>> {
+fn chosen(arguments: &Chaos) -> Result<Vec<&'static ChaosScenario>> {
     if arguments.short {
         return Ok(SCENARIOS.iter().filter(|scenario| scenario.in_short_set).collect());
     }
@@ -131,7 +131,7 @@ fn list(as_json: bool) {
     }
 }
 
-fn row(scenario: &Scenario) -> Value {
+fn row(scenario: &ChaosScenario) -> Value {
     let needs: Vec<&str> = scenario.setup.needs.iter().map(|need| need.word()).collect();
     json!({
         "name": scenario.name,
@@ -153,8 +153,13 @@ fn failover(results: &[RunResult]) -> Value {
 }
 
 fn print_totals(results: &[RunResult]) {
-    let count = |verdict: Verdict| results.iter().filter(|result| result.verdict == verdict).count();
-    println!("{} ok, {} failed, {} skipped", count(Verdict::Ok), count(Verdict::Failed), count(Verdict::Skipped));
+    let count = |verdict: RunVerdict| results.iter().filter(|result| result.verdict == verdict).count();
+    println!(
+        "{} ok, {} failed, {} skipped",
+        count(RunVerdict::Ok),
+        count(RunVerdict::Failed),
+        count(RunVerdict::Skipped)
+    );
     if let Value::Object(failover) = failover(results) {
         println!("failover: {} times, p50 {} ms, max {} ms", failover["count"], failover["p50_ms"], failover["max_ms"]);
     }
@@ -168,7 +173,7 @@ mod tests {
         RunResult {
             scenario: "leader-kill".to_owned(),
             run: 1,
-            verdict: Verdict::Ok,
+            verdict: RunVerdict::Ok,
             reason: None,
             elapsed_ms: 1,
             seed: 1,

@@ -75,14 +75,14 @@ const FIGURES: [Figure; 4] = [
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Verdict {
+enum ComparisonVerdict {
     Better,
     Worse,
     /// The rounds do not show a difference; there may be a smaller one.
     NoDifference,
 }
 
-impl Verdict {
+impl ComparisonVerdict {
     fn text(self) -> &'static str {
         match self {
             Self::Better => "better",
@@ -103,7 +103,7 @@ struct Compared {
     ratio: f64,
     ratio_low: f64,
     ratio_high: f64,
-    verdict: Verdict,
+    verdict: ComparisonVerdict,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -153,7 +153,7 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     } else {
         tell(&comparison);
     }
-    Ok(comparison.figures.iter().all(|figure| figure.verdict != Verdict::Worse))
+    Ok(comparison.figures.iter().all(|figure| figure.verdict != ComparisonVerdict::Worse))
 }
 
 fn run_once(binary: &Path, bench_arguments: &[String]) -> Result<System> {
@@ -192,10 +192,10 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     let ratio = median(ratios);
     let is_large = (ratio - 1.0).abs() * 100.0 > tolerance_percent;
     let verdict = match (low > 1.0, high < 1.0) {
-        (true, _) if is_large && figure.more_is_better => Verdict::Better,
-        (_, true) if is_large && !figure.more_is_better => Verdict::Better,
-        (true, _) | (_, true) if is_large => Verdict::Worse,
-        _ => Verdict::NoDifference,
+        (true, _) if is_large && figure.more_is_better => ComparisonVerdict::Better,
+        (_, true) if is_large && !figure.more_is_better => ComparisonVerdict::Better,
+        (true, _) | (_, true) if is_large => ComparisonVerdict::Worse,
+        _ => ComparisonVerdict::NoDifference,
     };
     Some(Compared {
         figure: figure.name,
@@ -263,7 +263,7 @@ mod tests {
     const MORE: Figure = FIGURES[0];
     const LESS: Figure = FIGURES[1];
 
-    fn verdict(figure: Figure, ratios: &[f64]) -> Verdict {
+    fn verdict(figure: Figure, ratios: &[f64]) -> ComparisonVerdict {
         let rounds: Vec<_> = ratios.iter().map(|ratio| (50.0, 50.0 * ratio)).collect();
         judge(figure, &rounds, 3.0).expect("no value is zero").verdict
     }
@@ -271,19 +271,22 @@ mod tests {
     #[test]
     fn a_difference_in_all_rounds_is_one() {
         let ratios = [1.2, 1.3, 1.1, 1.25, 1.4];
-        assert_eq!(verdict(MORE, &ratios), Verdict::Better);
-        assert_eq!(verdict(LESS, &ratios), Verdict::Worse);
+        assert_eq!(verdict(MORE, &ratios), ComparisonVerdict::Better);
+        assert_eq!(verdict(LESS, &ratios), ComparisonVerdict::Worse);
         let ratios = ratios.map(|ratio| 1.0 / ratio);
-        assert_eq!((verdict(MORE, &ratios), verdict(LESS, &ratios)), (Verdict::Worse, Verdict::Better));
+        assert_eq!(
+            (verdict(MORE, &ratios), verdict(LESS, &ratios)),
+            (ComparisonVerdict::Worse, ComparisonVerdict::Better)
+        );
     }
 
     #[test]
     fn what_changes_its_sign_or_is_within_the_tolerance_is_none() {
-        assert_eq!(verdict(LESS, &[1.2, 1.3, 0.9, 1.25, 1.4]), Verdict::NoDifference);
-        assert_eq!(verdict(LESS, &[1.01, 1.02, 1.02, 1.03, 1.02]), Verdict::NoDifference);
+        assert_eq!(verdict(LESS, &[1.2, 1.3, 0.9, 1.25, 1.4]), ComparisonVerdict::NoDifference);
+        assert_eq!(verdict(LESS, &[1.01, 1.02, 1.02, 1.03, 1.02]), ComparisonVerdict::NoDifference);
         assert_eq!(
             verdict(MORE, &[1.2, 1.3, 0.9, 1.25, 1.4, 1.2, 1.2, 1.3]),
-            Verdict::Better,
+            ComparisonVerdict::Better,
             "one of eight may differ"
         );
     }

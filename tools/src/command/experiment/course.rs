@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use comfy_table::{Table, presets};
-use ringraft_bench::{BenchArgs, Cluster, Ended, RunSignals};
+use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunSignals};
 use ringraft_tools::local_cluster::LocalCluster;
 use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
@@ -53,7 +53,7 @@ pub(super) struct Phase {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum CourseStep {
     Steady,
     Add,
     RemoveOldest,
@@ -64,7 +64,7 @@ enum Step {
     Start,
 }
 
-impl Step {
+impl CourseStep {
     fn word(self) -> &'static str {
         match self {
             Self::Steady => "steady",
@@ -87,7 +87,7 @@ pub(super) enum Course {
 }
 
 impl Course {
-    fn steps(self) -> &'static [Step] {
+    fn steps(self) -> &'static [CourseStep] {
         match self {
             Self::Grow => &GROW,
             Self::Outage => &OUTAGES,
@@ -95,28 +95,36 @@ impl Course {
     }
 }
 
-const OUTAGES: [Step; 7] = [Step::Steady, Step::Sleep, Step::Wake, Step::Steady, Step::Kill, Step::Start, Step::Steady];
+const OUTAGES: [CourseStep; 7] = [
+    CourseStep::Steady,
+    CourseStep::Sleep,
+    CourseStep::Wake,
+    CourseStep::Steady,
+    CourseStep::Kill,
+    CourseStep::Start,
+    CourseStep::Steady,
+];
 
-const GROW: [Step; 13] = [
-    Step::Steady,
-    Step::Add,
-    Step::Add,
-    Step::Steady,
-    Step::Add,
-    Step::Add,
-    Step::Steady,
-    Step::RemoveOldest,
-    Step::RemoveOldest,
-    Step::RemoveOldest,
-    Step::RemoveOldest,
-    Step::ReplaceWiped,
-    Step::Steady,
+const GROW: [CourseStep; 13] = [
+    CourseStep::Steady,
+    CourseStep::Add,
+    CourseStep::Add,
+    CourseStep::Steady,
+    CourseStep::Add,
+    CourseStep::Add,
+    CourseStep::Steady,
+    CourseStep::RemoveOldest,
+    CourseStep::RemoveOldest,
+    CourseStep::RemoveOldest,
+    CourseStep::RemoveOldest,
+    CourseStep::ReplaceWiped,
+    CourseStep::Steady,
 ];
 
 /// Where the files of each step go, if files are asked for.
 fn outputs(course: Course, bench: &BenchArgs) -> Vec<Option<PathBuf>> {
     let numbered = (1..).zip(course.steps());
-    let folder = |(number, step): (u32, &Step)| {
+    let folder = |(number, step): (u32, &CourseStep)| {
         bench.output.as_ref().map(|output| output.join(format!("{number:02}-{}", step.word())))
     };
     numbered.map(folder).collect()
@@ -156,11 +164,11 @@ pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster,
 fn measured(
     load: &BenchArgs,
     cluster: &mut LocalCluster,
-    step: Step,
+    step: CourseStep,
     stop: &AtomicBool,
 ) -> Result<Option<(Phase, Ended)>> {
     let endpoints = cluster.file().endpoints();
-    let all = Cluster { endpoints: &endpoints, ..Cluster::default() };
+    let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_until(load, &all, signals)?);
     let taken = beside(run, BEFORE, stop, || {
         let start = Instant::now();
@@ -185,24 +193,24 @@ fn measured(
 }
 
 /// Takes a step; its name.
-fn take(cluster: &mut LocalCluster, step: Step) -> Result<String> {
+fn take(cluster: &mut LocalCluster, step: CourseStep) -> Result<String> {
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
     match step {
-        Step::Steady => {
+        CourseStep::Steady => {
             thread::sleep(STEADY);
             Ok(format!("{} nodes, no change", cluster.file().nodes.len()))
         }
-        Step::Add => {
+        CourseStep::Add => {
             let id = cluster.add_node(None, STEP_PATIENCE, tell)?;
             Ok(format!("add node {id}"))
         }
-        Step::RemoveOldest => {
+        CourseStep::RemoveOldest => {
             let id = oldest()?;
             cluster.remove_node(id, STEP_PATIENCE, tell)?;
             Ok(format!("remove node {id}"))
         }
-        Step::ReplaceWiped => {
+        CourseStep::ReplaceWiped => {
             let old = oldest()?;
             cluster.kill(old)?;
             let data = cluster.data_directory(old);
@@ -210,24 +218,24 @@ fn take(cluster: &mut LocalCluster, step: Step) -> Result<String> {
             let id = cluster.add_node(Some(old), STEP_PATIENCE, tell)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
-        Step::Sleep => {
+        CourseStep::Sleep => {
             let id = follower(cluster)?;
             cluster.signal(id, Signal::STOP)?;
             thread::sleep(OUTAGE);
             Ok(format!("node {id} sleeps"))
         }
-        Step::Wake => {
+        CourseStep::Wake => {
             let id = absent(cluster)?;
             cluster.signal(id, Signal::CONT)?;
             Ok(format!("node {id} wakes, {} entries behind", catch_up(cluster, id, tell)?))
         }
-        Step::Kill => {
+        CourseStep::Kill => {
             let id = follower(cluster)?;
             cluster.kill(id)?;
             thread::sleep(OUTAGE);
             Ok(format!("node {id} is down"))
         }
-        Step::Start => {
+        CourseStep::Start => {
             let id = absent(cluster)?;
             cluster.start_node(id)?;
             Ok(format!("node {id} starts, {} entries behind", catch_up(cluster, id, tell)?))
@@ -313,8 +321,8 @@ mod tests {
         let mut nodes = vec![3_i32];
         for step in GROW {
             let change = match step {
-                Step::Add => 1,
-                Step::RemoveOldest => -1,
+                CourseStep::Add => 1,
+                CourseStep::RemoveOldest => -1,
                 _ => 0,
             };
             nodes.push(nodes[nodes.len() - 1] + change);

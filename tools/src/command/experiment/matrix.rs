@@ -4,10 +4,10 @@
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_sim::matrix::{self, Options, Report};
+use ringraft_sim::matrix::{self, MatrixOptions, MatrixReport};
 use serde_json::{Value, json};
 
-use crate::command::shared::outcome::Outcome;
+use crate::command::shared::outcome::CommandOutcome;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -32,20 +32,20 @@ pub(crate) struct Matrix {
     json: bool,
 }
 
-pub(crate) fn run(arguments: &Matrix) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Matrix) -> Result<CommandOutcome> {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let threads = arguments.threads.map_or(processors, usize::from);
-    let options = Options { pair_stride: arguments.pairs as usize, threads };
+    let options = MatrixOptions { pair_stride: arguments.pairs as usize, threads };
     let report = matrix::run(&options).map_err(anyhow::Error::msg)?;
     if arguments.json {
         println!("{:#}", to_json(&report));
     } else {
         print!("{report}");
     }
-    Ok(Outcome::of(report.violation_count == 0))
+    Ok(CommandOutcome::of(report.violation_count == 0))
 }
 
-fn to_json(report: &Report) -> Value {
+fn to_json(report: &MatrixReport) -> Value {
     let rows: Vec<Value> = report
         .rows
         .iter()

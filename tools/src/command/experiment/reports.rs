@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// The first system of a run, and the others that had the same load.
 #[derive(Clone, Debug, Deserialize)]
-pub(super) struct Report {
+pub(super) struct ParsedReport {
     #[serde(flatten)]
     pub(super) system: System,
     #[serde(default)]
@@ -23,26 +23,27 @@ pub(super) struct System {
     pub(super) target: String,
     pub(super) achieved_ops_s: f64,
     pub(super) errors: u64,
-    pub(super) latency_us: Latency,
+    pub(super) latency_us: ParsedLatency,
     pub(super) server_cpu_us_per_op: Option<f64>,
     pub(super) steal_percent: Option<f64>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Latency {
+pub(super) struct ParsedLatency {
     pub(super) p50: f64,
     pub(super) p99: f64,
 }
 
 /// Runs `BINARY bench --json ARGUMENTS`. A run in which operations failed has a report, too.
-pub(super) fn run(binary: &Path, arguments: &[String]) -> Result<Report> {
+pub(super) fn run(binary: &Path, arguments: &[String]) -> Result<ParsedReport> {
     // A name without a slash would be searched in PATH.
     let binary = std::path::absolute(binary)?;
     let mut command = Command::new(binary);
     command.args(["bench", "--json"]).args(arguments).stdin(Stdio::null());
     let output = command.output().context("it cannot be run")?;
-    let report: serde_json::Result<Report> = serde_json::from_slice(&output.stdout);
-    let is_explained = |report: &Report| report.system.errors > 0 || report.rivals.iter().any(|rival| rival.errors > 0);
+    let report: serde_json::Result<ParsedReport> = serde_json::from_slice(&output.stdout);
+    let is_explained =
+        |report: &ParsedReport| report.system.errors > 0 || report.rivals.iter().any(|rival| rival.errors > 0);
     if !output.status.success() && !report.as_ref().is_ok_and(is_explained) {
         bail!("{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim());
     }
@@ -58,7 +59,7 @@ mod tests {
         let system = r#""target": "ringraft", "achieved_ops_s": 9.5, "errors": 0,
             "latency_us": {"p50": 1.5, "p90": 2, "p99": 3.5}, "server_cpu_us_per_op": null, "steal_percent": 0.1"#;
         let text = format!(r#"{{{system}, "run": {{}}, "rivals": [{{{system}}}]}}"#);
-        let Report { system, rivals } = serde_json::from_str(&text).expect("a report");
+        let ParsedReport { system, rivals } = serde_json::from_str(&text).expect("a report");
         assert_eq!((system.achieved_ops_s, system.latency_us.p99, system.server_cpu_us_per_op), (9.5, 3.5, None));
         assert_eq!(rivals.len(), 1);
     }

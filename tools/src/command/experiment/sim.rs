@@ -9,12 +9,12 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context, Result};
 use clap::Args;
 use comfy_table::{Table, presets};
-use ringraft_sim::runner::{Campaign, Summary, campaign};
+use ringraft_sim::runner::{Campaign, CampaignSummary, campaign};
 use ringraft_sim::scenario::{SCENARIOS, Scenario, run_scenario};
-use ringraft_sim::{Outcome as Run, Statistics, TraceMode, Violation, run_seed};
+use ringraft_sim::{RunOutcome as Run, Statistics, TraceMode, Violation, run_seed};
 use serde_json::json;
 
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -79,7 +79,7 @@ fn range(text: &str) -> Result<(u64, u64), String> {
     if first < behind { Ok((first, behind)) } else { Err(problem()) }
 }
 
-pub(crate) fn run(arguments: &Sim) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Sim) -> Result<CommandOutcome> {
     if arguments.scenario.as_deref() == Some("list") {
         return Ok(list());
     }
@@ -93,7 +93,7 @@ pub(crate) fn run(arguments: &Sim) -> Result<Outcome> {
     }
 }
 
-fn list() -> Outcome {
+fn list() -> CommandOutcome {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     for scenario in SCENARIOS {
@@ -116,7 +116,7 @@ fn execute(scenario: Option<&Scenario>, seed: u64, mode: TraceMode) -> Run {
     }
 }
 
-fn one(arguments: &Sim, scenario: Option<&Scenario>, seed: u64) -> Result<Outcome> {
+fn one(arguments: &Sim, scenario: Option<&Scenario>, seed: u64) -> Result<CommandOutcome> {
     let mode = if arguments.trace { TraceMode::Print } else { TraceMode::Last };
     let run = execute(scenario, seed, mode);
     if arguments.json {
@@ -124,7 +124,7 @@ fn one(arguments: &Sim, scenario: Option<&Scenario>, seed: u64) -> Result<Outcom
         let result =
             json!({ "seed": seed, "trace_hash": trace, "violation": run.violation, "statistics": run.statistics });
         println!("{}", serde_json::to_string_pretty(&result)?);
-        return Ok(Outcome::of(run.violation.is_none()));
+        return Ok(CommandOutcome::of(run.violation.is_none()));
     }
     if run.violation.is_some() {
         run.lines.iter().for_each(|line| println!("{line}"));
@@ -145,7 +145,7 @@ fn jobs(arguments: &Sim) -> usize {
     arguments.jobs.map_or_else(cores, usize::from)
 }
 
-fn many(arguments: &Sim, scenario: Option<&Scenario>) -> Result<Outcome> {
+fn many(arguments: &Sim, scenario: Option<&Scenario>) -> Result<CommandOutcome> {
     let within = arguments.minutes.map(|minutes| Duration::from_secs(60 * minutes));
     let (first, behind) = match (arguments.seeds, within) {
         (Some(seeds), _) => seeds,
@@ -180,7 +180,7 @@ fn many(arguments: &Sim, scenario: Option<&Scenario>) -> Result<Outcome> {
             print_violation(arguments.scenario.as_deref(), *seed, violation);
         }
     }
-    Ok(Outcome::of(summary.violations.is_empty()))
+    Ok(CommandOutcome::of(summary.violations.is_empty()))
 }
 
 /// A start nobody has run before: the time, spread so that neighbouring starts do not overlap.
@@ -189,7 +189,7 @@ fn fresh_seed() -> Result<u64> {
     Ok(now.as_secs() * 1_000_000)
 }
 
-fn as_json(first: u64, summary: &Summary) -> serde_json::Value {
+fn as_json(first: u64, summary: &CampaignSummary) -> serde_json::Value {
     let violations: Vec<_> =
         summary.violations.iter().map(|(seed, violation)| json!({ "seed": seed, "violation": violation })).collect();
     json!({
@@ -201,7 +201,7 @@ fn as_json(first: u64, summary: &Summary) -> serde_json::Value {
     })
 }
 
-fn print_summary(summary: &Summary) {
+fn print_summary(summary: &CampaignSummary) {
     print_statistics(&summary.statistics);
     let simulated_s = summary.statistics.simulated_us as f64 / 1e6;
     let elapsed_s = summary.elapsed.as_secs_f64();
@@ -237,9 +237,9 @@ fn print_violation(scenario: Option<&str>, seed: u64, violation: &Violation) {
 mod mutants {
     use anyhow::{Result, bail};
 
-    use super::{Outcome, Sim};
+    use super::{CommandOutcome, Sim};
 
-    pub(super) fn run(_: &Sim) -> Result<Outcome> {
+    pub(super) fn run(_: &Sim) -> Result<CommandOutcome> {
         bail!("this build has no mutants: cargo run --release -p ringraft-tools --features mutants -- sim --mutants")
     }
 }
@@ -251,9 +251,9 @@ mod mutants {
     use ringraft_sim::mutation::{Mutant, score, unmutated};
     use serde_json::json;
 
-    use super::{Outcome, Sim, Usage, jobs};
+    use super::{CommandOutcome, Sim, Usage, jobs};
 
-    pub(super) fn run(arguments: &Sim) -> Result<Outcome> {
+    pub(super) fn run(arguments: &Sim) -> Result<CommandOutcome> {
         let jobs = jobs(arguments);
         let mut scores = Vec::new();
         let known = |name: &String| Mutant::ALL.iter().any(|mutant| mutant.name() == name);
@@ -286,7 +286,7 @@ mod mutants {
             println!("{caught} of {} caught; without a mutant {} violations", scores.len(), wrong.len());
         }
         let all = scores.iter().all(|score| score.seeds_median.is_some());
-        Ok(Outcome::of(all && wrong.is_empty()))
+        Ok(CommandOutcome::of(all && wrong.is_empty()))
     }
 }
 

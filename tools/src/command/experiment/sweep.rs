@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use comfy_table::{Table, presets};
 use ringraft_bench::duration;
-use ringraft_bench::plot::{self, Line};
+use ringraft_bench::plot::{self, PlotLine};
 use serde::Serialize;
 
 use super::reports::{self, System};
@@ -126,11 +126,11 @@ fn highest(points: &[Point], limit_us: f64) -> BTreeMap<String, u64> {
 }
 
 /// One line for each system.
-fn lines<'a>(points: &'a [Point], value: impl Fn(&System) -> Option<f64>) -> Vec<Line<'a>> {
+fn lines<'a>(points: &'a [Point], value: impl Fn(&System) -> Option<f64>) -> Vec<PlotLine<'a>> {
     let Some(first) = points.first() else { return Vec::new() };
     let line = |(place, system): (usize, &'a System)| {
         let values = points.iter().map(|point| Some((point.rate as f64, value(point.systems.get(place)?)?)));
-        Line { name: &system.target, points: values.flatten().collect() }
+        PlotLine { name: &system.target, points: values.flatten().collect() }
     };
     first.systems.iter().enumerate().map(line).collect()
 }
@@ -182,7 +182,7 @@ fn tell(curve: &Curve<'_>, limit: Duration) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::reports::Latency;
+    use super::super::reports::ParsedLatency;
     use super::*;
 
     fn point(rate: u64, answered: f64, p99: f64) -> Point {
@@ -190,7 +190,7 @@ mod tests {
             target: String::from("ringraft"),
             achieved_ops_s: answered,
             errors: 0,
-            latency_us: Latency { p50: 1.0, p99 },
+            latency_us: ParsedLatency { p50: 1.0, p99 },
             server_cpu_us_per_op: (rate > 10).then_some(5.0),
             steal_percent: None,
         };

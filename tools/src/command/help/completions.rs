@@ -6,7 +6,7 @@ use clap_complete::Shell;
 
 use crate::command::Cli;
 use crate::command::shared::bytes::print_bytes;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -16,12 +16,12 @@ Examples:
 /// Prints a completion script for your shell.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct Completions {
+pub(crate) struct ShellCompletions {
     /// The shell.
     shell: Shell,
 }
 
-pub(crate) fn run(arguments: &Completions) -> Result<Outcome> {
+pub(crate) fn run(arguments: &ShellCompletions) -> Result<CommandOutcome> {
     let mut script = Vec::new();
     clap_complete::generate(arguments.shell, &mut Cli::command(), "ringraft", &mut script);
     print_bytes(&script);

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use clap::{Args, CommandFactory};
 
 use crate::command::Cli;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -22,7 +22,7 @@ pub(crate) struct Man {
     folder: PathBuf,
 }
 
-pub(crate) fn run(arguments: &Man) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Man) -> Result<CommandOutcome> {
     let folder = &arguments.folder;
     let written = fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(Cli::command(), folder));
     written.with_context(|| format!("cannot write in {}", folder.display()))?;

@@ -8,7 +8,7 @@ use ringraft_engine::config::{NodeArgs, ValidNodeConfig};
 
 /// Data directory and shards of a node, by flags or by its configuration file.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct Place {
+pub(crate) struct NodeLocation {
     /// Data directory of the node (it need not exist).
     #[arg(long, visible_alias = "dir", value_name = "FOLDER", default_value = ".")]
     pub(crate) data_dir: PathBuf,
@@ -20,7 +20,7 @@ pub(crate) struct Place {
     pub(crate) config: Option<PathBuf>,
 }
 
-impl Place {
+impl NodeLocation {
     /// The configuration, if a file is named.
     ///
     /// # Errors

@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::host::restore;
-use ringraft_tools::admin::Watch;
+use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
 use ringraft_tools::status::{self, GroupStatus};
 use serde_json::{Value, json};
 
 use crate::command::admin::status as status_command;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -72,16 +72,16 @@ Examples:
 /// Starts, stops and shows a cluster whose nodes all run on this machine.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
-pub(crate) enum Cluster {
+pub(crate) enum ClusterCommand {
     Start(Start),
-    Status(Show),
-    Leader(Leader),
+    Status(ShowReplicas),
+    Leader(ShowLeaders),
     Add(Add),
     Remove(Remove),
     Stop(Stop),
 }
 
-impl Cluster {
+impl ClusterCommand {
     /// Whether nodes are started, stopped, added or removed by it.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
@@ -135,7 +135,7 @@ pub(crate) struct Start {
 /// Shows every replica: role, term, progress, state hash.
 #[derive(Debug, Args)]
 #[command(after_help = STATUS_EXAMPLES)]
-pub(crate) struct Show {
+pub(crate) struct ShowReplicas {
     /// Folder of the cluster.
     #[arg(long)]
     dir: PathBuf,
@@ -147,7 +147,7 @@ pub(crate) struct Show {
 /// Prints the leader of every group.
 #[derive(Debug, Args)]
 #[command(after_help = LEADER_EXAMPLES)]
-pub(crate) struct Leader {
+pub(crate) struct ShowLeaders {
     /// Folder of the cluster.
     #[arg(long)]
     dir: PathBuf,
@@ -206,18 +206,18 @@ pub(crate) struct Stop {
     json: bool,
 }
 
-pub(crate) fn run(arguments: Cluster) -> Result<Outcome> {
+pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
     keep_files_private();
     match arguments {
-        Cluster::Start(arguments) => start(arguments),
-        Cluster::Status(arguments) => {
+        ClusterCommand::Start(arguments) => start(arguments),
+        ClusterCommand::Status(arguments) => {
             let addresses = ClusterFile::read(&arguments.dir)?.addresses();
             status_command::print(&status::cluster(&addresses), arguments.json)
         }
-        Cluster::Leader(arguments) => leader(&arguments),
-        Cluster::Add(arguments) => add(&arguments),
-        Cluster::Remove(arguments) => remove(&arguments),
-        Cluster::Stop(arguments) => stop(&arguments),
+        ClusterCommand::Leader(arguments) => leader(&arguments),
+        ClusterCommand::Add(arguments) => add(&arguments),
+        ClusterCommand::Remove(arguments) => remove(&arguments),
+        ClusterCommand::Stop(arguments) => stop(&arguments),
     }
 }
 
@@ -231,7 +231,7 @@ fn groups(arguments: &Start) -> u32 {
     arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
 }
 
-fn start(arguments: Start) -> Result<Outcome> {
+fn start(arguments: Start) -> Result<CommandOutcome> {
     let mut cluster = if arguments.dir.join("cluster.json").exists() {
         let mut cluster = open(&arguments.dir)?;
         if !cluster.file().restoring {
@@ -304,7 +304,7 @@ fn start(arguments: Start) -> Result<Outcome> {
 /// Waits until every group has as many replicas as it is to have: before that, a node that is lost may take data with it.
 fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     let (file, deadline) = (cluster.file(), Instant::now() + JOIN_PATIENCE);
-    let shared = Watch::new(&file.endpoints()).look()?.shared.clone();
+    let shared = TopologyPoller::new(&file.endpoints()).look()?.shared.clone();
     let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
     let wanted = factor.unwrap_or(1).min(file.nodes.len());
     let voters = |group: &GroupStatus| group.rest.get("voters").and_then(Value::as_array).map_or(0, Vec::len);
@@ -361,7 +361,7 @@ fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
     Ok(())
 }
 
-fn leader(arguments: &Leader) -> Result<Outcome> {
+fn leader(arguments: &ShowLeaders) -> Result<CommandOutcome> {
     let file = ClusterFile::read(&arguments.dir)?;
     let status = status::cluster(&file.addresses());
     let leaders = status.leaders();
@@ -401,7 +401,7 @@ fn open(directory: &Path) -> Result<LocalCluster> {
     LocalCluster::open(directory, &own_binary()?, Lifetime::Detached)
 }
 
-fn add(arguments: &Add) -> Result<Outcome> {
+fn add(arguments: &Add) -> Result<CommandOutcome> {
     let mut cluster = open(&arguments.dir)?;
     let patience = Duration::from_secs(arguments.timeout);
     let id = cluster.add_node(arguments.replace, patience, |line| eprintln!("{line}"))?;
@@ -414,7 +414,7 @@ fn add(arguments: &Add) -> Result<Outcome> {
     Ok(SUCCESS)
 }
 
-fn remove(arguments: &Remove) -> Result<Outcome> {
+fn remove(arguments: &Remove) -> Result<CommandOutcome> {
     let patience = Duration::from_secs(arguments.timeout);
     open(&arguments.dir)?.remove_node(arguments.node, patience, |line| eprintln!("{line}"))?;
     if arguments.json {
@@ -425,7 +425,7 @@ fn remove(arguments: &Remove) -> Result<Outcome> {
     Ok(SUCCESS)
 }
 
-fn stop(arguments: &Stop) -> Result<Outcome> {
+fn stop(arguments: &Stop) -> Result<CommandOutcome> {
     let mut cluster = open(&arguments.dir)?;
     let stopped = cluster.stop(Duration::from_secs(arguments.patience_seconds))?;
     if arguments.json {

@@ -24,7 +24,7 @@ use ringraft_engine::identity::Identity;
 use ringraft_engine::topology::{NodeRecord, Topology};
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
-use ringraft_tools::admin::{self, Changed, MayBeMade, View, Watch};
+use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
 use ringraft_tools::credentials;
 
 use super::node::{self, Configured};
@@ -94,7 +94,7 @@ impl Join {
 }
 
 /// A node that the cluster has accepted.
-struct Member {
+struct AcceptedNode {
     node: Configured,
     identity: Identity,
     flags: Vec<String>,
@@ -105,7 +105,7 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     let file = arguments.prepare.as_deref().map(NewFile::plan).transpose()?;
     standard_error::begin().context("cannot start a thread")?;
     let seeds = addresses(&arguments.seed).map_err(|problem| Usage::of(format_args!("--seed: {problem}")))?;
-    let Member { node, identity, flags } = match join(arguments, &seeds)? {
+    let AcceptedNode { node, identity, flags } = match join(arguments, &seeds)? {
         Ok(member) => member,
         Err(reply) => {
             let outcome = refused(&reply, false);
@@ -135,9 +135,9 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
 ///
 /// A node that was made before keeps its id, unless another one got it meanwhile: two that join at the same moment choose the
 /// same id, and the cluster gives it to one of them.
-fn join(arguments: &Join, seeds: &[String]) -> Result<Result<Member, AdminReply>> {
+fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
-    let mut watch = Watch::new(seeds);
+    let mut watch = TopologyPoller::new(seeds);
     loop {
         let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
         let addresses = shard_addresses(std::slice::from_ref(&arguments.address), view.topology.shards())?;
@@ -153,7 +153,7 @@ fn join(arguments: &Join, seeds: &[String]) -> Result<Result<Member, AdminReply>
             None => AdminRequest::AddNode { node: id, addresses, instance },
         };
         let reply = match until(deadline, || admin::change_nodes(&view.endpoints(), &request, deadline))? {
-            Changed::Accepted => return Ok(Ok(Member { node, identity, flags })),
+            Changed::Accepted => return Ok(Ok(AcceptedNode { node, identity, flags })),
             Changed::Refused(reply) => reply,
         };
         let is_lost = watch.look().is_ok_and(|view| is_of_another(&view.topology, id, instance));
@@ -172,7 +172,7 @@ fn is_of_another(topology: &Topology, id: u64, instance: u64) -> bool {
 
 /// Tries again while the cluster does not answer: it may be starting. Nothing is done twice by that.
 fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
-    let (mut is_told, mut unknown) = (false, None);
+    let (mut is_reported, mut unknown) = (false, None);
     loop {
         let error = match attempt() {
             Ok(done) => return Ok(done),
@@ -182,9 +182,9 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
         if rest.is_zero() {
             return Err(unknown.unwrap_or(error));
         }
-        if !is_told {
+        if !is_reported {
             eprintln!("ringraft: trying again for {} s: {error:#}", rest.as_secs() + 1);
-            is_told = true;
+            is_reported = true;
         }
         if error.is::<MayBeMade>() {
             unknown = Some(error);
@@ -211,7 +211,7 @@ fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
 }
 
 /// What `ringraft node` is started with to run the node.
-fn node_flags(arguments: &Join, id: u64, view: &View) -> Result<Vec<String>> {
+fn node_flags(arguments: &Join, id: u64, view: &TopologyView) -> Result<Vec<String>> {
     let data = std::path::absolute(&arguments.data_dir).context("no such directory")?;
     let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
     let peers = format!("{id}={}", arguments.address.trim());
@@ -240,8 +240,9 @@ mod tests {
 
     #[test]
     fn shared_settings_become_flags_and_nothing_else_does() {
-        let told = [("groups", "4"), ("key_bytes_max", "64"), ("slots", "16384"), ("nodes", "1,2,3"), ("tick_ms", "9")];
-        let shared = told.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let settings =
+            [("groups", "4"), ("key_bytes_max", "64"), ("slots", "16384"), ("nodes", "1,2,3"), ("tick_ms", "9")];
+        let shared = settings.map(|(key, value)| (key.to_owned(), value.to_owned()));
         assert_eq!(shared_flags(&shared), ["--groups", "4", "--key-bytes-max", "64"]);
     }
 }

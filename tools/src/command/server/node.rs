@@ -16,7 +16,7 @@ use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Rlimit, Signal, getpid, getrlimit, kill_process, setrlimit};
 
 use super::{own_addresses, services};
-use crate::command::admin::members::Members;
+use crate::command::admin::members::MembersCommand;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -43,9 +43,9 @@ Exit codes (tools/RUNBOOK.md says what to do):
 /// Runs one node until SIGTERM or SIGINT; subcommands show and change the nodes of a running cluster.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
-pub(crate) struct Node {
+pub(crate) struct NodeCommand {
     #[command(subcommand)]
-    pub(crate) members: Option<Members>,
+    pub(crate) members: Option<MembersCommand>,
     #[command(flatten)]
     node: NodeArgs,
     /// Stop when standard input ends: with a pipe from its parent, the node does not outlive it.
@@ -69,7 +69,7 @@ impl Configured {
 }
 
 /// Runs the node that flags, environment and configuration file describe.
-pub(crate) fn run(arguments: &Node) -> ExitCode {
+pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
     keep_files_private();
     if let Err(error) = standard_error::begin() {
         eprintln!("ringraft: cannot start a thread: {error}");
@@ -93,7 +93,7 @@ pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, ConfigError>
     Ok(config)
 }
 
-fn configured(arguments: &Node) -> Result<Configured, ConfigError> {
+fn configured(arguments: &NodeCommand) -> Result<Configured, ConfigError> {
     let config = load(&arguments.node)?;
     Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
 }
@@ -152,8 +152,8 @@ pub(crate) fn serve(
 
 /// The configuration that flags of `ringraft node` give, with environment and configuration file.
 pub(crate) fn configuration(flags: &[String]) -> Result<Configured> {
-    let command = Node::augment_args(clap::Command::new("node")).no_binary_name(true);
-    let arguments = Node::from_arg_matches(&command.try_get_matches_from(flags)?)?;
+    let command = NodeCommand::augment_args(clap::Command::new("node")).no_binary_name(true);
+    let arguments = NodeCommand::from_arg_matches(&command.try_get_matches_from(flags)?)?;
     Ok(configured(&arguments)?)
 }
 

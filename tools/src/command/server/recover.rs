@@ -13,8 +13,8 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::recover::{Plan, Report, Survivor};
 
-use crate::command::admin::backup::{Out, tell};
-use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use crate::command::admin::backup::{BackupOutput, tell};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -120,7 +120,7 @@ pub(crate) struct Give {
     to: PathBuf,
 }
 
-pub(crate) fn run(arguments: &Recover) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Recover) -> Result<CommandOutcome> {
     keep_files_private();
     match arguments {
         Recover::Inspect(arguments) => inspect(arguments),
@@ -138,7 +138,7 @@ fn open(folders: &Folders) -> Result<Survivor> {
     Ok(survivor)
 }
 
-fn inspect(arguments: &Inspect) -> Result<Outcome> {
+fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
     let report = open(&arguments.folders)?.report;
     write_new(&arguments.to, &report.encode())?;
     let keys: u64 = report.replicas.iter().map(|replica| replica.keys).sum();
@@ -147,7 +147,7 @@ fn inspect(arguments: &Inspect) -> Result<Outcome> {
     Ok(SUCCESS)
 }
 
-fn plan(arguments: &MakePlan) -> Result<Outcome> {
+fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
     let reports = arguments.reports.iter().map(|path| read(path, Report::decode)).collect::<Result<Vec<_>>>()?;
     let lost: BTreeSet<u64> = arguments.lost.iter().copied().collect();
     let plan = Plan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?;
@@ -208,10 +208,10 @@ fn print(plan: &Plan, reports: &[Report], file: &Path) {
     println!("Make sure that the lost nodes cannot start again: together they could go on as the old cluster.");
 }
 
-fn backup(arguments: &Give) -> Result<Outcome> {
+fn backup(arguments: &Give) -> Result<CommandOutcome> {
     let plan = read(&arguments.plan, Plan::decode)?;
     ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked when all of it is there");
-    let mut out = Out::create(&arguments.to)?;
+    let mut out = BackupOutput::create(&arguments.to)?;
     let survivor = open(&arguments.folders)?;
     let begun = SystemTime::now().duration_since(UNIX_EPOCH).context("the clock of this machine is wrong")?;
     let mut failed = None;

@@ -23,7 +23,7 @@ Then start the node, and let others join it. The new cluster needs an id of its 
 new versions are higher. Users, roles and sessions are not restored.";
 
 /// Between two lines about the progress.
-const TELL_EVERY: Duration = Duration::from_secs(5);
+const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 /// Creates the first node of a new cluster from a backup.
 #[derive(Debug, Args)]
@@ -58,10 +58,10 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
         }
     };
     let (folder, groups) = (config.data_dir.clone(), config.groups);
-    let mut told = Instant::now();
+    let mut reported_at = Instant::now();
     let restored = restore::restore(&config, &arguments.backups, |bytes, all| {
-        if told.elapsed() >= TELL_EVERY {
-            told = Instant::now();
+        if reported_at.elapsed() >= REPORT_EVERY {
+            reported_at = Instant::now();
             eprintln!("ringraft: {} of {} MiB", bytes >> 20, all >> 20);
         }
     });

@@ -15,7 +15,7 @@ use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
 use ringraft_gateway::{Addresses, Change, CpuProfile, Running, Settings, Sources, Telemetry, start};
 use ringraft_net::tls::Tls;
-use ringraft_tools::perf::{self, Looks, Process};
+use ringraft_tools::perf::{self, Process, RecordMode};
 
 /// Bodies are longer than the requests in them: values in base64, texts with escapes.
 const BODY_FACTOR: usize = 2;
@@ -60,7 +60,7 @@ fn profile(duration: Duration, stop: &AtomicBool) -> Result<CpuProfile> {
     let file = tempfile::tempfile().context("cannot make a file for the recording")?;
     let data = PathBuf::from(format!("/proc/{pid}/fd/{}", file.as_raw_fd()));
     let own = vec![Process { pid, name: String::from("ringraft") }];
-    let stacks = perf::read(&data, perf::record(own, Looks::OnCpu, duration, &data, stop)?, stop)?;
+    let stacks = perf::read(&data, perf::record(own, RecordMode::OnCpu, duration, &data, stop)?, stop)?;
     let period_ns = 1_000_000_000 / i64::from(perf::FREQUENCY);
     Ok(CpuProfile { stacks: stacks.on_cpu.into_iter().collect(), period_ns, duration: stacks.duration })
 }

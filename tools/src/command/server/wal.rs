@@ -12,7 +12,7 @@ use ringraft_wal::inspect::{self, DumpOptions, VerifyReport};
 use ringraft_wal::{SnapshotMark, meta};
 use serde_json::{Value, json};
 
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -78,14 +78,14 @@ pub(crate) struct Verify {
     json: bool,
 }
 
-pub(crate) fn run(arguments: Wal) -> Result<Outcome> {
+pub(crate) fn run(arguments: Wal) -> Result<CommandOutcome> {
     match arguments {
         Wal::Inspect(arguments) => inspect(&arguments),
         Wal::Verify(arguments) => verify(&arguments),
     }
 }
 
-fn inspect(arguments: &Inspect) -> Result<Outcome> {
+fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
     let folders = logs_below(&arguments.folder)?;
     if arguments.json {
         let reports = folders.iter().map(|folder| Ok(report_json(folder, &inspect::verify(folder)?)));
@@ -106,7 +106,7 @@ fn inspect(arguments: &Inspect) -> Result<Outcome> {
     Ok(SUCCESS)
 }
 
-fn verify(arguments: &Verify) -> Result<Outcome> {
+fn verify(arguments: &Verify) -> Result<CommandOutcome> {
     let folders = logs_below(&arguments.folder)?;
     let reports = folders.iter().map(|folder| inspect::verify(folder).with_context(|| folder.display().to_string()));
     let reports: Vec<VerifyReport> = reports.collect::<Result<_>>()?;
@@ -115,7 +115,7 @@ fn verify(arguments: &Verify) -> Result<Outcome> {
         let logs: Vec<Value> =
             folders.iter().zip(&reports).map(|(folder, report)| report_json(folder, report)).collect();
         println!("{}", serde_json::to_string_pretty(&json!({ "sound": sound, "logs": logs }))?);
-        return Ok(Outcome::of(sound));
+        return Ok(CommandOutcome::of(sound));
     }
     for (folder, report) in folders.iter().zip(&reports) {
         match &report.error {
@@ -126,7 +126,7 @@ fn verify(arguments: &Verify) -> Result<Outcome> {
             println!("  note: {note}");
         }
     }
-    Ok(Outcome::of(sound))
+    Ok(CommandOutcome::of(sound))
 }
 
 fn print_report(report: &VerifyReport) {

@@ -20,7 +20,7 @@ use crate::command::shared::outcome::Usage;
 
 /// Where the cluster is and how to talk to it.
 #[derive(Debug, Args)]
-pub(crate) struct Target {
+pub(crate) struct ClusterArgs {
     /// Addresses of one or more nodes, `host:port,host:port`; the client learns the others from them.
     #[arg(long, visible_alias = "addr", value_name = "ADDRESSES", value_delimiter = ',')]
     #[arg(env = "RINGRAFT_ENDPOINTS", required_unless_present = "dir")]
@@ -36,7 +36,7 @@ pub(crate) struct Target {
     pub(crate) json: bool,
 }
 
-impl Target {
+impl ClusterArgs {
     /// Some addresses to begin with.
     pub(crate) fn endpoints(&self) -> Result<Vec<String>> {
         match &self.dir {
@@ -69,14 +69,14 @@ impl Target {
 
 /// What became of one operation.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct OperationAnswer {
     /// Its result.
     pub(crate) result: OperationResult,
     /// Where it stands in the history.
     position: Position,
 }
 
-impl Answer {
+impl OperationAnswer {
     /// The object with the position in it.
     pub(crate) fn with_position(&self, object: Value) -> Value {
         with_position(object, self.position)
@@ -101,17 +101,17 @@ pub(crate) fn with_position(mut object: Value, position: Position) -> Value {
 }
 
 /// One operation, linearizable.
-pub(crate) fn execute(target: &Target, operation: Operation) -> Result<Answer> {
+pub(crate) fn execute(target: &ClusterArgs, operation: Operation) -> Result<OperationAnswer> {
     run(target, operation, Consistency::Linearizable, 0)
 }
 
 /// One operation as fresh as is asked for; `max_staleness_ms` bounds the age of a stale read, 0 does not.
 pub(crate) fn run(
-    target: &Target,
+    target: &ClusterArgs,
     operation: Operation,
     consistency: Consistency,
     max_staleness_ms: u32,
-) -> Result<Answer> {
+) -> Result<OperationAnswer> {
     runtime()?.block_on(async {
         let deadline = Instant::now() + target.timeout();
         let client = connect(target).await?;
@@ -126,7 +126,7 @@ pub(crate) fn runtime() -> Result<Runtime> {
 }
 
 /// A client that knows its cluster.
-pub(crate) async fn connect(target: &Target) -> Result<Client> {
+pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
     let endpoints = target.endpoints()?; // of a local cluster: then the credentials are known too
     let options = Options {
         request_timeout: target.timeout(),
@@ -144,17 +144,17 @@ pub(crate) async fn request(
     consistency: Consistency,
     max_staleness_ms: u32,
     timeout: Duration,
-) -> Result<Answer> {
+) -> Result<OperationAnswer> {
     let answer = client.request_with(vec![operation], consistency, max_staleness_ms, Some(timeout)).await;
     let answer = answer.map_err(|error| match error.is_outcome_unknown() {
         true => anyhow::Error::new(error),
         false => anyhow::Error::new(error).context("not done"),
     })?;
     let result = answer.value.into_iter().next().context("the server answered without a result")?;
-    Ok(Answer { result, position: answer.position })
+    Ok(OperationAnswer { result, position: answer.position })
 }
 
 /// Does something with a client of the cluster.
-pub(crate) fn with_client<T>(target: &Target, work: impl AsyncFnOnce(Client) -> Result<T>) -> Result<T> {
+pub(crate) fn with_client<T>(target: &ClusterArgs, work: impl AsyncFnOnce(Client) -> Result<T>) -> Result<T> {
     runtime()?.block_on(async { work(connect(target).await?).await })
 }

@@ -7,20 +7,20 @@ use ringraft_tools::admin::MayBeMade;
 
 /// The exit code of a command that ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Outcome(u8);
+pub(crate) struct CommandOutcome(u8);
 
 /// Done.
-pub(crate) const SUCCESS: Outcome = Outcome(0);
+pub(crate) const SUCCESS: CommandOutcome = CommandOutcome(0);
 /// Ran, and the answer is no.
-pub(crate) const FAILURE: Outcome = Outcome(1);
+pub(crate) const FAILURE: CommandOutcome = CommandOutcome(1);
 /// The key has no value.
-pub(crate) const NOT_FOUND: Outcome = Outcome(3);
+pub(crate) const NOT_FOUND: CommandOutcome = CommandOutcome(3);
 /// The value was not the expected one.
-pub(crate) const COMPARE_FAILED: Outcome = Outcome(4);
+pub(crate) const COMPARE_FAILED: CommandOutcome = CommandOutcome(4);
 /// The operation may or may not have been done.
-pub(crate) const OUTCOME_UNKNOWN: Outcome = Outcome(5);
+pub(crate) const OUTCOME_UNKNOWN: CommandOutcome = CommandOutcome(5);
 
-impl Outcome {
+impl CommandOutcome {
     /// Success or failure.
     pub(crate) fn of(good: bool) -> Self {
         if good { SUCCESS } else { FAILURE }
@@ -49,8 +49,8 @@ impl Usage {
     }
 }
 
-impl From<Outcome> for ExitCode {
-    fn from(Outcome(code): Outcome) -> Self {
+impl From<CommandOutcome> for ExitCode {
+    fn from(CommandOutcome(code): CommandOutcome) -> Self {
         Self::from(code)
     }
 }

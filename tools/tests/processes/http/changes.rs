@@ -83,7 +83,7 @@ impl Events {
 }
 
 #[test]
-fn changes_are_told_as_events_and_none_is_missed_across_connections() {
+fn changes_are_reported_as_events_and_none_is_missed_across_connections() {
     let cluster = three();
     let [first, second] = [1, 2].map(|id| http(&cluster, id));
     let put = |key: &str, value: &str| {
@@ -104,12 +104,12 @@ fn changes_are_told_as_events_and_none_is_missed_across_connections() {
         (format!("/watch?prefix=w/&from={id}"), String::new()),
     ] {
         let mut events = Events::open(&first, &path, &headers);
-        let mut told = Vec::new();
-        while told.last() != Some(&(String::from("delete"), json!("w/a"))) {
+        let mut reported = Vec::new();
+        while reported.last() != Some(&(String::from("delete"), json!("w/a"))) {
             let (_, name, data) = events.next();
-            told.push((name, data["key"].clone()));
+            reported.push((name, data["key"].clone()));
         }
-        assert!(told.contains(&(String::from("put"), json!("w/b"))), "{told:?}");
+        assert!(reported.contains(&(String::from("put"), json!("w/b"))), "{reported:?}");
     }
     let mut events = Events::open(&first, "/watch", "Last-Event-ID: 00000000-0:500\r\n");
     assert_eq!(events.next().1, "compacted", "it is of another cluster");

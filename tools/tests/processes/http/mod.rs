@@ -145,7 +145,7 @@ pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
         known.unwrap_or_else(|| panic!("node {} does not know that node {id} leads", node.id));
     }
     // The addresses of others come with their reports, once a second.
-    let heard = eventually(PATIENCE, || {
+    let connected = eventually(PATIENCE, || {
         let all = cluster.file().nodes.iter().all(|node| {
             let nodes = get(&http(cluster, node.id), "/cluster/nodes").json();
             let rows = nodes["nodes"].as_array().cloned().unwrap_or_default();
@@ -153,5 +153,5 @@ pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
         });
         all.then_some(())
     });
-    heard.expect("the nodes hear of each other");
+    connected.expect("the nodes hear of each other");
 }

@@ -12,7 +12,7 @@ use crate::harness::{eventually, ringraft, shape, text};
 #[test]
 fn every_group_has_a_row_and_every_node_its_addresses() {
     let cluster = cluster(&Shape { groups: 3, shards: 2, ..shape(3) });
-    let heard = eventually(PATIENCE, || {
+    let connected = eventually(PATIENCE, || {
         let nodes = get(&http(&cluster, 2), "/cluster/nodes").ok().json()["nodes"].clone();
         let all = nodes.as_array().unwrap().iter().all(|row| row["httpAddr"].is_string() && row["alive"] == true);
         all.then_some(nodes)
@@ -23,7 +23,7 @@ fn every_group_has_a_row_and_every_node_its_addresses() {
     assert_eq!((&status["liveNodes"], &status["totalNodes"]), (&json!(3), &json!(3)));
     let elected = status["electedAt"].as_str().unwrap();
     assert!(elected.len() == 20 && elected.ends_with('Z'), "{elected}");
-    let nodes = heard.expect("the nodes hear of each other");
+    let nodes = connected.expect("the nodes hear of each other");
     for (row, node) in nodes.as_array().unwrap().iter().zip(&cluster.file().nodes) {
         assert_eq!(row["httpAddr"], json!(node.http));
         assert_eq!(row["addresses"], json!(node.addresses));

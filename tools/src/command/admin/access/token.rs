@@ -17,8 +17,8 @@ use ringraft_tools::authority::write;
 use ringraft_tools::credentials::{self, Credentials};
 
 use super::change;
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS, Usage};
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -51,11 +51,11 @@ pub(crate) struct SetToken {
     #[arg(long, conflicts_with_all = ["to", "days"])]
     remove: bool,
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
 }
 
 impl SetToken {
-    pub(super) fn run(&self) -> Result<Outcome> {
+    pub(super) fn run(&self) -> Result<CommandOutcome> {
         let Some(folder) = &self.to else { return self.remove() };
         if !is_name(&self.user) {
             return Err(Usage::of(format!("{:?} cannot name a user: {NAME_RULE}", self.user)).into());
@@ -129,7 +129,7 @@ impl SetToken {
         Ok(path)
     }
 
-    fn remove(&self) -> Result<Outcome> {
+    fn remove(&self) -> Result<CommandOutcome> {
         change(&self.target, |document: &mut Document, is_first| {
             let user = document.users.get_mut(&self.user);
             let was_there = user.is_some_and(|user| user.tokens.remove(&self.name).is_some());

@@ -22,10 +22,10 @@ use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, Ke
 use ringraft_tools::admin;
 use ringraft_tools::status;
 
-use self::model::{Model, Sample};
-use self::view::Choice;
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use self::model::{Model, StatusSample};
+use self::view::ViewSelection;
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,7 +43,7 @@ Exit code 1 (only with --once): a group has no leader that serves requests, or a
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Dashboard {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// Refresh interval in milliseconds; with --once: the time over which rates are measured.
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(100..=60_000))]
     interval_ms: u64,
@@ -55,7 +55,7 @@ pub(crate) struct Dashboard {
 /// How long a key may wait to be seen.
 const KEY_WAIT: Duration = Duration::from_millis(50);
 
-pub(crate) fn run(arguments: &Dashboard) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
     let addresses = arguments.target.all_addresses()?;
     if arguments.once || arguments.target.json {
         return once(arguments, &addresses);
@@ -67,9 +67,9 @@ pub(crate) fn run(arguments: &Dashboard) -> Result<Outcome> {
     ended.map(|()| SUCCESS)
 }
 
-fn once(arguments: &Dashboard, addresses: &[String]) -> Result<Outcome> {
+fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     let started = Instant::now();
-    let sample = || Sample { at: started.elapsed(), status: status::cluster(addresses) };
+    let sample = || StatusSample { at: started.elapsed(), status: status::cluster(addresses) };
     if arguments.target.json {
         return super::status::print(&sample().status, true);
     }
@@ -77,13 +77,13 @@ fn once(arguments: &Dashboard, addresses: &[String]) -> Result<Outcome> {
     thread::sleep(Duration::from_millis(arguments.interval_ms));
     let now = sample();
     print!("{}", text(&Model::new(Some(&before), &now))?);
-    Ok(Outcome::of(super::status::is_whole(&now.status)))
+    Ok(CommandOutcome::of(super::status::is_whole(&now.status)))
 }
 
 /// A frame that everything fits in, as text.
 fn text(model: &Model) -> Result<String> {
     let mut terminal = Terminal::new(TestBackend::new(view::WIDTH, view::height(model)))?;
-    terminal.draw(|frame| view::draw(frame, model, Choice::default()))?;
+    terminal.draw(|frame| view::draw(frame, model, ViewSelection::default()))?;
     let buffer = terminal.backend().buffer();
     let rows = buffer.content().chunks(usize::from(view::WIDTH));
     let lines = rows.map(|row| row.iter().map(ratatui::buffer::Cell::symbol).collect::<String>());
@@ -91,7 +91,7 @@ fn text(model: &Model) -> Result<String> {
 }
 
 /// A thread that looks at the cluster again and again, also at nodes that come; it ends when nobody listens.
-fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<Sample> {
+fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<StatusSample> {
     let (sender, samples) = mpsc::sync_channel(1);
     thread::spawn(move || {
         let started = Instant::now();
@@ -100,7 +100,7 @@ fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) 
                 addresses = topology.nodes.into_iter().flat_map(|node| node.addresses).collect();
             }
             let status = status::cluster(&addresses);
-            if sender.send(Sample { at: started.elapsed(), status }).is_err() {
+            if sender.send(StatusSample { at: started.elapsed(), status }).is_err() {
                 return;
             }
             thread::sleep(interval);
@@ -109,8 +109,8 @@ fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) 
     samples
 }
 
-fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<Sample>) -> Result<()> {
-    let (mut choice, mut newest) = (Choice::default(), None::<Sample>);
+fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<StatusSample>) -> Result<()> {
+    let (mut choice, mut newest) = (ViewSelection::default(), None::<StatusSample>);
     let mut model = None::<Model>;
     loop {
         if let Ok(sample) = samples.try_recv()
@@ -136,7 +136,7 @@ fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<Sample>) -> 
 }
 
 /// What a key does; `false`: it ends the dashboard.
-fn press(key: KeyEvent, choice: &mut Choice) -> bool {
+fn press(key: KeyEvent, choice: &mut ViewSelection) -> bool {
     match key.code {
         KeyCode::Char('q') | KeyCode::Esc => return false,
         KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => return false,
@@ -154,12 +154,12 @@ mod tests {
 
     #[test]
     fn keys_move_pause_and_end() {
-        let mut choice = Choice::default();
+        let mut choice = ViewSelection::default();
         let mut press_code = |code| press(KeyEvent::from(code), &mut choice);
         assert!(press_code(KeyCode::Down) && press_code(KeyCode::Char('j')) && press_code(KeyCode::Up));
         assert!(press_code(KeyCode::Char(' ')) && press_code(KeyCode::Char('x')));
         assert!(!press_code(KeyCode::Char('q')) && !press_code(KeyCode::Esc));
-        assert_eq!(choice, Choice { group: 1, paused: true });
+        assert_eq!(choice, ViewSelection { group: 1, paused: true });
         assert!(press(KeyEvent::from(KeyCode::Char('c')), &mut choice));
         assert!(!press(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL), &mut choice));
     }

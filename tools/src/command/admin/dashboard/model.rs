@@ -11,7 +11,7 @@ use serde_json::Value;
 
 /// One look at the cluster.
 #[derive(Clone, Debug)]
-pub(super) struct Sample {
+pub(super) struct StatusSample {
     /// When, since the dashboard began.
     pub(super) at: Duration,
     /// What every shard said.
@@ -20,7 +20,7 @@ pub(super) struct Sample {
 
 /// How long something takes.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Latency {
+pub(super) struct LatencyFigures {
     /// Between the two looks, microseconds.
     pub(super) mean_us: Option<f64>,
     /// The longest of the last minute, microseconds.
@@ -40,8 +40,8 @@ pub(super) struct NodeRow {
     pub(super) reads: Option<f64>,
     pub(super) flushes: Option<f64>,
     pub(super) bytes: Option<f64>,
-    pub(super) flush: Latency,
-    pub(super) commit: Latency,
+    pub(super) flush: LatencyFigures,
+    pub(super) commit: LatencyFigures,
     /// Requests that wait for an answer.
     pub(super) waiting: u64,
     pub(super) disk: &'static str,
@@ -76,7 +76,7 @@ pub(super) struct Model {
 
 impl Model {
     /// The newest sample, with rates since the one before.
-    pub(super) fn new(before: Option<&Sample>, now: &Sample) -> Self {
+    pub(super) fn new(before: Option<&StatusSample>, now: &StatusSample) -> Self {
         let status = &now.status;
         let mut shards: BTreeMap<u64, Vec<&ShardStatus>> = BTreeMap::new();
         for shard in &status.shards {
@@ -103,7 +103,7 @@ impl Model {
     }
 }
 
-fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&Sample>, at: Duration) -> NodeRow {
+fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&StatusSample>, at: Duration) -> NodeRow {
     let difference = |path: &[&str]| {
         let before = before?;
         let mut difference = 0_u64;
@@ -122,7 +122,7 @@ fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&Sa
         let part = |name| [path, &[name]].concat();
         let (sum_us, count) = (difference(&part("sum_us")), difference(&part("count")));
         let mean_us = count.filter(|count| *count > 0).and_then(|count| Some(sum_us? as f64 / count as f64));
-        Latency { mean_us, max_us: shards.iter().filter_map(|shard| number(shard, &part("max_us"))).max() }
+        LatencyFigures { mean_us, max_us: shards.iter().filter_map(|shard| number(shard, &part("max_us"))).max() }
     };
     let flag = |path: &[&str]| shards.iter().any(|shard| at_path(shard, path).and_then(Value::as_bool) == Some(true));
     let disk = if flag(&["disk_stalled"]) {
@@ -189,7 +189,7 @@ fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, 
 
 /// A sample for tests: three nodes, two groups, node 3 behind by 12, `writes` so far.
 #[cfg(test)]
-pub(super) fn sample(seconds: u64, writes: u64) -> Sample {
+pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
     use serde_json::json;
     let group = |group: u32, role: &str, applied: u64| {
         let followers = if role == "leader" {
@@ -220,7 +220,7 @@ pub(super) fn sample(seconds: u64, writes: u64) -> Sample {
     let unreachable =
         vec![ringraft_tools::status::Unreachable { address: "10.0.0.4:7100".to_owned(), error: "refused".to_owned() }];
     let shards = shards.into_iter().map(|shard| serde_json::from_value(shard).expect("a status")).collect();
-    Sample { at: Duration::from_secs(seconds), status: ClusterStatus { shards, unreachable } }
+    StatusSample { at: Duration::from_secs(seconds), status: ClusterStatus { shards, unreachable } }
 }
 
 #[cfg(test)]

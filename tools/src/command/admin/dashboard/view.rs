@@ -9,7 +9,7 @@ use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Borders, Paragraph, Row, Table, TableState};
 
-use super::model::{GroupRow, Latency, Model, NodeRow};
+use super::model::{GroupRow, LatencyFigures, Model, NodeRow};
 
 /// Columns that everything fits in.
 pub(super) const WIDTH: u16 = 128;
@@ -22,14 +22,14 @@ pub(super) fn height(model: &Model) -> u16 {
 
 /// What the viewer chose.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Choice {
+pub(super) struct ViewSelection {
     /// The group at the cursor.
     pub(super) group: usize,
     pub(super) paused: bool,
 }
 
 /// Draws one frame.
-pub(super) fn draw(frame: &mut Frame<'_>, model: &Model, choice: Choice) {
+pub(super) fn draw(frame: &mut Frame<'_>, model: &Model, choice: ViewSelection) {
     let nodes_height = u16::try_from(model.nodes.len()).unwrap_or(u16::MAX).saturating_add(3);
     let [title, nodes, groups, keys] = Layout::vertical([
         Constraint::Length(1),
@@ -159,7 +159,7 @@ fn bytes(rate: Option<f64>) -> String {
 }
 
 /// `0.41, 12.3 ms`: the mean since the last look, and the longest of the last minute.
-fn latency(latency: Latency) -> String {
+fn latency(latency: LatencyFigures) -> String {
     let ms = |us: f64| if us < 9_950.0 { format!("{:.2}", us / 1e3) } else { format!("{:.0}", us / 1e3) };
     match (latency.mean_us, latency.max_us) {
         (_, None) => "-".to_owned(),
@@ -199,7 +199,7 @@ mod tests {
         let model = Model::new(Some(&sample(10, 1_000)), &sample(12, 4_000));
         let shown = |width| {
             let mut terminal = Terminal::new(TestBackend::new(width, 16)).unwrap();
-            terminal.draw(|frame| draw(frame, &model, Choice::default())).unwrap();
+            terminal.draw(|frame| draw(frame, &model, ViewSelection::default())).unwrap();
             terminal.backend().to_string()
         };
         let all = shown(WIDTH);
@@ -223,7 +223,7 @@ mod tests {
         let group = model.groups[0].clone();
         model.groups = (0..50).map(|number| GroupRow { group: number, ..group.clone() }).collect();
         let mut terminal = Terminal::new(TestBackend::new(WIDTH, 16)).unwrap();
-        let choice = Choice { group: 40, paused: true };
+        let choice = ViewSelection { group: 40, paused: true };
         terminal.draw(|frame| draw(frame, &model, choice)).unwrap();
         let shown = terminal.backend().to_string();
         assert!(shown.contains("│40 ") && !shown.contains("│10 ") && shown.contains("paused"), "{shown}");

@@ -262,10 +262,10 @@ mod tests {
 
     #[test]
     fn what_a_batch_tells_with_json_is_read_without_its_summary() {
-        let told = "{\"found\":true,\"key\":\"a\",\"value\":\"1\"}\n{\"found\":false,\"key\":\"b\",\"value\":null}\n\
+        let reported = "{\"found\":true,\"key\":\"a\",\"value\":\"1\"}\n{\"found\":false,\"key\":\"b\",\"value\":null}\n\
                     {\"done\":2,\"failed\":0,\"missing\":1,\"per_second\":9.0,\"seconds\":0.1,\"unknown\":0}\n";
-        assert_eq!(pairs(told, Form::Auto), strings(&[("a", "1")]));
-        assert_eq!(keys(told, Form::Json), ["a", "b"]);
+        assert_eq!(pairs(reported, Form::Auto), strings(&[("a", "1")]));
+        assert_eq!(keys(reported, Form::Json), ["a", "b"]);
     }
 
     #[test]

@@ -17,8 +17,8 @@ use ringraft_net::wire::Consistency;
 
 use self::input::Form;
 pub(super) use self::input::{line_of, object_of};
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::Outcome;
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::CommandOutcome;
 
 const PUT_EXAMPLES: &str = "\
 Examples:
@@ -65,7 +65,7 @@ for some keys.";
 #[command(after_help = PUT_EXAMPLES)]
 pub(crate) struct PutBatch {
     #[command(flatten)]
-    batch: Batch,
+    batch: BatchArgs,
 }
 
 /// Prints the values of many keys.
@@ -73,7 +73,7 @@ pub(crate) struct PutBatch {
 #[command(after_help = GET_EXAMPLES)]
 pub(crate) struct GetBatch {
     #[command(flatten)]
-    batch: Batch,
+    batch: BatchArgs,
     /// How fresh the values must be: linearizable, lease, follower or stale; see `ringraft get --help`.
     #[arg(long, value_name = "KIND", default_value = "linearizable")]
     consistency: Consistency,
@@ -84,14 +84,14 @@ pub(crate) struct GetBatch {
 #[command(after_help = DELETE_EXAMPLES)]
 pub(crate) struct DeleteBatch {
     #[command(flatten)]
-    batch: Batch,
+    batch: BatchArgs,
 }
 
 /// What the three share.
 #[derive(Debug, Args)]
-struct Batch {
+struct BatchArgs {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// File to read; `-` reads standard input.
     #[arg(default_value = "-")]
     file: PathBuf,
@@ -105,20 +105,20 @@ struct Batch {
 
 /// What is done with every line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Work {
+enum BatchAction {
     Put,
     Get(Consistency),
     Delete,
 }
 
-pub(crate) fn put(arguments: &PutBatch) -> Result<Outcome> {
-    run::run(&arguments.batch, Work::Put)
+pub(crate) fn put(arguments: &PutBatch) -> Result<CommandOutcome> {
+    run::run(&arguments.batch, BatchAction::Put)
 }
 
-pub(crate) fn get(arguments: &GetBatch) -> Result<Outcome> {
-    run::run(&arguments.batch, Work::Get(arguments.consistency))
+pub(crate) fn get(arguments: &GetBatch) -> Result<CommandOutcome> {
+    run::run(&arguments.batch, BatchAction::Get(arguments.consistency))
 }
 
-pub(crate) fn delete(arguments: &DeleteBatch) -> Result<Outcome> {
-    run::run(&arguments.batch, Work::Delete)
+pub(crate) fn delete(arguments: &DeleteBatch) -> Result<CommandOutcome> {
+    run::run(&arguments.batch, BatchAction::Delete)
 }

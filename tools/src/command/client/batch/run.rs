@@ -18,17 +18,17 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::input::{Item, Items, line_of};
-use super::{Batch, Work};
+use super::{BatchAction, BatchArgs};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client;
-use crate::command::shared::outcome::{FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, Outcome, SUCCESS};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS};
 
 /// Failures that are told one by one.
-const TOLD_MAX: u64 = 10;
+const REPORTED_MAX: u64 = 10;
 
 /// What became of a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Summary {
+struct BatchSummary {
     /// Done, with or without a value found.
     done: u64,
     /// Of these, keys without a value.
@@ -39,8 +39,8 @@ struct Summary {
     unknown: u64,
 }
 
-impl Summary {
-    fn outcome(self) -> Outcome {
+impl BatchSummary {
+    fn outcome(self) -> CommandOutcome {
         match self {
             Self { unknown: 1.., .. } => OUTCOME_UNKNOWN,
             Self { failed: 1.., .. } => FAILURE,
@@ -51,12 +51,12 @@ impl Summary {
 }
 
 /// One line and its answer.
-type Answered = (Item, Result<OperationResult, ClientError>);
+type AnsweredLine = (Item, Result<OperationResult, ClientError>);
 
-pub(super) fn run(batch: &Batch, work: Work) -> Result<Outcome> {
+pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome> {
     let (source, bytes) = open(&batch.file)?;
     let (sender, lines) = mpsc::channel(batch.in_flight as usize);
-    let items = Items::new(BufReader::new(source), batch.format, work == Work::Put);
+    let items = Items::new(BufReader::new(source), batch.format, work == BatchAction::Put);
     thread::spawn(move || {
         for item in items {
             let last = item.is_err();
@@ -66,7 +66,7 @@ pub(super) fn run(batch: &Batch, work: Work) -> Result<Outcome> {
         }
     });
     let bar = progress_bar(bytes);
-    let mut progress = Progress { work, json: batch.target.json, bar, summary: Summary::default() };
+    let mut progress = BatchProgress { work, json: batch.target.json, bar, summary: BatchSummary::default() };
     let started = Instant::now();
     let ended = client::runtime()?.block_on(async {
         let client = client::connect(&batch.target).await?;
@@ -104,10 +104,10 @@ fn progress_bar(bytes: Option<u64>) -> ProgressBar {
 async fn drive(
     client: &Client,
     mut lines: mpsc::Receiver<Result<Item>>,
-    batch: &Batch,
-    progress: &mut Progress,
+    batch: &BatchArgs,
+    progress: &mut BatchProgress,
 ) -> Result<()> {
-    let mut running: JoinSet<Answered> = JoinSet::new();
+    let mut running: JoinSet<AnsweredLine> = JoinSet::new();
     let mut keys = BTreeSet::new();
     let mut ended = Ok(());
     while let Some(item) = lines.recv().await {
@@ -135,12 +135,12 @@ async fn drive(
     ended
 }
 
-async fn ask(client: Client, mut item: Item, work: Work, timeout: std::time::Duration) -> Answered {
+async fn ask(client: Client, mut item: Item, work: BatchAction, timeout: std::time::Duration) -> AnsweredLine {
     let (key, value) = (item.key.clone(), std::mem::take(&mut item.value));
     let (operation, consistency) = match work {
-        Work::Put => (Operation::Put { key, value }, Consistency::Linearizable),
-        Work::Get(consistency) => (Operation::Get { key }, consistency),
-        Work::Delete => (Operation::Delete { key }, Consistency::Linearizable),
+        BatchAction::Put => (Operation::Put { key, value }, Consistency::Linearizable),
+        BatchAction::Get(consistency) => (Operation::Get { key }, consistency),
+        BatchAction::Delete => (Operation::Delete { key }, Consistency::Linearizable),
     };
     let answer = client.request_within(vec![operation], consistency, Some(timeout)).await;
     let empty = || ClientError::BadRequest { message: "the server answered without a result".to_owned() };
@@ -148,15 +148,19 @@ async fn ask(client: Client, mut item: Item, work: Work, timeout: std::time::Dur
 }
 
 /// What is shown while it goes on.
-struct Progress {
-    work: Work,
+struct BatchProgress {
+    work: BatchAction,
     json: bool,
     bar: ProgressBar,
-    summary: Summary,
+    summary: BatchSummary,
 }
 
-impl Progress {
-    fn take(&mut self, answered: Result<Answered, tokio::task::JoinError>, keys: &mut BTreeSet<Vec<u8>>) -> Result<()> {
+impl BatchProgress {
+    fn take(
+        &mut self,
+        answered: Result<AnsweredLine, tokio::task::JoinError>,
+        keys: &mut BTreeSet<Vec<u8>>,
+    ) -> Result<()> {
         let (item, result) = answered.context("a request panicked")?;
         keys.remove(&item.key);
         match result {
@@ -180,8 +184,8 @@ impl Progress {
     fn fail(&mut self, item: &Item, error: &ClientError) {
         let unknown = error.is_outcome_unknown();
         *(if unknown { &mut self.summary.unknown } else { &mut self.summary.failed }) += 1;
-        let told = self.summary.unknown + self.summary.failed;
-        if told <= TOLD_MAX {
+        let reported = self.summary.unknown + self.summary.failed;
+        if reported <= REPORTED_MAX {
             let text = format!("ringraft: line {}, key {:?}: {error}", item.line, String::from_utf8_lossy(&item.key));
             self.bar.suspend(|| eprintln!("{text}"));
         }
@@ -189,7 +193,7 @@ impl Progress {
 
     /// So much fails that going on helps nobody.
     fn is_fatal(&self) -> bool {
-        self.summary.done == 0 && self.summary.failed + self.summary.unknown >= TOLD_MAX
+        self.summary.done == 0 && self.summary.failed + self.summary.unknown >= REPORTED_MAX
     }
 
     fn print(&self, key: &[u8], value: Option<&[u8]>) -> Result<()> {
@@ -211,8 +215,8 @@ impl Progress {
     }
 }
 
-fn tell(summary: Summary, work: Work, started: Instant, as_json: bool) {
-    let Summary { done, missing, failed, unknown } = summary;
+fn tell(summary: BatchSummary, work: BatchAction, started: Instant, as_json: bool) {
+    let BatchSummary { done, missing, failed, unknown } = summary;
     let seconds = started.elapsed().as_secs_f64();
     let rate = (done as f64 / seconds.max(1e-9)).round();
     if as_json {
@@ -223,9 +227,9 @@ fn tell(summary: Summary, work: Work, started: Instant, as_json: bool) {
         return;
     }
     let (verb, absent) = match work {
-        Work::Put => ("set", String::new()),
-        Work::Get(_) => ("read", format!(", {missing} of them do not exist")),
-        Work::Delete => ("deleted", format!(", {missing} of them did not exist")),
+        BatchAction::Put => ("set", String::new()),
+        BatchAction::Get(_) => ("read", format!(", {missing} of them do not exist")),
+        BatchAction::Delete => ("deleted", format!(", {missing} of them did not exist")),
     };
     let absent = if missing > 0 { absent } else { String::new() };
     let failed = if failed > 0 { format!(", {failed} failed") } else { String::new() };
@@ -239,10 +243,10 @@ mod tests {
 
     #[test]
     fn the_exit_code_tells_the_worst() {
-        let done = Summary { done: 5, ..Summary::default() };
+        let done = BatchSummary { done: 5, ..BatchSummary::default() };
         assert_eq!(done.outcome(), SUCCESS);
-        assert_eq!(Summary { missing: 1, ..done }.outcome(), NOT_FOUND);
-        assert_eq!(Summary { missing: 1, failed: 1, ..done }.outcome(), FAILURE);
-        assert_eq!(Summary { failed: 1, unknown: 1, ..done }.outcome(), OUTCOME_UNKNOWN);
+        assert_eq!(BatchSummary { missing: 1, ..done }.outcome(), NOT_FOUND);
+        assert_eq!(BatchSummary { missing: 1, failed: 1, ..done }.outcome(), FAILURE);
+        assert_eq!(BatchSummary { failed: 1, unknown: 1, ..done }.outcome(), OUTCOME_UNKNOWN);
     }
 }

@@ -8,13 +8,13 @@ use ringraft_client::RangeQuery;
 use ringraft_engine::state_machine::RESERVED;
 use serde_json::json;
 
-use super::session::Session;
-use crate::command::shared::outcome::{FAILURE, Outcome, SUCCESS};
+use super::session::ShellSession;
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 use crate::command::shared::removal::remove;
 
-impl Session<'_> {
+impl ShellSession<'_> {
     /// Removes every key; `said`: yes was said already.
-    pub(super) fn clean(&self, said: bool, mut sure: impl FnMut(&str) -> bool) -> Result<Outcome> {
+    pub(super) fn clean(&self, said: bool, mut sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {
         if !said && !sure("This deletes every key of the cluster for good. Are you sure?") {
             bail!("nothing was deleted: answer yes, or use `clean --yes` when commands come from a pipe");
         }

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 /// What a line asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Wish {
+pub(crate) enum ShellCommand {
     /// Nothing was typed.
     Nothing,
     Set {
@@ -38,7 +38,7 @@ pub(crate) enum Wish {
     Exit,
 }
 
-impl Wish {
+impl ShellCommand {
     /// Whether something is another behind it.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
@@ -50,64 +50,68 @@ impl Wish {
 }
 
 /// A command: its name, how it is written, what it does.
-pub(crate) struct Entry {
+pub(crate) struct CommandHelp {
     pub(crate) name: &'static str,
     pub(crate) usage: &'static str,
     pub(crate) text: &'static str,
 }
 
 /// All commands, in the order of the help.
-pub(crate) const COMMANDS: [Entry; 9] = [
-    Entry { name: "set", usage: "set <key> <value>", text: "sets a key; everything after the key is the value" },
-    Entry { name: "get", usage: "get <key>", text: "prints the value of a key" },
-    Entry { name: "delete", usage: "delete <key>", text: "deletes a key" },
-    Entry { name: "clean", usage: "clean [--yes]", text: "deletes all keys; asks first, unless --yes is given" },
-    Entry {
+pub(crate) const COMMANDS: [CommandHelp; 9] = [
+    CommandHelp { name: "set", usage: "set <key> <value>", text: "sets a key; everything after the key is the value" },
+    CommandHelp { name: "get", usage: "get <key>", text: "prints the value of a key" },
+    CommandHelp { name: "delete", usage: "delete <key>", text: "deletes a key" },
+    CommandHelp { name: "clean", usage: "clean [--yes]", text: "deletes all keys; asks first, unless --yes is given" },
+    CommandHelp {
         name: "add-server",
         usage: "add-server <id> <address> [<http address>]",
         text: "adds a node that `ringraft join` has prepared; its HTTP address is its own setting",
     },
-    Entry { name: "remove-server", usage: "remove-server <id>", text: "moves all replicas off a node and removes it" },
-    Entry { name: "status", usage: "status", text: "shows every replica" },
-    Entry { name: "help", usage: "help [<command>]", text: "shows this help" },
-    Entry { name: "exit", usage: "exit", text: "leaves the shell; quit and Ctrl-D do too" },
+    CommandHelp {
+        name: "remove-server",
+        usage: "remove-server <id>",
+        text: "moves all replicas off a node and removes it",
+    },
+    CommandHelp { name: "status", usage: "status", text: "shows every replica" },
+    CommandHelp { name: "help", usage: "help [<command>]", text: "shows this help" },
+    CommandHelp { name: "exit", usage: "exit", text: "leaves the shell; quit and Ctrl-D do too" },
 ];
 
 /// Reads a line.
 ///
 /// # Errors
 /// How the command is written, or that there is none of that name.
-pub(crate) fn parse(line: &str) -> Result<Wish, String> {
+pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
     let line = line.trim();
     if line.starts_with('#') {
-        return Ok(Wish::Nothing);
+        return Ok(ShellCommand::Nothing);
     }
     let words = shlex::split(line).ok_or("a quotation mark is not closed")?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let number = |word: &str| {
         word.parse::<u64>().ok().filter(|number| *number > 0).ok_or("a node id must be a number from 1 on")
     };
-    let wish = match words.as_slice() {
-        [] => Wish::Nothing,
+    let parsed = match words.as_slice() {
+        [] => ShellCommand::Nothing,
         ["set", key, first, rest @ ..] if !key.is_empty() => {
             let value = rest.iter().fold(Cow::Borrowed(*first), |value, word| Cow::Owned(format!("{value} {word}")));
-            Wish::Set { key: (*key).to_owned(), value: value.into_owned() }
+            ShellCommand::Set { key: (*key).to_owned(), value: value.into_owned() }
         }
-        ["get", key] if !key.is_empty() => Wish::Get { key: (*key).to_owned() },
-        ["delete", key] if !key.is_empty() => Wish::Delete { key: (*key).to_owned() },
-        ["clean"] => Wish::Clean { sure: false },
-        ["clean", "--yes" | "-y"] => Wish::Clean { sure: true },
+        ["get", key] if !key.is_empty() => ShellCommand::Get { key: (*key).to_owned() },
+        ["delete", key] if !key.is_empty() => ShellCommand::Delete { key: (*key).to_owned() },
+        ["clean"] => ShellCommand::Clean { sure: false },
+        ["clean", "--yes" | "-y"] => ShellCommand::Clean { sure: true },
         ["add-server", node, address] | ["add-server", node, address, _] => {
-            Wish::AddServer { node: number(node)?, address: (*address).to_owned() }
+            ShellCommand::AddServer { node: number(node)?, address: (*address).to_owned() }
         }
-        ["remove-server", node] => Wish::RemoveServer { node: number(node)? },
-        ["status"] => Wish::Status,
-        ["help"] => Wish::Help { command: None },
-        ["help", command] => Wish::Help { command: Some((*command).to_owned()) },
-        ["exit" | "quit"] => Wish::Exit,
+        ["remove-server", node] => ShellCommand::RemoveServer { node: number(node)? },
+        ["status"] => ShellCommand::Status,
+        ["help"] => ShellCommand::Help { command: None },
+        ["help", command] => ShellCommand::Help { command: Some((*command).to_owned()) },
+        ["exit" | "quit"] => ShellCommand::Exit,
         [name, ..] => return Err(usage_of(name)),
     };
-    Ok(wish)
+    Ok(parsed)
 }
 
 fn usage_of(name: &str) -> String {
@@ -137,34 +141,34 @@ mod tests {
     fn lines_are_commands() {
         let key = || "k".to_owned();
         let table = [
-            ("", Wish::Nothing),
-            ("  # a comment", Wish::Nothing),
-            ("set k v", Wish::Set { key: key(), value: "v".to_owned() }),
-            ("set k hello world", Wish::Set { key: key(), value: "hello world".to_owned() }),
-            ("set 'k' \"a  b\"", Wish::Set { key: key(), value: "a  b".to_owned() }),
-            ("set k ''", Wish::Set { key: key(), value: String::new() }),
-            (" get k ", Wish::Get { key: key() }),
-            ("delete k", Wish::Delete { key: key() }),
-            ("clean", Wish::Clean { sure: false }),
-            ("clean --yes", Wish::Clean { sure: true }),
-            ("add-server 4 10.0.0.4:7100", Wish::AddServer { node: 4, address: "10.0.0.4:7100".to_owned() }),
+            ("", ShellCommand::Nothing),
+            ("  # a comment", ShellCommand::Nothing),
+            ("set k v", ShellCommand::Set { key: key(), value: "v".to_owned() }),
+            ("set k hello world", ShellCommand::Set { key: key(), value: "hello world".to_owned() }),
+            ("set 'k' \"a  b\"", ShellCommand::Set { key: key(), value: "a  b".to_owned() }),
+            ("set k ''", ShellCommand::Set { key: key(), value: String::new() }),
+            (" get k ", ShellCommand::Get { key: key() }),
+            ("delete k", ShellCommand::Delete { key: key() }),
+            ("clean", ShellCommand::Clean { sure: false }),
+            ("clean --yes", ShellCommand::Clean { sure: true }),
+            ("add-server 4 10.0.0.4:7100", ShellCommand::AddServer { node: 4, address: "10.0.0.4:7100".to_owned() }),
             (
                 "add-server 4 localhost:9004 localhost:8004",
-                Wish::AddServer { node: 4, address: "localhost:9004".to_owned() },
+                ShellCommand::AddServer { node: 4, address: "localhost:9004".to_owned() },
             ),
-            ("remove-server 4", Wish::RemoveServer { node: 4 }),
-            ("status", Wish::Status),
-            ("help", Wish::Help { command: None }),
-            ("quit", Wish::Exit),
-            ("exit", Wish::Exit),
+            ("remove-server 4", ShellCommand::RemoveServer { node: 4 }),
+            ("status", ShellCommand::Status),
+            ("help", ShellCommand::Help { command: None }),
+            ("quit", ShellCommand::Exit),
+            ("exit", ShellCommand::Exit),
         ];
-        for (line, wish) in table {
-            assert_eq!(parse(line), Ok(wish), "{line}");
+        for (line, parsed) in table {
+            assert_eq!(parse(line), Ok(parsed), "{line}");
         }
     }
 
     #[test]
-    fn mistakes_are_told_with_how_it_is_written() {
+    fn mistakes_are_reported_with_the_usage() {
         for (line, says) in [
             ("set k", "set <key> <value>"),
             ("get", "get <key>"),

@@ -21,10 +21,10 @@ use rustyline::history::FileHistory;
 use rustyline::validate::Validator;
 use rustyline::{Editor, Helper};
 
-use self::line::Wish;
-use self::session::Session;
-use crate::command::shared::client::Target;
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use self::line::ShellCommand;
+use self::session::ShellSession;
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,7 +43,7 @@ command of that name. An interactive shell exits with 0.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Shell {
     #[command(flatten)]
-    target: Target,
+    target: ClusterArgs,
     /// File that keeps the command history [default: .ringraft_history in the home directory].
     #[arg(long, value_name = "FILE", env = "RINGRAFT_HISTORY")]
     history: Option<PathBuf>,
@@ -52,18 +52,18 @@ pub(crate) struct Shell {
 /// Lines that are remembered.
 const HISTORY_LINES: usize = 1_000;
 
-pub(crate) fn run(arguments: &Shell) -> Result<Outcome> {
-    let session = Session::connect(&arguments.target)?;
+pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
+    let session = ShellSession::connect(&arguments.target)?;
     if std::io::stdin().is_terminal() { typed(arguments, &session) } else { piped(&session) }
 }
 
 /// Commands from a pipe; all of them are tried, the first failure is the exit code.
-fn piped(session: &Session<'_>) -> Result<Outcome> {
+fn piped(session: &ShellSession<'_>) -> Result<CommandOutcome> {
     let mut outcome = SUCCESS;
     for line in std::io::stdin().lock().lines() {
         let done = match line::parse(&line.context("cannot read standard input")?) {
-            Ok(Wish::Exit) => break,
-            Ok(wish) => session.run(wish, |_| false),
+            Ok(ShellCommand::Exit) => break,
+            Ok(parsed) => session.run(parsed, |_| false),
             Err(problem) => session.mistake(&problem),
         };
         if outcome == SUCCESS {
@@ -73,9 +73,9 @@ fn piped(session: &Session<'_>) -> Result<Outcome> {
     Ok(outcome)
 }
 
-fn typed(arguments: &Shell, session: &Session<'_>) -> Result<Outcome> {
-    let mut editor: Editor<Names, FileHistory> = Editor::new().context("cannot use the terminal")?;
-    editor.set_helper(Some(Names));
+fn typed(arguments: &Shell, session: &ShellSession<'_>) -> Result<CommandOutcome> {
+    let mut editor: Editor<CommandCompleter, FileHistory> = Editor::new().context("cannot use the terminal")?;
+    editor.set_helper(Some(CommandCompleter));
     editor.set_max_history_size(HISTORY_LINES)?;
     let history = arguments.history.clone().or_else(|| Some(std::env::home_dir()?.join(".ringraft_history")));
     if let Some(path) = history.as_ref().filter(|path| path.exists()) {
@@ -91,13 +91,13 @@ fn typed(arguments: &Shell, session: &Session<'_>) -> Result<Outcome> {
         };
         editor.add_history_entry(line.as_str())?;
         match line::parse(&line) {
-            Ok(Wish::Exit) => break,
-            Ok(wish) => {
-                let mut sure = |question: &str| {
-                    let answer = editor.readline(&format!("{question} [yes/no] "));
+            Ok(ShellCommand::Exit) => break,
+            Ok(parsed) => {
+                let mut sure = |prompt: &str| {
+                    let answer = editor.readline(&format!("{prompt} [yes/no] "));
                     answer.is_ok_and(|answer| answer.trim() == "yes")
                 };
-                session.run(wish, &mut sure);
+                session.run(parsed, &mut sure);
             }
             Err(problem) => {
                 session.mistake(&problem);
@@ -111,9 +111,9 @@ fn typed(arguments: &Shell, session: &Session<'_>) -> Result<Outcome> {
 }
 
 /// Completes names of commands.
-struct Names;
+struct CommandCompleter;
 
-impl Completer for Names {
+impl Completer for CommandCompleter {
     type Candidate = String;
 
     fn complete(
@@ -129,12 +129,12 @@ impl Completer for Names {
     }
 }
 
-impl Hinter for Names {
+impl Hinter for CommandCompleter {
     type Hint = String;
 }
 
-impl Highlighter for Names {}
+impl Highlighter for CommandCompleter {}
 
-impl Validator for Names {}
+impl Validator for CommandCompleter {}
 
-impl Helper for Names {}
+impl Helper for CommandCompleter {}

@@ -6,31 +6,31 @@ use anyhow::{Result, bail, ensure};
 use ringraft_client::ClientError;
 use ringraft_client::tokio::Client;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
-use ringraft_tools::admin::{self, Changed, Goal, Watch};
+use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::{output, status};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use super::line::{self, Wish};
+use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::admin::status as status_command;
 use crate::command::shared::bytes::put_bytes;
-use crate::command::shared::client::{self, Answer, Target};
-use crate::command::shared::outcome::{FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, Outcome, SUCCESS};
+use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS};
 
 /// Longest wait until a change of nodes is complete.
 const CHANGE_PATIENCE: Duration = Duration::from_secs(600);
 
 /// A shell's connection to its cluster.
-pub(super) struct Session<'a> {
-    target: &'a Target,
+pub(super) struct ShellSession<'a> {
+    target: &'a ClusterArgs,
     runtime: Runtime,
     client: Client,
 }
 
-impl<'a> Session<'a> {
+impl<'a> ShellSession<'a> {
     /// Finds the cluster.
-    pub(super) fn connect(target: &'a Target) -> Result<Self> {
+    pub(super) fn connect(target: &'a ClusterArgs) -> Result<Self> {
         let runtime = client::runtime()?;
         let client = runtime.block_on(client::connect(target))?;
         Ok(Self { target, runtime, client })
@@ -43,18 +43,18 @@ impl<'a> Session<'a> {
     }
 
     /// Tells a line that is no command.
-    pub(super) fn mistake(&self, problem: &str) -> Outcome {
+    pub(super) fn mistake(&self, problem: &str) -> CommandOutcome {
         self.fail(&anyhow::anyhow!("{problem}"))
     }
 
     /// Does what is asked for and prints what came of it; `sure` asks a question before keys are lost.
-    pub(super) fn run(&self, wish: Wish, sure: impl FnMut(&str) -> bool) -> Outcome {
-        let makes_a_change = wish.makes_a_change();
-        let run = || self.execute(wish, sure).unwrap_or_else(|error| self.fail(&error));
+    pub(super) fn run(&self, parsed: ShellCommand, sure: impl FnMut(&str) -> bool) -> CommandOutcome {
+        let makes_a_change = parsed.makes_a_change();
+        let run = || self.execute(parsed, sure).unwrap_or_else(|error| self.fail(&error));
         if makes_a_change { output::of_a_change(run) } else { run() }
     }
 
-    fn fail(&self, error: &anyhow::Error) -> Outcome {
+    fn fail(&self, error: &anyhow::Error) -> CommandOutcome {
         if self.target.json {
             println!("{}", json!({ "error": format!("{error:#}") }));
         } else {
@@ -64,35 +64,35 @@ impl<'a> Session<'a> {
         if unknown { OUTCOME_UNKNOWN } else { FAILURE }
     }
 
-    fn execute(&self, wish: Wish, sure: impl FnMut(&str) -> bool) -> Result<Outcome> {
-        match wish {
-            Wish::Nothing | Wish::Exit => Ok(SUCCESS),
-            Wish::Set { key, value } => {
+    fn execute(&self, parsed: ShellCommand, sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {
+        match parsed {
+            ShellCommand::Nothing | ShellCommand::Exit => Ok(SUCCESS),
+            ShellCommand::Set { key, value } => {
                 let answer = self.ask(Operation::Put { key: key.into_bytes(), value: value.into_bytes() })?;
                 let OperationResult::Put { replaced } = answer.result else { return Err(answer.unexpected()) };
                 self.print(|| answer.with_position(json!({ "replaced": replaced })), "OK");
                 Ok(SUCCESS)
             }
-            Wish::Get { key } => self.get(&key),
-            Wish::Delete { key } => {
+            ShellCommand::Get { key } => self.get(&key),
+            ShellCommand::Delete { key } => {
                 let answer = self.ask(Operation::Delete { key: key.into_bytes() })?;
                 let OperationResult::Deleted { existed } = answer.result else { return Err(answer.unexpected()) };
                 let text = if existed { "OK" } else { "not found" };
                 self.print(|| answer.with_position(json!({ "existed": existed })), text);
                 Ok(if existed { SUCCESS } else { NOT_FOUND })
             }
-            Wish::Clean { sure: said } => self.clean(said, sure),
-            Wish::AddServer { node, address } => {
+            ShellCommand::Clean { sure: said } => self.clean(said, sure),
+            ShellCommand::AddServer { node, address } => {
                 let shards = self.target.topology()?.shards;
                 let addresses = shard_addresses(std::slice::from_ref(&address), shards)?;
                 self.change(&AdminRequest::AddNode { node, addresses, instance: 0 })
             }
-            Wish::RemoveServer { node } => self.change(&AdminRequest::RemoveNode { node }),
-            Wish::Status => {
+            ShellCommand::RemoveServer { node } => self.change(&AdminRequest::RemoveNode { node }),
+            ShellCommand::Status => {
                 let addresses = self.target.all_addresses()?;
                 status_command::print(&status::cluster(&addresses), self.target.json)
             }
-            Wish::Help { command } => match line::help(command.as_deref()) {
+            ShellCommand::Help { command } => match line::help(command.as_deref()) {
                 Ok(text) => {
                     print!("{text}");
                     Ok(SUCCESS)
@@ -102,7 +102,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn ask(&self, operation: Operation) -> Result<Answer> {
+    fn ask(&self, operation: Operation) -> Result<OperationAnswer> {
         self.runtime.block_on(client::request(
             &self.client,
             operation,
@@ -131,7 +131,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn get(&self, key: &str) -> Result<Outcome> {
+    fn get(&self, key: &str) -> Result<CommandOutcome> {
         let answer = self.ask(Operation::Get { key: key.as_bytes().to_vec() })?;
         let OperationResult::Value(value) = &answer.result else { return Err(answer.unexpected()) };
         let text = value.as_deref().map_or_else(|| "not found".into(), String::from_utf8_lossy);
@@ -144,7 +144,7 @@ impl<'a> Session<'a> {
         Ok(if value.is_some() { SUCCESS } else { NOT_FOUND })
     }
 
-    fn change(&self, request: &AdminRequest) -> Result<Outcome> {
+    fn change(&self, request: &AdminRequest) -> Result<CommandOutcome> {
         let endpoints = self.target.endpoints()?;
         if let Changed::Refused(reply) =
             admin::change_nodes(&endpoints, request, Instant::now() + self.target.timeout())?
@@ -152,8 +152,9 @@ impl<'a> Session<'a> {
             return Ok(refused(&reply, self.target.json));
         }
         let deadline = Instant::now() + CHANGE_PATIENCE;
-        let complete =
-            admin::wait_for(&mut Watch::new(&endpoints), &Goal::of(request), deadline, |line| eprintln!("{line}"))?;
+        let complete = admin::wait_for(&mut TopologyPoller::new(&endpoints), &Goal::of(request), deadline, |line| {
+            eprintln!("{line}")
+        })?;
         ensure!(
             complete,
             "the change is not complete after {} s; the cluster continues with it",

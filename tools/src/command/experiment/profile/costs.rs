@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use ringraft_tools::perf::FREQUENCY;
 use serde::Serialize;
 
-use super::{ON_CPU, REPORT, Report};
+use super::{ON_CPU, ProfileReport, REPORT};
 
 /// Share of whole stacks from which on a flame graph shows who called what.
 const WHOLE_MIN_PERCENT: f64 = 50.0;
@@ -59,7 +59,7 @@ pub(super) struct Comparison {
 }
 
 impl Costs {
-    pub(super) fn new(report: &Report, on_cpu: &BTreeMap<String, u64>) -> Self {
+    pub(super) fn new(report: &ProfileReport, on_cpu: &BTreeMap<String, u64>) -> Self {
         let (per, count) = match &report.load {
             Some(load) => (Per::Operation, load.achieved_ops_s * report.duration_s),
             None => (Per::Second, report.duration_s),
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_a_comparison_worthless_is_told() {
+    fn an_unreliable_comparison_is_reported() {
         let now = costs(Per::Operation, &[]);
         assert_eq!(now.doubts(&now), [""; 0]);
         let doubts = now.doubts(&Costs { load: Vec::new(), whole_percent: 7.0, ..now.clone() });

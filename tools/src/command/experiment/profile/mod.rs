@@ -18,9 +18,9 @@ use clap::{Args, Command, FromArgMatches};
 use comfy_table::{Table, presets};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
-use ringraft_bench::{BenchArgs, Cluster, RunSignals, duration};
+use ringraft_bench::{BenchArgs, ClusterUnderLoad, RunSignals, duration};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
-use ringraft_tools::perf::{self, FREQUENCY, Looks, Process, Recording, Stacks};
+use ringraft_tools::perf::{self, FREQUENCY, Process, RecordMode, Recording, Stacks};
 use ringraft_tools::status;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -30,8 +30,8 @@ use super::bench::Bench;
 use super::beside::{LOAD_MAX, beside};
 use super::interrupt;
 use super::local_run::{self, LocalRun};
-use super::reports::{self, Latency, System};
-use crate::command::shared::outcome::{Outcome, SUCCESS, Usage};
+use super::reports::{self, ParsedLatency, System};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 
 /// The recording itself.
 const DATA: &str = "perf.data";
@@ -117,7 +117,7 @@ impl Profile {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Report {
+struct ProfileReport {
     duration_s: f64,
     /// What the clients saw; absent without a load of our own.
     load: Option<System>,
@@ -147,7 +147,7 @@ struct Function {
     own_percent: f64,
 }
 
-pub(crate) fn run(arguments: &Profile) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
     let stop = interrupt::stop_flag()?;
     let load = arguments.loads().then(|| load(&arguments.bench_arguments)).transpose()?;
     let duration = arguments.duration.or(load.as_ref().and_then(|(_, duration)| *duration)).unwrap_or(DURATION);
@@ -161,7 +161,7 @@ pub(crate) fn run(arguments: &Profile) -> Result<Outcome> {
     let data = folder.path().join(DATA);
     let record = |processes: Vec<Process>| {
         eprintln!("recording {} process(es) for {duration:?} ...", processes.len());
-        perf::record(processes, Looks::OnAndOffCpu, duration, &data, &stop)
+        perf::record(processes, RecordMode::OnAndOffCpu, duration, &data, &stop)
     };
     let (recording, seen) = if let Some(folder) = &arguments.dir {
         let mut cluster = LocalCluster::open(folder, &std::env::current_exe()?, Lifetime::Detached)?;
@@ -228,11 +228,11 @@ fn under_load(
     let mut local = LocalRun::start(bench.dir.as_deref(), binary, &bench.shape()?)?;
     let (processes, servers) = (nodes(&mut local.cluster)?, local_run::servers(&mut local.cluster));
     let endpoints = bench.endpoints(local.cluster.file());
-    let cluster = Cluster { servers: &servers, endpoints: &endpoints, ..Cluster::default() };
+    let cluster = ClusterUnderLoad { servers: &servers, endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
     let load = |signals: RunSignals<'_>| {
         let ended = ringraft_bench::run_until(&endless, &cluster, signals)?;
-        Ok(serde_json::from_value::<reports::Report>(serde_json::to_value(&ended.report)?)?.system)
+        Ok(serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system)
     };
     let recorded = beside(load, BEFORE, stop, || record(processes));
     local.stop()?;
@@ -276,7 +276,7 @@ fn nodes(cluster: &mut LocalCluster) -> Result<Vec<Process>> {
     Ok(nodes)
 }
 
-fn write(folder: &Path, report: &Report, stacks: &Stacks) -> Result<()> {
+fn write(folder: &Path, report: &ProfileReport, stacks: &Stacks) -> Result<()> {
     let lines = |stacks: &BTreeMap<String, u64>| {
         stacks.iter().map(|(stack, weight)| format!("{stack} {weight}")).collect::<Vec<_>>()
     };
@@ -306,7 +306,7 @@ fn draw(path: &Path, title: &str, unit: &str, lines: &[String]) -> Result<()> {
         .with_context(|| format!("cannot draw {}", path.display()))
 }
 
-fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> Report {
+fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> ProfileReport {
     let all: u64 = stacks.on_cpu.values().sum();
     let samples_of_a_core = f64::from(FREQUENCY) * stacks.duration.as_secs_f64();
     let mut threads: BTreeMap<(&str, &str), (u64, u64)> = BTreeMap::new();
@@ -323,7 +323,7 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> R
     let mut functions: Vec<_> = functions.into_iter().collect();
     functions.sort_by_key(|(name, samples)| (std::cmp::Reverse(*samples), *name));
     let percent = |samples: u64, of: f64| samples as f64 * 100.0 / of;
-    Report {
+    ProfileReport {
         duration_s: stacks.duration.as_secs_f64(),
         load,
         load_arguments: load_arguments.to_vec(),
@@ -345,8 +345,8 @@ fn report(stacks: &Stacks, load: Option<System>, load_arguments: &[String]) -> R
     }
 }
 
-fn tell(report: &Report, comparison: Option<&Comparison>, is_whole: bool, folder: &Path) {
-    if let Some(System { achieved_ops_s, errors, latency_us: Latency { p50, p99 }, .. }) = &report.load {
+fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool, folder: &Path) {
+    if let Some(System { achieved_ops_s, errors, latency_us: ParsedLatency { p50, p99 }, .. }) = &report.load {
         let (p50, p99) = (p50 / 1e3, p99 / 1e3);
         println!("{achieved_ops_s:.0} operations/s, {errors} errors, p50 {p50:.2} ms, p99 {p99:.2} ms\n");
     }

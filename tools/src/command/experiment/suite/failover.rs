@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::section::{self, Grid, Section};
-use super::testbed::{Meanwhile, PATIENCE, Testbed};
+use super::testbed::{LoadContext, PATIENCE, Testbed};
 
 /// Load between two kills.
 const CALM: Duration = Duration::from_secs(1);
@@ -35,7 +35,7 @@ struct Kill {
 
 /// What a kill cost.
 #[derive(Clone, Copy, Debug, Serialize)]
-struct Round {
+struct FailoverRound {
     old_leader: u64,
     new_leader: u64,
     /// Seconds since the window began.
@@ -67,7 +67,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     Ok(section)
 }
 
-fn kill(meanwhile: &mut Meanwhile<'_>) -> Result<Kill> {
+fn kill(meanwhile: &mut LoadContext<'_>) -> Result<Kill> {
     meanwhile.sleep(CALM)?;
     let old = meanwhile.leader()?;
     let others = meanwhile.addresses_without(old);
@@ -87,7 +87,7 @@ fn kill(meanwhile: &mut Meanwhile<'_>) -> Result<Kill> {
 
 fn fill(section: &mut Section, sampled: &Sampled, kills: &[Kill]) -> Result<()> {
     let start_ns = sampled.window_start_ns;
-    let rounds: Vec<Round> = kills.iter().map(|kill| round(kill, sampled)).collect();
+    let rounds: Vec<FailoverRound> = kills.iter().map(|kill| round(kill, sampled)).collect();
     let unfinished = rounds.iter().filter(|round| round.first_write_ms.is_none()).count();
     if unfinished > 0 {
         section.problems.push(format!("{unfinished} failovers without a write after them"));
@@ -130,9 +130,9 @@ fn seconds(at_ns: u64, start_ns: u64) -> f64 {
     at_ns.saturating_sub(start_ns) as f64 / 1e9
 }
 
-fn round(kill: &Kill, sampled: &Sampled) -> Round {
+fn round(kill: &Kill, sampled: &Sampled) -> FailoverRound {
     let since = |at_ns: u64| (at_ns.saturating_sub(kill.killed_ns) as f64 / 1e5).round() / 10.0;
-    Round {
+    FailoverRound {
         old_leader: kill.old,
         new_leader: kill.new,
         killed_at_s: seconds(kill.killed_ns, sampled.window_start_ns),

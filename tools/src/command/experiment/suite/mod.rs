@@ -145,7 +145,7 @@ impl Suite {
 }
 
 /// What was run, when and where.
-struct Report {
+struct SuiteReport {
     generated_utc: String,
     command: String,
     host: HostFacts,
@@ -170,7 +170,7 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     ensure!(!suite.duration.is_zero() && !suite.absence.is_zero(), "--duration and --absence must be longer than zero");
     fs::create_dir_all(&suite.out).with_context(|| format!("cannot make {}", suite.out.display()))?;
     let mut devices = BTreeSet::new();
-    let mut report = Report {
+    let mut report = SuiteReport {
         generated_utc: now_utc()?,
         command: std::env::args().collect::<Vec<_>>().join(" "),
         host: HostFacts::default(),
@@ -223,7 +223,7 @@ fn warnings() -> Vec<String> {
     if cfg!(debug_assertions) { vec![slow.to_owned()] } else { Vec::new() }
 }
 
-impl Report {
+impl SuiteReport {
     fn is_good(&self) -> bool {
         self.sections.iter().all(|section| section.problems.is_empty())
     }

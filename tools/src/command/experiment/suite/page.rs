@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::section::{Grid, Section};
-use super::{CAVEATS, Report};
+use super::{CAVEATS, SuiteReport};
 
 const STYLE: &str = "\
 :root { color-scheme: light; --ink: #1c2430; --soft: #5a6675; --line: #d5dbe3; --paper: #ffffff; --good: #14702c; --bad: #b3141f; }
@@ -32,7 +32,7 @@ figcaption { color: var(--soft); font-size: .85rem; margin-top: .25rem; }
 ";
 
 /// The whole page.
-pub(super) fn page(report: &Report) -> String {
+pub(super) fn page(report: &SuiteReport) -> String {
     let mut body = format!(
         "<h1>ringraft bench suite</h1>\n<p class=\"facts\">Generated (UTC): {}</p>\n<p class=\"facts\">{}</p>\n\
          <p class=\"facts\">ringraft {}, <code>{}</code></p>\n",
@@ -120,7 +120,7 @@ mod tests {
         let svg =
             "<svg width=\"960\" height=\"420\" viewBox=\"0 0 960 420\" xmlns=\"http://www.w3.org/2000/svg\">\n</svg>";
         section.plots.push(Plot { caption: "Latency.".to_owned(), svg: svg.to_owned() });
-        let report = Report {
+        let report = SuiteReport {
             generated_utc: "2026-02-22T23:35:50Z".to_owned(),
             command: "ringraft bench suite".to_owned(),
             host: HostFacts::default(),

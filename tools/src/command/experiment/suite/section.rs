@@ -3,7 +3,7 @@
 use comfy_table::{Cell, CellAlignment, Table, presets};
 use ringraft_bench::Sampled;
 use ringraft_bench::figures::{count, time};
-use ringraft_bench::plot::{self, Line, Moments, OverTime, Series};
+use ringraft_bench::plot::{self, Moments, OverTime, PlotLine, Series};
 use ringraft_bench::samples::{self, Interval};
 use serde_json::{Value, json};
 
@@ -179,7 +179,7 @@ fn course(sampled: &Sampled) -> Vec<Interval> {
 /// A drawing of latency over time.
 pub(super) fn over_time(title: &str, sampled: &Sampled, moments: Vec<Moments<'_>>) -> Result<Plot> {
     let course = course(sampled);
-    let line = |name, read: fn(&Interval) -> f64| Line {
+    let line = |name, read: fn(&Interval) -> f64| PlotLine {
         name,
         points: course.iter().map(|interval| (interval.at_s, read(interval))).collect(),
     };

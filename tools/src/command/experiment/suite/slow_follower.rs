@@ -11,15 +11,15 @@ use anyhow::{Context, Result};
 use ringraft_bench::Sampled;
 use ringraft_bench::clock::Clock;
 use ringraft_bench::figures::count;
-use ringraft_bench::plot::{self, Line, Moments, OverTime};
-use ringraft_bench::samples::{self, Sample};
+use ringraft_bench::plot::{self, Moments, OverTime, PlotLine};
+use ringraft_bench::samples::{self, OperationSample};
 use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
 use serde::Serialize;
 use serde_json::json;
 
 use super::section::{self, Grid, Plot, Section};
-use super::testbed::{Meanwhile, Testbed};
+use super::testbed::{LoadContext, Testbed};
 
 const CALM: Duration = Duration::from_secs(2);
 /// Between two looks at a node that is away.
@@ -31,7 +31,7 @@ const LAG_MIN: u64 = 100;
 
 /// How a follower goes away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum OutageKind {
     Sleep,
     Kill,
 }
@@ -39,7 +39,7 @@ enum Way {
 /// A follower that was away.
 #[derive(Clone, Copy, Debug)]
 struct Absence {
-    way: Way,
+    way: OutageKind,
     node: u64,
     left_ns: u64,
     returned_ns: u64,
@@ -60,7 +60,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
         let mut lags = Lags::new();
         let mut absences = Vec::new();
         meanwhile.sleep(CALM)?;
-        for way in [Way::Sleep, Way::Kill] {
+        for way in [OutageKind::Sleep, OutageKind::Kill] {
             absences.push(leave_and_return(meanwhile, way, away, lag_max, &mut lags)?);
             meanwhile.sleep(CALM)?;
         }
@@ -79,8 +79,8 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
 }
 
 fn leave_and_return(
-    meanwhile: &mut Meanwhile<'_>,
-    way: Way,
+    meanwhile: &mut LoadContext<'_>,
+    way: OutageKind,
     away: Duration,
     lag_max: u64,
     lags: &mut Lags,
@@ -94,8 +94,8 @@ fn leave_and_return(
         .0;
     let left_ns = meanwhile.now();
     match way {
-        Way::Sleep => meanwhile.cluster.signal(node, Signal::STOP)?,
-        Way::Kill => meanwhile.cluster.kill(node)?,
+        OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::STOP)?,
+        OutageKind::Kill => meanwhile.cluster.kill(node)?,
     }
     let end_ns = left_ns + away.as_nanos() as u64;
     while meanwhile.now() < end_ns {
@@ -105,8 +105,8 @@ fn leave_and_return(
     }
     let returned_ns = meanwhile.now();
     match way {
-        Way::Sleep => meanwhile.cluster.signal(node, Signal::CONT)?,
-        Way::Kill => meanwhile.cluster.start_node(node)?,
+        OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::CONT)?,
+        OutageKind::Kill => meanwhile.cluster.start_node(node)?,
     }
     let (behind, caught_up_ns) = catch_up(meanwhile, node, lag_max, lags)?;
     eprintln!("  node {node} lacked {behind} entries and has them after {:.2} s", seconds(caught_up_ns, returned_ns));
@@ -114,7 +114,7 @@ fn leave_and_return(
 }
 
 /// Entries the node lacked when it first answered, and when it lacked none worth mentioning.
-fn catch_up(meanwhile: &Meanwhile<'_>, node: u64, lag_max: u64, lags: &mut Lags) -> Result<(u64, u64)> {
+fn catch_up(meanwhile: &LoadContext<'_>, node: u64, lag_max: u64, lags: &mut Lags) -> Result<(u64, u64)> {
     let addresses = meanwhile.cluster.file().addresses();
     let mut first = None;
     meanwhile.wait(&format!("node {node} to catch up"), || {
@@ -141,7 +141,7 @@ fn seconds(at_ns: u64, start_ns: u64) -> f64 {
     at_ns.saturating_sub(start_ns) as f64 / 1e9
 }
 
-impl Way {
+impl OutageKind {
     fn word(self) -> &'static str {
         match self {
             Self::Sleep => "slept",
@@ -193,8 +193,8 @@ fn recovery(absence: &Absence) -> Recovery {
 fn phases(sampled: &Sampled, absences: &[Absence]) -> Grid {
     let mut grid = Grid::new(&["puts meanwhile", "operations", "failed", "p50", "p99", "max"]);
     let mut row = |name: String, from_ns: u64, to_ns: u64| {
-        let within = |sample: &&Sample| (from_ns..to_ns).contains(&sample.intended_ns);
-        let samples: Vec<Sample> = sampled.samples.iter().filter(within).copied().collect();
+        let within = |sample: &&OperationSample| (from_ns..to_ns).contains(&sample.intended_ns);
+        let samples: Vec<OperationSample> = sampled.samples.iter().filter(within).copied().collect();
         for phase in samples::intervals(&samples, from_ns, u64::MAX) {
             let latencies = [phase.p50_ms, phase.p99_ms, phase.max_ms].map(|ms| format!("{ms:.2} ms"));
             let counts = [phase.operations, phase.errors].map(|number| count(number as f64));
@@ -227,7 +227,7 @@ fn moments(absences: &[Absence], start_ns: u64) -> Vec<Moments<'static>> {
 
 fn lag_plot(absences: &[Absence], lags: &Lags, start_ns: u64) -> Result<Plot> {
     let points = lags.iter().map(|(at_ns, lag)| (seconds(*at_ns, start_ns), *lag as f64)).collect();
-    let lines = vec![Line { name: "entries behind", points }];
+    let lines = vec![PlotLine { name: "entries behind", points }];
     let moments = moments(absences, start_ns);
     let drawing = OverTime {
         title: "entries that the follower lacks, over time",

@@ -20,7 +20,7 @@ use serde_json::json;
 use tokio::runtime::Builder;
 
 use super::section::{self, Grid, Section};
-use super::testbed::{Meanwhile, Testbed};
+use super::testbed::{LoadContext, Testbed};
 
 const KINDS: [Consistency; 4] =
     [Consistency::Linearizable, Consistency::Lease, Consistency::Follower, Consistency::Stale];
@@ -42,7 +42,7 @@ struct Staleness {
 
 /// One read: writes it missed, and how long ago the first of them had been acknowledged.
 #[derive(Clone, Copy, Debug)]
-struct Seen {
+struct ReadStaleness {
     missed: usize,
     age_ns: u64,
 }
@@ -69,7 +69,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     Ok(section)
 }
 
-fn probe(meanwhile: &mut Meanwhile<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
+fn probe(meanwhile: &mut LoadContext<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
     let endpoints = meanwhile.cluster.file().endpoints();
     let clock = meanwhile.clock;
     let end_ns = clock.now() + duration.as_nanos() as u64;
@@ -123,14 +123,16 @@ async fn read(client: &Client, key: &[u8], kind: Consistency) -> Result<usize> {
 }
 
 /// `acknowledged` has the time of each number, from 1 on; `known` of them were acknowledged when it was asked.
-fn judged(acknowledged: &[u64], known: usize, asked_ns: u64, found: usize) -> Seen {
+fn judged(acknowledged: &[u64], known: usize, asked_ns: u64, found: usize) -> ReadStaleness {
     match acknowledged[..known].get(found) {
-        None => Seen { missed: 0, age_ns: 0 },
-        Some(missed_since_ns) => Seen { missed: known - found, age_ns: asked_ns.saturating_sub(*missed_since_ns) },
+        None => ReadStaleness { missed: 0, age_ns: 0 },
+        Some(missed_since_ns) => {
+            ReadStaleness { missed: known - found, age_ns: asked_ns.saturating_sub(*missed_since_ns) }
+        }
     }
 }
 
-fn summary(writes: usize, seen: &[Seen]) -> Staleness {
+fn summary(writes: usize, seen: &[ReadStaleness]) -> Staleness {
     let mut ages: Vec<u64> = seen.iter().filter(|seen| seen.missed > 0).map(|seen| seen.age_ns).collect();
     ages.sort_unstable();
     let age_ms = |share: f64| {
@@ -195,7 +197,7 @@ mod tests {
 
     #[test]
     fn ages_are_those_of_stale_reads() {
-        let seen = |missed, age_ms: u64| Seen { missed, age_ns: age_ms * 1_000_000 };
+        let seen = |missed, age_ms: u64| ReadStaleness { missed, age_ns: age_ms * 1_000_000 };
         let found = summary(9, &[seen(0, 0), seen(1, 2), seen(3, 4), seen(0, 0)]);
         assert_eq!((found.reads, found.stale, found.missed_writes_max), (4, 2, 3));
         assert_eq!((found.age_ms_p50, found.age_ms_p99, found.age_ms_max), (2.0, 4.0, 4.0));

@@ -35,7 +35,7 @@ pub(super) struct Testbed<'a> {
 }
 
 /// What work beside a load has in its hands.
-pub(super) struct Meanwhile<'a> {
+pub(super) struct LoadContext<'a> {
     pub(super) cluster: &'a mut LocalCluster,
     pub(super) clock: MonotonicClock,
     stop: &'a AtomicBool,
@@ -98,7 +98,7 @@ impl<'a> Testbed<'a> {
     pub(super) fn run_during<T>(
         &mut self,
         load: &BenchArgs,
-        work: impl FnOnce(&mut Meanwhile<'_>) -> Result<T>,
+        work: impl FnOnce(&mut LoadContext<'_>) -> Result<T>,
     ) -> Result<(Sampled, T)> {
         let load = BenchArgs { duration: LOAD_MAX, ..load.clone() };
         let (processes, endpoints) = (servers(&mut self.local.cluster), self.endpoints());
@@ -114,7 +114,7 @@ impl<'a> Testbed<'a> {
                     RunSignals { begun: &begun, stop: &done },
                 )
             });
-            let mut meanwhile = Meanwhile { cluster: &mut self.local.cluster, clock, stop: self.stop };
+            let mut meanwhile = LoadContext { cluster: &mut self.local.cluster, clock, stop: self.stop };
             let worked = meanwhile
                 .wait("the window of the load", || {
                     ensure!(!loading.is_finished(), "the load ended by itself");
@@ -135,7 +135,7 @@ fn command_defaults(command: Command) -> Result<clap::ArgMatches> {
     command.try_get_matches_from(std::iter::empty::<&str>()).context("the defaults of a load")
 }
 
-impl Meanwhile<'_> {
+impl LoadContext<'_> {
     /// Now, by the load's clock.
     pub(super) fn now(&self) -> u64 {
         self.clock.now()

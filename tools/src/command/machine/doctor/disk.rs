@@ -68,9 +68,9 @@ fn free_space(folder: &Path) -> Finding {
 fn direct_io(folder: &Path) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
     let remedy = "use a folder on ext4 or XFS that this user may write to; ringraft does not run without direct I/O";
-    let told = alignment(folder);
+    let reported = alignment(folder);
     let tried = Scratch::create(folder, "direct", OFlags::DIRECT, 1);
-    match (tried, told) {
+    match (tried, reported) {
         (Err(error), _) => (Finding::bad(CHECK, format!("{error:#}"), remedy), false),
         (Ok(_), Some((memory, offset))) if offset as usize > BLOCK_BYTES => {
             let text = format!("offsets must be multiples of {offset} bytes, memory of {memory}");
@@ -87,8 +87,8 @@ fn direct_io(folder: &Path) -> (Finding, bool) {
 fn alignment(folder: &Path) -> Option<(u32, u32)> {
     let probe = Scratch::create(folder, "probe", OFlags::empty(), 0).ok()?;
     let answer = statx(CWD, &probe.path, AtFlags::empty(), StatxFlags::DIOALIGN).ok()?;
-    let told = StatxFlags::from_bits_retain(answer.stx_mask).contains(StatxFlags::DIOALIGN);
-    (told && answer.stx_dio_offset_align > 0).then_some((answer.stx_dio_mem_align, answer.stx_dio_offset_align))
+    let reported = StatxFlags::from_bits_retain(answer.stx_mask).contains(StatxFlags::DIOALIGN);
+    (reported && answer.stx_dio_offset_align > 0).then_some((answer.stx_dio_mem_align, answer.stx_dio_offset_align))
 }
 
 /// How a batch is made durable.

@@ -21,9 +21,9 @@ use ringraft_bench::Floor;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::place::{Place, nearest_folder};
-use super::tune::{self, Node};
-use crate::command::shared::outcome::{Outcome, SUCCESS};
+use super::place::{NodeLocation, nearest_folder};
+use super::tune::{self, TunedNode};
+use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -52,7 +52,7 @@ const FLOOR_PATIENCE: Duration = Duration::from_millis(500);
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Doctor {
     #[command(flatten)]
-    place: Place,
+    place: NodeLocation,
     /// Time limit of each flush measurement, in seconds.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=60))]
     seconds: u64,
@@ -118,7 +118,7 @@ impl Finding {
     }
 }
 
-pub(crate) fn run(arguments: &Doctor) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     if arguments.probe_executor {
         self::glommio::probe(&arguments.place.data_dir)?;
         return Ok(SUCCESS);
@@ -133,7 +133,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<Outcome> {
     findings.extend(disk::examine(&folder, arguments.seconds));
     findings.push(network::loopback());
     findings.push(election_timeout(&findings));
-    findings.extend(tune::advise(&Node::of(place, config.as_ref())).into_iter().map(tuning::finding));
+    findings.extend(tune::advise(&TunedNode::of(place, config.as_ref())).into_iter().map(tuning::finding));
     findings.extend(config.iter().flat_map(security::examine));
     let worst = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     if arguments.json {
@@ -142,7 +142,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<Outcome> {
     } else {
         println!("{}", table(&findings));
     }
-    Ok(Outcome::of(worst != Level::Bad))
+    Ok(CommandOutcome::of(worst != Level::Bad))
 }
 
 /// A vote costs a flush and a round trip, a heartbeat a round trip; an election timeout must stand well above the

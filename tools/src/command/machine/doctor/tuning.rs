@@ -1,11 +1,11 @@
 //! Settings of the machine that slow a node down, as `ringraft tune` sees them: never worse than a warning.
 
 use super::{Finding, Level};
-use crate::command::machine::tune::{Advice, Remedy, Verdict};
+use crate::command::machine::tune::{Advice, Remedy, SettingVerdict};
 
 /// What depends on the operator is no warning: whoever wants to know it asks `ringraft tune`.
 pub(super) fn finding(advice: Advice) -> Finding {
-    let level = if advice.verdict == Verdict::Costly { Level::Warn } else { Level::Ok };
+    let level = if advice.verdict == SettingVerdict::Costly { Level::Warn } else { Level::Ok };
     Finding::new(advice.check, level, advice.now, advice.remedy.map(sentence).unwrap_or_default())
 }
 
@@ -16,18 +16,18 @@ fn sentence(Remedy { better, why, command, .. }: Remedy) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::machine::tune::Takes;
+    use crate::command::machine::tune::Requires;
 
     #[test]
     fn only_what_costs_something_is_a_warning() {
         let of = |verdict| {
             let [better, why, command] = ["b", "w", "c"].map(String::from);
-            let remedy = Remedy { better, why, command, takes: Takes::Operator, changes: Vec::new() };
+            let remedy = Remedy { better, why, command, takes: Requires::Operator, changes: Vec::new() };
             finding(Advice { check: "x", verdict, now: String::from("now"), remedy: Some(remedy) })
         };
-        let costly = of(Verdict::Costly);
+        let costly = of(SettingVerdict::Costly);
         assert_eq!((costly.level, costly.remedy.as_deref()), (Level::Warn, Some("b, because w: c")));
-        for verdict in [Verdict::Good, Verdict::Optional, Verdict::NotMeasured] {
+        for verdict in [SettingVerdict::Good, SettingVerdict::Optional, SettingVerdict::NotMeasured] {
             assert_eq!(of(verdict).level, Level::Ok);
         }
     }

@@ -4,7 +4,7 @@ use rustix::io::Errno;
 use serde::Serialize;
 
 use super::advice::Advice;
-use super::setting::Change;
+use super::setting::TuningChange;
 use super::tree::Tree;
 
 /// What became of one change.
@@ -13,7 +13,7 @@ pub(super) struct Applied {
     /// The setting that it belongs to.
     check: &'static str,
     #[serde(flatten)]
-    change: Change,
+    change: TuningChange,
     /// Why it was not made; none: it was.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
@@ -31,7 +31,7 @@ pub(super) fn apply(tree: &Tree, advice: &[Advice]) -> Vec<Applied> {
     applied.collect()
 }
 
-fn write(tree: &Tree, change: &Change) -> Result<(), String> {
+fn write(tree: &Tree, change: &TuningChange) -> Result<(), String> {
     tree.write(&change.path, &change.value).map_err(|error| {
         let is_kept = change.path.starts_with("/proc/irq/") && Errno::from_io_error(&error) == Some(Errno::IO);
         if is_kept { KEPT.to_owned() } else { error.to_string() }
@@ -54,7 +54,7 @@ impl Applied {
 pub(super) fn lines(applied: &[Applied]) -> Vec<String> {
     let lines = applied.chunk_by(Applied::is_like).filter_map(|alike| {
         let first = alike.first()?;
-        let Change { path, before, value } = &first.change;
+        let TuningChange { path, before, value } = &first.change;
         let more = if alike.len() > 1 { format!(" and {} more files", alike.len() - 1) } else { String::new() };
         Some(match &first.error {
             None => format!("changed {}: {before} -> {value} ({path}{more})", first.check),

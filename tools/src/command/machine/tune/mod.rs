@@ -24,10 +24,10 @@ use serde_json::json;
 
 use self::machine::Machine;
 use self::tree::Tree;
-use super::place::Place;
-use crate::command::shared::outcome::{Outcome, Usage};
+use super::place::NodeLocation;
+use crate::command::shared::outcome::{CommandOutcome, Usage};
 
-pub(crate) use self::advice::{Advice, Node, Remedy, Takes, Verdict};
+pub(crate) use self::advice::{Advice, Remedy, Requires, SettingVerdict, TunedNode};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -54,7 +54,7 @@ Exit code 1: something could not be changed.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Tune {
     #[command(flatten)]
-    place: Place,
+    place: NodeLocation,
     /// Change the settings of the machine; needs root. Never changes what needs a restart.
     #[arg(long)]
     apply: bool,
@@ -77,20 +77,20 @@ impl Tune {
 }
 
 /// What this machine is like for a node.
-pub(crate) fn advise(node: &Node) -> Vec<Advice> {
+pub(crate) fn advise(node: &TunedNode) -> Vec<Advice> {
     look(&Tree::new(Path::new("/")), node)
 }
 
-fn look(tree: &Tree, node: &Node) -> Vec<Advice> {
+fn look(tree: &Tree, node: &TunedNode) -> Vec<Advice> {
     advice::advise(&Machine::read(tree, &node.folders), node)
 }
 
-pub(crate) fn run(arguments: &Tune) -> Result<Outcome> {
+pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     let is_named = arguments.place.config.is_some() || arguments.place.data_dir != Path::new(".");
     if arguments.boot_unit.is_some() && !is_named {
         return Err(Usage::of("--boot-unit needs --config or --data-dir: at boot there is no current folder").into());
     }
-    let node = Node::of(&arguments.place, arguments.place.read()?.as_ref());
+    let node = TunedNode::of(&arguments.place, arguments.place.read()?.as_ref());
     let tree = Tree::new(&arguments.root);
     let mut advice = look(&tree, &node);
     let mut applied = Vec::new();
@@ -104,7 +104,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<Outcome> {
         let program = std::env::current_exe().context("cannot find the own binary")?;
         unit::write(path, &program, &arguments.place)?;
     }
-    let outcome = Outcome::of(!applied.iter().any(apply::Applied::is_failure));
+    let outcome = CommandOutcome::of(!applied.iter().any(apply::Applied::is_failure));
     if arguments.json {
         let changes = arguments.apply.then_some(&applied);
         let report = json!({ "advice": advice, "changes": changes, "boot_unit": arguments.boot_unit });
@@ -132,10 +132,10 @@ fn table(advice: &[Advice]) -> Table {
     table.load_preset(presets::NOTHING);
     for one in advice {
         let verdict = match one.verdict {
-            Verdict::Good => "ok",
-            Verdict::Costly => "COSTS",
-            Verdict::Optional => "maybe",
-            Verdict::NotMeasured => "?",
+            SettingVerdict::Good => "ok",
+            SettingVerdict::Costly => "COSTS",
+            SettingVerdict::Optional => "maybe",
+            SettingVerdict::NotMeasured => "?",
         };
         table.add_row([verdict, one.check, "now", &one.now]);
         if let Some(remedy) = &one.remedy {
@@ -148,7 +148,7 @@ fn table(advice: &[Advice]) -> Table {
 }
 
 fn hint(advice: &[Advice]) {
-    let checks = advice.iter().filter(|one| one.remedy.as_ref().is_some_and(|remedy| remedy.takes == Takes::Apply));
+    let checks = advice.iter().filter(|one| one.remedy.as_ref().is_some_and(|remedy| remedy.takes == Requires::Apply));
     let checks: Vec<&str> = checks.map(|one| one.check).collect();
     if !checks.is_empty() {
         eprintln!("\nThe same command with --apply, as root, changes: {}", checks.join(", "));
@@ -160,10 +160,10 @@ fn left(advice: &[Advice]) -> Vec<String> {
     let remedies = advice.iter().filter_map(|one| Some((one.check, one.remedy.as_ref()?)));
     let lines = remedies.filter_map(|(check, remedy)| {
         let needs = match remedy.takes {
-            Takes::Apply => return None,
-            Takes::Operator => "a decision of yours",
-            Takes::NodeRestart => "a restart of the node",
-            Takes::Reboot => "a restart of the machine",
+            Requires::Apply => return None,
+            Requires::Operator => "a decision of yours",
+            Requires::NodeRestart => "a restart of the node",
+            Requires::Reboot => "a restart of the machine",
         };
         Some(format!("left as it is, because it needs {needs}: {check}\n    {}", remedy.command))
     });

@@ -14,7 +14,7 @@ pub(super) struct Setting {
 
 /// One value that `ringraft tune --apply` writes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Change {
+pub(crate) struct TuningChange {
     /// The file of the kernel.
     pub(crate) path: String,
     /// Its value as it is; whoever wants to go back writes this.
@@ -45,8 +45,8 @@ impl Setting {
     }
 
     /// The change to another value, if the kernel offers it.
-    pub(super) fn to(&self, value: &str) -> Option<Change> {
-        let change = || Change { path: self.path.clone(), before: self.now.clone(), value: value.to_owned() };
+    pub(super) fn to(&self, value: &str) -> Option<TuningChange> {
+        let change = || TuningChange { path: self.path.clone(), before: self.now.clone(), value: value.to_owned() };
         self.offered.iter().any(|offered| offered == value).then(change)
     }
 }

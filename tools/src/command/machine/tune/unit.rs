@@ -9,13 +9,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::command::machine::place::Place;
+use crate::command::machine::place::NodeLocation;
 
 /// The first line of every unit of ours.
 const MARK: &str = "# Written by `ringraft tune --boot-unit`, which also replaces it.";
 
 /// Writes the unit, or replaces an older one of ours.
-pub(super) fn write(path: &Path, program: &Path, place: &Place) -> Result<()> {
+pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result<()> {
     let shown = path.display();
     let is_unit = path.extension().is_some_and(|extension| extension == "service");
     ensure!(is_unit, "{shown} is no name of a unit: it must end with .service");
@@ -38,7 +38,7 @@ pub(super) fn write(path: &Path, program: &Path, place: &Place) -> Result<()> {
 }
 
 /// The interrupts of a network card exist as soon as it is up; a node should find them in their place.
-fn unit(program: &Path, place: &Place) -> Result<String> {
+fn unit(program: &Path, place: &NodeLocation) -> Result<String> {
     let program = word(program)?;
     let (arguments, folder) = match &place.config {
         Some(config) => {
@@ -87,8 +87,8 @@ mod tests {
 
     use super::*;
 
-    fn place(data_dir: &str) -> Place {
-        Place { data_dir: PathBuf::from(data_dir), shards: 3, config: None }
+    fn place(data_dir: &str) -> NodeLocation {
+        NodeLocation { data_dir: PathBuf::from(data_dir), shards: 3, config: None }
     }
 
     #[test]

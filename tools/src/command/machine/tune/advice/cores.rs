@@ -2,7 +2,7 @@
 
 use super::super::cores::{Cores, show};
 use super::super::machine::Machine;
-use super::{Advice, Node, Remedy, Takes};
+use super::{Advice, Remedy, Requires, TunedNode};
 
 /// With fewer cores, everything else on the machine is too likely to need just the core that a shard is bound to.
 const CORES_MIN: usize = 4;
@@ -12,7 +12,7 @@ const SPIN_US: u64 = 100;
 const STEAL_PERMILLE_MAX: u64 = 10;
 
 /// The cores for the shards of the only node of a machine, one physical core each; or why the kernel should choose.
-fn proposal(machine: &Machine, node: &Node) -> Result<Vec<u16>, String> {
+fn proposal(machine: &Machine, node: &TunedNode) -> Result<Vec<u16>, String> {
     let count = usize::from(node.shards);
     let isolated = physical(machine, &(&machine.usable & &machine.isolated));
     if isolated.len() >= count {
@@ -57,11 +57,11 @@ fn bind(better: String, why: impl Into<String>, cores: &[u16]) -> Remedy {
     let cores = listed(cores);
     let command =
         format!("cpus = \"{cores}\" in the node's configuration, if it is the only node here; then restart it");
-    Remedy::new(better, why, command).taking(Takes::NodeRestart)
+    Remedy::new(better, why, command).taking(Requires::NodeRestart)
 }
 
 /// The setting `cpus`.
-pub(super) fn cpus(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn cpus(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "cpus";
     if machine.usable.is_empty() {
         return Advice::not_measured(CHECK, "the machine does not show its cores");
@@ -72,7 +72,7 @@ pub(super) fn cpus(machine: &Machine, node: &Node) -> Advice {
         let better = proposed.map_or_else(|_| String::from("none"), |cores| listed(&cores));
         let command = format!("cpus = \"{better}\" in the node's configuration");
         let why = format!("the node does not start: it may not use core {}", show(&missing));
-        let remedy = Remedy::new(better, why, command).taking(Takes::NodeRestart);
+        let remedy = Remedy::new(better, why, command).taking(Requires::NodeRestart);
         return Advice::costly(CHECK, listed(&node.cpus), remedy);
     }
     if !node.cpus.is_empty() {
@@ -92,7 +92,7 @@ pub(super) fn cpus(machine: &Machine, node: &Node) -> Advice {
 }
 
 /// The setting `spin_before_park_us`: only for cores that nobody else can use.
-pub(super) fn spin(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "spin_before_park_us";
     if machine.usable.is_empty() || !machine.shows_isolated {
         return Advice::not_measured(CHECK, "the machine does not show who else can use its cores");
@@ -106,7 +106,7 @@ pub(super) fn spin(machine: &Machine, node: &Node) -> Advice {
     };
     let set = |us: u64, why: &str| {
         let command = format!("spin_before_park_us = {us} in the node's configuration; then restart it");
-        Remedy::new(us.to_string(), why, command).taking(Takes::NodeRestart)
+        Remedy::new(us.to_string(), why, command).taking(Requires::NodeRestart)
     };
     match (node.spin_us, others) {
         (0, Some(others)) => Advice::good(CHECK, format!("0: {others}")),
@@ -123,7 +123,7 @@ pub(super) fn spin(machine: &Machine, node: &Node) -> Advice {
 }
 
 /// `isolcpus` is a decision about the whole machine, and takes a restart.
-pub(super) fn isolation(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn isolation(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "isolated cores";
     if !machine.shows_isolated {
         return Advice::not_measured(CHECK, "the kernel does not name them");
@@ -137,12 +137,12 @@ pub(super) fn isolation(machine: &Machine, node: &Node) -> Advice {
     let cores = show(&shards);
     let why = "another program can take a core from its shard for some milliseconds";
     let command = format!("add isolcpus={cores} to the command line of the kernel, and restart the machine");
-    let remedy = Remedy::new(format!("isolcpus: {cores}"), why, command).taking(Takes::Reboot);
+    let remedy = Remedy::new(format!("isolcpus: {cores}"), why, command).taking(Requires::Reboot);
     Advice::optional(CHECK, now, remedy)
 }
 
 /// Where shards, disk and network card are.
-pub(super) fn numa(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn numa(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "NUMA";
     match machine.numa.len() {
         0 => return Advice::not_measured(CHECK, "the machine does not show its NUMA nodes"),

@@ -6,8 +6,8 @@ use super::super::cores::{Cores, show};
 use super::super::devices::{Interrupt, affinity_path};
 use super::super::disks::Disk;
 use super::super::machine::Machine;
-use super::super::setting::Change;
-use super::{Advice, Node, Remedy};
+use super::super::setting::TuningChange;
+use super::{Advice, Remedy, TunedNode};
 
 /// One core can take the interrupts of a device for so many cores that work.
 const CORES_PER_INTERRUPT_CORE: usize = 16;
@@ -35,7 +35,7 @@ fn names(interrupts: &[Interrupt]) -> String {
     show(&interrupts.iter().flat_map(|interrupt| interrupt.cores.iter().copied()).collect())
 }
 
-pub(super) fn of_network(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn of_network(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "network interrupts";
     let cards = || machine.cards.iter().filter(|card| !card.interrupts.is_empty());
     let now: Vec<String> = cards().map(|card| format!("{}: cores {}", card.name, names(&card.interrupts))).collect();
@@ -64,7 +64,7 @@ pub(super) fn of_network(machine: &Machine, node: &Node) -> Advice {
 
 /// A disk with a queue for each core tells each shard on its own core what is done there: nothing is better. Others tell
 /// one core for all.
-pub(super) fn of_disks(machine: &Machine, node: &Node) -> Advice {
+pub(super) fn of_disks(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "disk interrupts";
     let (shards, is_bound) = (node.cores(), !node.cpus.is_empty());
     let cores = if is_bound { &shards } else { &machine.usable };
@@ -121,7 +121,7 @@ fn moved(machine: &Machine, moves: &Moves<'_>) -> Remedy {
         format!("for i in {numbers}; do echo {target} > /proc/irq/$i/smp_affinity_list; done")
     });
     let command = commands.collect::<Vec<_>>().join("; ");
-    let changes = moves.iter().map(|(number, (interrupt, cores))| Change {
+    let changes = moves.iter().map(|(number, (interrupt, cores))| TuningChange {
         path: affinity_path(*number),
         before: show(&interrupt.cores),
         value: cores.clone(),

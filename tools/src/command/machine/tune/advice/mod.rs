@@ -14,12 +14,12 @@ use serde::Serialize;
 
 use super::cores::Cores;
 use super::machine::{Machine, SWAPPINESS};
-use super::setting::{Change, Setting};
-use crate::command::machine::place::Place;
+use super::setting::{Setting, TuningChange};
+use crate::command::machine::place::NodeLocation;
 
 /// The settings of the node that count.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Node {
+pub(crate) struct TunedNode {
     /// Where its log and its data are: the log first, because it is flushed for each write.
     pub(crate) folders: Vec<PathBuf>,
     /// Shards, one thread each.
@@ -30,9 +30,9 @@ pub(crate) struct Node {
     pub(crate) spin_us: u64,
 }
 
-impl Node {
+impl TunedNode {
     /// The one of a configuration, or one that has nothing set but a place.
-    pub(crate) fn of(place: &Place, config: Option<&ValidNodeConfig>) -> Self {
+    pub(crate) fn of(place: &NodeLocation, config: Option<&ValidNodeConfig>) -> Self {
         let absolute = |folder: &Path| std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
         let Some(config) = config else {
             return Self { folders: vec![absolute(&place.data_dir)], shards: place.shards, ..Self::default() };
@@ -54,7 +54,7 @@ impl Node {
 /// How a setting is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Verdict {
+pub(crate) enum SettingVerdict {
     /// As it should be, or nothing better can be had here.
     Good,
     /// Another value may be better, which depends on what else the machine is for.
@@ -71,7 +71,7 @@ pub(crate) struct Advice {
     /// Its name.
     pub(crate) check: &'static str,
     /// How it is.
-    pub(crate) verdict: Verdict,
+    pub(crate) verdict: SettingVerdict,
     /// What is there.
     pub(crate) now: String,
     /// There is one exactly if the verdict is `Optional` or `Costly`.
@@ -82,7 +82,7 @@ pub(crate) struct Advice {
 /// What a better value takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Takes {
+pub(crate) enum Requires {
     /// `ringraft tune --apply` sets it, and it is in effect.
     Apply,
     /// An operator, who knows what else the machine is for.
@@ -103,46 +103,46 @@ pub(crate) struct Remedy {
     /// How to change it by hand.
     pub(crate) command: String,
     /// What it takes.
-    pub(crate) takes: Takes,
+    pub(crate) takes: Requires,
     /// What `--apply` writes; there is something exactly if it takes no more than that.
-    pub(crate) changes: Vec<Change>,
+    pub(crate) changes: Vec<TuningChange>,
 }
 
 impl Remedy {
     fn new(better: impl Into<String>, why: impl Into<String>, command: impl Into<String>) -> Self {
-        let (takes, changes) = (Takes::Operator, Vec::new());
+        let (takes, changes) = (Requires::Operator, Vec::new());
         Self { better: better.into(), why: why.into(), command: command.into(), takes, changes }
     }
 
-    fn with(self, changes: Vec<Change>) -> Self {
-        Self { takes: Takes::Apply, changes, ..self }
+    fn with(self, changes: Vec<TuningChange>) -> Self {
+        Self { takes: Requires::Apply, changes, ..self }
     }
 
-    fn taking(self, takes: Takes) -> Self {
+    fn taking(self, takes: Requires) -> Self {
         Self { takes, ..self }
     }
 }
 
 impl Advice {
     fn good(check: &'static str, now: impl Into<String>) -> Self {
-        Self { check, verdict: Verdict::Good, now: now.into(), remedy: None }
+        Self { check, verdict: SettingVerdict::Good, now: now.into(), remedy: None }
     }
 
     fn not_measured(check: &'static str, reason: &str) -> Self {
-        Self { check, verdict: Verdict::NotMeasured, now: format!("not measured here: {reason}"), remedy: None }
+        Self { check, verdict: SettingVerdict::NotMeasured, now: format!("not measured here: {reason}"), remedy: None }
     }
 
     fn optional(check: &'static str, now: impl Into<String>, remedy: Remedy) -> Self {
-        Self { check, verdict: Verdict::Optional, now: now.into(), remedy: Some(remedy) }
+        Self { check, verdict: SettingVerdict::Optional, now: now.into(), remedy: Some(remedy) }
     }
 
     fn costly(check: &'static str, now: impl Into<String>, remedy: Remedy) -> Self {
-        Self { check, verdict: Verdict::Costly, now: now.into(), remedy: Some(remedy) }
+        Self { check, verdict: SettingVerdict::Costly, now: now.into(), remedy: Some(remedy) }
     }
 }
 
 /// Looks at every setting, in the order in which people read them.
-pub(super) fn advise(machine: &Machine, node: &Node) -> Vec<Advice> {
+pub(super) fn advise(machine: &Machine, node: &TunedNode) -> Vec<Advice> {
     vec![
         cores::cpus(machine, node),
         cores::spin(machine, node),
@@ -169,7 +169,7 @@ fn governor(machine: &Machine) -> Advice {
         return Advice::not_measured(CHECK, "the machine does not show who sets the clock rate of its cores");
     }
     let Some(first) = slow.first() else { return Advice::good(CHECK, FASTEST) };
-    let changes: Vec<Change> = slow.iter().filter_map(|governor| governor.to(FASTEST)).collect();
+    let changes: Vec<TuningChange> = slow.iter().filter_map(|governor| governor.to(FASTEST)).collect();
     let why = "a core that was idle begins each request at a low clock rate";
     if changes.is_empty() {
         let command = "choose the profile for performance in the firmware: the driver does not offer this governor";
@@ -212,7 +212,7 @@ fn swap(machine: &Machine) -> Advice {
     let now = format!("on {}", areas.join(", "));
     match machine.swappiness {
         Some(swappiness) if swappiness > 1 => {
-            let change = Change { path: SWAPPINESS.into(), before: swappiness.to_string(), value: LEAST.into() };
+            let change = TuningChange { path: SWAPPINESS.into(), before: swappiness.to_string(), value: LEAST.into() };
             let command = "sysctl -w vm.swappiness=1; or `swapoff -a`, and take the swap areas out of /etc/fstab";
             let remedy = Remedy::new("vm.swappiness = 1, or no swap", why, command).with(vec![change]);
             Advice::costly(CHECK, format!("{now}, vm.swappiness = {swappiness}"), remedy)

@@ -1,7 +1,7 @@
 //! Advice on the disks of the data directory and of the log.
 
 use super::super::disks::{Disk, Disks};
-use super::super::setting::Change;
+use super::super::setting::TuningChange;
 use super::{Advice, Remedy};
 
 /// What each disk says; `None`: none says anything.
@@ -29,7 +29,7 @@ pub(super) fn scheduler(disks: &Disks) -> Advice {
     // A scheduler saves heads their ways; a host does that for its virtual disks.
     let without_heads = disks.found.iter().filter(|disk| disk.is_virtual || !disk.is_rotating);
     let slowed = without_heads.filter_map(|disk| disk.scheduler.as_ref()).filter(|scheduler| scheduler.now != DIRECT);
-    let changes: Vec<Change> = slowed.filter_map(|scheduler| scheduler.to(DIRECT)).collect();
+    let changes: Vec<TuningChange> = slowed.filter_map(|scheduler| scheduler.to(DIRECT)).collect();
     if changes.is_empty() {
         return Advice::good(CHECK, now);
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use super::super::advice::{Advice, Node};
+use super::super::advice::{Advice, TunedNode};
 use super::super::tree::Tree;
 
 /// A machine.
@@ -130,7 +130,7 @@ impl MadeUp {
     }
 
     /// What there is to say of it for a node.
-    pub(super) fn advise(&self, node: &Node) -> Vec<Advice> {
+    pub(super) fn advise(&self, node: &TunedNode) -> Vec<Advice> {
         super::super::look(&self.tree(), node)
     }
 

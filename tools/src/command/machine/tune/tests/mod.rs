@@ -6,14 +6,14 @@ use std::fs;
 use std::path::PathBuf;
 
 use self::made_up::{CARD_INTERRUPTS, MadeUp, SATA_INTERRUPT};
-use super::advice::{Advice, Node, Remedy, Takes, Verdict};
+use super::advice::{Advice, Remedy, Requires, SettingVerdict, TunedNode};
 use super::apply::{apply, lines};
 use crate::command::machine::place::read;
 
 /// A node with a shard on each of these cores.
-fn node(folders: &[&str], cpus: &[u16]) -> Node {
+fn node(folders: &[&str], cpus: &[u16]) -> TunedNode {
     let shards = u16::try_from(cpus.len().max(1)).expect("few");
-    Node { folders: folders.iter().map(PathBuf::from).collect(), shards, cpus: cpus.to_vec(), spin_us: 0 }
+    TunedNode { folders: folders.iter().map(PathBuf::from).collect(), shards, cpus: cpus.to_vec(), spin_us: 0 }
 }
 
 #[track_caller]
@@ -28,7 +28,7 @@ fn remedy<'a>(check: &str, advice: &'a [Advice]) -> &'a Remedy {
 
 /// Its verdict and what is there.
 #[track_caller]
-fn now(check: &str, machine: &MadeUp, node: &Node) -> (Verdict, String) {
+fn now(check: &str, machine: &MadeUp, node: &TunedNode) -> (SettingVerdict, String) {
     let advice = machine.advise(node);
     let one = on(check, &advice);
     (one.verdict, one.now.clone())
@@ -38,7 +38,8 @@ fn now(check: &str, machine: &MadeUp, node: &Node) -> (Verdict, String) {
 fn a_server_is_tuned_once_and_then_stays_as_it_is() {
     let (machine, node) = (MadeUp::server(), node(&["/data", "/log/wal"], &[1, 2]));
     let advice = machine.advise(&node);
-    let costly: Vec<_> = advice.iter().filter(|one| one.verdict == Verdict::Costly).map(|one| one.check).collect();
+    let costly: Vec<_> =
+        advice.iter().filter(|one| one.verdict == SettingVerdict::Costly).map(|one| one.check).collect();
     assert_eq!(costly, ["network interrupts", "disk interrupts", "governor", "I/O scheduler", "clock source", "swap"]);
     let applied = apply(&machine.tree(), &advice);
     let said = lines(&applied);
@@ -61,9 +62,9 @@ fn a_server_is_tuned_once_and_then_stays_as_it_is() {
     // The kernel shows all schedulers again.
     machine.file("/sys/block/sda/queue/scheduler", "[none] mq-deadline");
     let advice = machine.advise(&node);
-    assert!(advice.iter().all(|one| one.verdict != Verdict::Costly), "{advice:#?}");
+    assert!(advice.iter().all(|one| one.verdict != SettingVerdict::Costly), "{advice:#?}");
     assert!(apply(&machine.tree(), &advice).is_empty());
-    assert_eq!(remedy("isolated cores", &advice).takes, Takes::Reboot);
+    assert_eq!(remedy("isolated cores", &advice).takes, Requires::Reboot);
 }
 
 #[test]
@@ -71,11 +72,11 @@ fn what_is_applied_and_what_is_not_are_told_apart() {
     let machine = MadeUp::server();
     for advice in [machine.advise(&node(&["/data"], &[])), machine.advise(&node(&["/log"], &[1, 9]))] {
         for one in &advice {
-            let has_remedy = matches!(one.verdict, Verdict::Costly | Verdict::Optional);
+            let has_remedy = matches!(one.verdict, SettingVerdict::Costly | SettingVerdict::Optional);
             assert_eq!(one.remedy.is_some(), has_remedy, "{one:?}");
             let Some(remedy) = &one.remedy else { continue };
-            assert_eq!(remedy.takes == Takes::Apply, !remedy.changes.is_empty(), "{one:?}");
-            assert!(remedy.changes.is_empty() || one.verdict == Verdict::Costly, "{one:?}");
+            assert_eq!(remedy.takes == Requires::Apply, !remedy.changes.is_empty(), "{one:?}");
+            assert!(remedy.changes.is_empty() || one.verdict == SettingVerdict::Costly, "{one:?}");
         }
     }
 }
@@ -84,7 +85,7 @@ fn what_is_applied_and_what_is_not_are_told_apart() {
 fn nothing_is_guessed() {
     for advice in [MadeUp::blank().advise(&node(&["/data"], &[])), MadeUp::blank().advise(&node(&["/data"], &[1]))] {
         for one in &advice {
-            assert_eq!(one.verdict, Verdict::NotMeasured, "{one:?}");
+            assert_eq!(one.verdict, SettingVerdict::NotMeasured, "{one:?}");
             assert!(one.now.starts_with("not measured here: "), "{one:?}");
         }
     }
@@ -150,12 +151,16 @@ fn each_kind_of_folder_leads_to_its_disks() {
     let mounts = "1 0 253:0 / / rw - ext4 /dev/dm-0 rw\n2 1 0:30 / /tmp rw - tmpfs tmpfs rw\n3 1 0:31 / /var rw - overlay o rw\n";
     machine.file("/proc/self/mountinfo", mounts);
     assert_eq!(schedulers(&["/data"]), "nvme0n1: none, sdb: mq-deadline", "a volume on two disks");
-    assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, Verdict::Good, "a disk with heads needs it");
+    assert_eq!(
+        now("I/O scheduler", &machine, &node(&["/data"], &[])).0,
+        SettingVerdict::Good,
+        "a disk with heads needs it"
+    );
 
     for folder in ["/tmp/data", "/var/lib"] {
         for check in ["I/O scheduler", "write cache", "power-loss protection"] {
             let expected = format!("not measured here: the machine shows no disk below {folder}");
-            assert_eq!(now(check, &machine, &node(&[folder], &[])), (Verdict::NotMeasured, expected));
+            assert_eq!(now(check, &machine, &node(&[folder], &[])), (SettingVerdict::NotMeasured, expected));
         }
     }
     assert!(schedulers(&["/data", "/tmp/wal"]).ends_with("/tmp/wal: not measured here"));
@@ -163,22 +168,22 @@ fn each_kind_of_folder_leads_to_its_disks() {
     // A volume that consists of itself.
     machine.remove("/sys/devices/virtual/block/dm-0/slaves");
     machine.link("/sys/devices/virtual/block/dm-0/slaves/dm-0", "/sys/devices/virtual/block/dm-0");
-    assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, Verdict::NotMeasured);
+    assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, SettingVerdict::NotMeasured);
 }
 
 #[test]
 fn caches_are_named_and_a_host_is_not_trusted() {
     let machine = MadeUp::server();
     let (ssd, sata) = (node(&["/data"], &[]), node(&["/log"], &[]));
-    assert_eq!(now("power-loss protection", &machine, &ssd).0, Verdict::Good);
-    assert_eq!(now("power-loss protection", &machine, &sata).0, Verdict::NotMeasured);
-    assert_eq!(now("write cache", &machine, &ssd), (Verdict::Good, String::from("nvme0n1: write through")));
+    assert_eq!(now("power-loss protection", &machine, &ssd).0, SettingVerdict::Good);
+    assert_eq!(now("power-loss protection", &machine, &sata).0, SettingVerdict::NotMeasured);
+    assert_eq!(now("write cache", &machine, &ssd), (SettingVerdict::Good, String::from("nvme0n1: write through")));
     let advice = machine.advise(&sata);
     let cache = remedy("write cache", &advice);
-    assert_eq!((cache.command.as_str(), cache.takes), ("hdparm -W 0 /dev/sda", Takes::Operator));
+    assert_eq!((cache.command.as_str(), cache.takes), ("hdparm -W 0 /dev/sda", Requires::Operator));
     machine.file("/proc/cpuinfo", "processor : 0\nflags : fpu hypervisor sse\n");
     let (verdict, said) = now("power-loss protection", &machine, &ssd);
-    assert!(verdict == Verdict::NotMeasured && said.contains("only the host"), "{said}");
+    assert!(verdict == SettingVerdict::NotMeasured && said.contains("only the host"), "{said}");
 }
 
 #[test]
@@ -191,7 +196,7 @@ fn interrupts_leave_the_cores_of_shards_if_they_can() {
         remedy(check, &advice).command,
         "for i in 50 51; do echo 0,3-4,7 > /proc/irq/$i/smp_affinity_list; done"
     );
-    assert_eq!(now(check, &machine, &Node { cpus: Vec::new(), ..node.clone() }).0, Verdict::Good);
+    assert_eq!(now(check, &machine, &TunedNode { cpus: Vec::new(), ..node.clone() }).0, SettingVerdict::Good);
 
     machine.file("/proc/812/comm", "irqbalance\n");
     let advice = machine.advise(&node);
@@ -201,15 +206,15 @@ fn interrupts_leave_the_cores_of_shards_if_they_can() {
 
     let all: Vec<u16> = (0..16).collect();
     let (verdict, said) = now(check, &machine, &self::node(&["/data"], &all));
-    assert!(verdict == Verdict::Good && said.ends_with("there are too few other cores for them"), "{said}");
+    assert!(verdict == SettingVerdict::Good && said.ends_with("there are too few other cores for them"), "{said}");
     CARD_INTERRUPTS.iter().for_each(|number| machine.fix(*number));
     let (verdict, said) = now(check, &machine, &node);
     assert!(
-        verdict == Verdict::Good && said.ends_with("the driver keeps some of them on the cores of shards"),
+        verdict == SettingVerdict::Good && said.ends_with("the driver keeps some of them on the cores of shards"),
         "{said}"
     );
     machine.file("/sys/devices/pci/0/net/eth0/operstate", "down");
-    assert_eq!(now(check, &machine, &node).0, Verdict::NotMeasured);
+    assert_eq!(now(check, &machine, &node).0, SettingVerdict::NotMeasured);
 }
 
 #[test]
@@ -222,15 +227,15 @@ fn a_disk_with_a_queue_for_each_core_is_left_alone() {
 
     machine.file("/proc/interrupts", " 70: 1\n 71: 1\n 72: 1\n");
     machine.interrupt("2", 71, "8").interrupt("2", 72, "9");
-    let (verdict, said) = now(check, &machine, &Node { folders: vec!["/data".into()], ..node });
-    assert_eq!((verdict, said.as_str()), (Verdict::Good, "nvme0n1: 2 of 2 cores have a queue of their own"));
+    let (verdict, said) = now(check, &machine, &TunedNode { folders: vec!["/data".into()], ..node });
+    assert_eq!((verdict, said.as_str()), (SettingVerdict::Good, "nvme0n1: 2 of 2 cores have a queue of their own"));
 }
 
 #[test]
 fn shards_get_cores_that_suit_them() {
     let machine = MadeUp::server();
     let cpus = |shards: u16, folder: &str| {
-        let advice = machine.advise(&Node { shards, ..node(&[folder], &[]) });
+        let advice = machine.advise(&TunedNode { shards, ..node(&[folder], &[]) });
         on("cpus", &advice).remedy.as_ref().map(|remedy| remedy.better.clone())
     };
     assert_eq!(cpus(3, "/data").as_deref(), Some("1,2,3"), "one thread of each core, and not the first core");
@@ -241,12 +246,12 @@ fn shards_get_cores_that_suit_them() {
     let far = machine.advise(&node(&["/data"], &[8, 9]));
     assert_eq!(
         (on("NUMA", &far).verdict, remedy("NUMA", &far).better.as_str()),
-        (Verdict::Costly, "shards on cores 1,2")
+        (SettingVerdict::Costly, "shards on cores 1,2")
     );
 
     machine.file("/sys/devices/system/cpu/isolated", "2-3");
-    let advice = machine.advise(&Node { shards: 2, ..node(&["/data"], &[]) });
-    assert_eq!((on("cpus", &advice).verdict, remedy("cpus", &advice).better.as_str()), (Verdict::Costly, "2,3"));
+    let advice = machine.advise(&TunedNode { shards: 2, ..node(&["/data"], &[]) });
+    assert_eq!((on("cpus", &advice).verdict, remedy("cpus", &advice).better.as_str()), (SettingVerdict::Costly, "2,3"));
 
     machine.file("/proc/self/status", "Cpus_allowed_list:\t4-7\n");
     let advice = machine.advise(&node(&["/data"], &[1, 4]));
@@ -256,21 +261,21 @@ fn shards_get_cores_that_suit_them() {
 #[test]
 fn only_shards_with_cores_of_their_own_should_spin() {
     let (machine, quiet) = (MadeUp::server(), node(&["/data"], &[2, 3]));
-    let (check, spinning) = ("spin_before_park_us", Node { spin_us: 50, ..quiet.clone() });
-    assert_eq!(now(check, &machine, &quiet).0, Verdict::Good);
-    assert_eq!(now(check, &machine, &spinning).0, Verdict::Costly);
+    let (check, spinning) = ("spin_before_park_us", TunedNode { spin_us: 50, ..quiet.clone() });
+    assert_eq!(now(check, &machine, &quiet).0, SettingVerdict::Good);
+    assert_eq!(now(check, &machine, &spinning).0, SettingVerdict::Costly);
     machine.file("/sys/devices/system/cpu/isolated", "2-3");
-    assert_eq!(now(check, &machine, &quiet).0, Verdict::Optional);
-    assert_eq!(now(check, &machine, &spinning).0, Verdict::Good);
+    assert_eq!(now(check, &machine, &quiet).0, SettingVerdict::Optional);
+    assert_eq!(now(check, &machine, &spinning).0, SettingVerdict::Good);
     machine.file("/proc/stat", "cpu  10 0 10 880 0 0 0 100 0 0\n");
-    assert_eq!(now(check, &machine, &spinning).0, Verdict::Costly, "the host takes a tenth of the time");
+    assert_eq!(now(check, &machine, &spinning).0, SettingVerdict::Costly, "the host takes a tenth of the time");
 }
 
 #[test]
 fn a_node_takes_the_proposed_settings() {
     let machine = MadeUp::server();
     machine.file("/sys/devices/system/cpu/isolated", "2-3");
-    let advice = machine.advise(&Node { shards: 2, ..node(&["/data"], &[]) });
+    let advice = machine.advise(&TunedNode { shards: 2, ..node(&["/data"], &[]) });
     let settings = ["cpus", "spin_before_park_us"].map(|check| {
         let command = &remedy(check, &advice).command;
         command.split(" in the node's configuration").next().unwrap_or_default().to_owned()
@@ -294,19 +299,19 @@ fn clock_memory_and_governor() {
     let advice = machine.advise(&node);
     assert!(remedy("clock source", &advice).command.contains("dmesg"), "the kernel offers no better one");
 
-    assert_eq!(verdict("transparent huge pages"), Verdict::Good);
+    assert_eq!(verdict("transparent huge pages"), SettingVerdict::Good);
     machine.remove("/proc/sys/vm/swappiness");
     assert!(now("swap", &machine, &node).1.ends_with("vm.swappiness is not measured here"));
     machine.file("/proc/swaps", "Filename\tType\tSize\n");
-    assert_eq!(now("swap", &machine, &node), (Verdict::Good, String::from("none")));
+    assert_eq!(now("swap", &machine, &node), (SettingVerdict::Good, String::from("none")));
     machine.file("/proc/meminfo", "HugePages_Free:   512\nHugepagesize: 2048 kB\n");
     assert_eq!(
         now("huge pages", &machine, &node),
-        (Verdict::Optional, String::from("1024 MiB are reserved and unused"))
+        (SettingVerdict::Optional, String::from("1024 MiB are reserved and unused"))
     );
 
     for core in 0..16 {
         machine.file(&format!("/sys/devices/system/cpu/cpu{core}/cpufreq/scaling_available_governors"), "powersave");
     }
-    assert_eq!(verdict("governor"), Verdict::Optional, "the firmware decides");
+    assert_eq!(verdict("governor"), SettingVerdict::Optional, "the firmware decides");
 }

@@ -13,13 +13,13 @@ use super::Violation;
 
 /// What a key was set to, and by which entry.
 #[derive(Clone, Debug)]
-pub(super) struct Write {
+pub(super) struct CommandWrite {
     pub(super) index: Index,
     pub(super) value: Vec<u8>,
     expires_ms: Option<u64>,
 }
 
-impl Write {
+impl CommandWrite {
     fn is_there(&self, now_ms: u64) -> bool {
         self.expires_ms.is_none_or(|expires_ms| expires_ms > now_ms)
     }
@@ -27,11 +27,11 @@ impl Write {
 
 /// The keys that commands set, read plainly from a log.
 #[derive(Debug, Default)]
-pub(crate) struct Told {
+pub(crate) struct CommandModel {
     now_ms: u64,
     /// Each time that was told, and by which entry.
     times: Vec<(Index, u64)>,
-    pub(super) writes: BTreeMap<Vec<u8>, Vec<Write>>,
+    pub(super) writes: BTreeMap<Vec<u8>, Vec<CommandWrite>>,
     /// Names of writes that were done.
     names: BTreeSet<Vec<u8>>,
 }
@@ -62,7 +62,7 @@ pub(super) fn shown(words: &[&[u8]], value: Option<&[u8]>) -> Value {
     }
 }
 
-impl Told {
+impl CommandModel {
     /// Applies a request of the log, if it is one of these; whether it is.
     pub(crate) fn apply(
         &mut self,
@@ -93,7 +93,7 @@ impl Told {
         let now_ms = self.now_ms;
         let current = self.value(words[1]).map(<[u8]>::to_vec);
         let mut set = |value: Vec<u8>, expires_ms| {
-            self.writes.entry(words[1].to_vec()).or_default().push(Write { index, value, expires_ms });
+            self.writes.entry(words[1].to_vec()).or_default().push(CommandWrite { index, value, expires_ms });
         };
         match (words, current) {
             ([b"INCRBY", _, by], current) => {
@@ -127,8 +127,9 @@ impl Told {
     }
 
     /// The value of a key after an entry.
-    pub(super) fn value_at(&self, key: &[u8], index: Index) -> Option<&Write> {
-        let now_ms = self.times.iter().rev().find(|(told, _)| *told <= index).map_or(0, |(_, now_ms)| *now_ms);
+    pub(super) fn value_at(&self, key: &[u8], index: Index) -> Option<&CommandWrite> {
+        let now_ms =
+            self.times.iter().rev().find(|(logged_at, _)| *logged_at <= index).map_or(0, |(_, now_ms)| *now_ms);
         let write = self.writes.get(key)?.iter().rev().find(|write| write.index <= index)?;
         Some(write).filter(|write| write.is_there(now_ms))
     }

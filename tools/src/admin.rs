@@ -9,12 +9,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_client::blocking::ShardConnection;
+use ringraft_client::core::LeaderSearch;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
-use ringraft_net::slots;
-use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo};
+use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
-use crate::probe::{Connection, PATIENCE};
+use crate::credentials;
 
+/// Longest wait for a connection or an answer.
+pub const PATIENCE: Duration = Duration::from_secs(2);
 /// Between two questions for a leader, and between two looks at the topology.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -23,6 +26,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 #[error("the change may still be made, now or later: {0}")]
 pub struct MayBeMade(pub String);
 
+/// Connects to one shard with the credentials of this process.
+///
+/// # Errors
+/// Nobody answers there, or the shard refuses.
+pub fn connect(address: &str) -> Result<(ShardConnection, Welcome)> {
+    Ok(ShardConnection::open(address, &credentials::tls(address), PATIENCE)?)
+}
+
 /// Where everything is, as the first of these addresses that answers tells.
 ///
 /// # Errors
@@ -30,7 +41,7 @@ pub struct MayBeMade(pub String);
 pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
     let mut errors = Vec::new();
     for endpoint in endpoints {
-        match Connection::open(endpoint) {
+        match connect(endpoint) {
             Ok((_, welcome)) => return Ok(welcome.topology),
             Err(error) => errors.push(format!("{endpoint}: {error:#}")),
         }
@@ -43,44 +54,34 @@ pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
 /// # Errors
 /// When no leader is found by the deadline.
 pub fn ask_leader(
-    mut topology: wire::Topology,
+    topology: wire::Topology,
     group: u32,
     request: &AdminRequest,
     deadline: Instant,
 ) -> Result<Option<AdminReply>> {
-    let shard = slots::shard_of_group(group, topology.shards);
-    let mut leader = topology.leaders.get(group as usize).copied().flatten();
+    let mut search = LeaderSearch::new(topology, group);
     let mut problem = String::from("no node was asked");
-    for turn in 0.. {
+    loop {
         let rest = deadline.saturating_duration_since(Instant::now());
         if rest.is_zero() {
             bail!("no leader of group {group} was found in time: {problem}");
         }
-        let any = topology.nodes.get(turn % topology.nodes.len().max(1)).context("the cluster shows no nodes")?;
-        let node = topology.nodes.iter().find(|node| Some(node.node) == leader).unwrap_or(any);
-        let (asked, address) = (node.node, address_of(node, shard)?.to_owned());
-        leader = None;
-        match Connection::open(&address) {
+        let (asked, address) = search.candidate()?;
+        let pause = match connect(&address) {
             Ok((mut connection, welcome)) => {
-                connection.set_patience(rest)?;
+                connection.set_timeout(rest)?;
                 let Ok(reply) = connection.administrate(request) else { return Ok(None) };
                 let AdminReply::NotLeader { leader: known, .. } = reply else { return Ok(Some(reply)) };
                 problem = format!("node {asked} does not lead the group");
-                leader = known.filter(|known| *known != asked);
-                // It may name a node that joined since.
-                topology = newer(topology, welcome.topology);
+                search.redirected(asked, known, welcome.topology)
             }
-            Err(error) => problem = format!("{address}: {error:#}"),
-        }
-        if leader.is_none() {
-            thread::sleep(PAUSE.min(rest));
-        }
+            Err(error) => {
+                problem = format!("{address}: {error:#}");
+                search.skip()
+            }
+        };
+        thread::sleep(pause.min(rest));
     }
-    unreachable!("the loop ends by the deadline")
-}
-
-fn newer(known: wire::Topology, shown: wire::Topology) -> wire::Topology {
-    if shown.epoch > known.epoch && shown.shards == known.shards && !shown.nodes.is_empty() { shown } else { known }
 }
 
 fn address_of(node: &NodeInfo, shard: u16) -> Result<&str> {
@@ -93,15 +94,15 @@ fn address_of(node: &NodeInfo, shard: u16) -> Result<&str> {
 /// # Errors
 /// When it does not answer in time.
 pub fn ask_node(address: &str, request: &AdminRequest, patience: Duration) -> Result<AdminReply> {
-    let (mut connection, welcome) = Connection::open(address)?;
-    connection.set_patience(patience)?;
+    let (mut connection, welcome) = connect(address)?;
+    connection.set_timeout(patience)?;
     let reply = connection.administrate(request)?;
     let AdminReply::Moved { shard, .. } = reply else { return Ok(reply) };
     let node = welcome.topology.nodes.iter().find(|node| node.node == welcome.node);
     let address = address_of(node.context("it is not part of the topology it shows")?, shard)?;
-    let (mut connection, _) = Connection::open(address)?;
-    connection.set_patience(patience)?;
-    connection.administrate(request)
+    let (mut connection, _) = connect(address)?;
+    connection.set_timeout(patience)?;
+    Ok(connection.administrate(request)?)
 }
 
 /// The topology as a node knows it, and the settings all nodes share.
@@ -286,8 +287,8 @@ fn ask_each(addresses: &[String], request: &AdminRequest, deadline: Instant) -> 
         for address in addresses {
             let rest = deadline.saturating_duration_since(Instant::now());
             ensure!(!rest.is_zero(), "no leader of group 0 was found in time: {problem}");
-            let answer = Connection::open(address).and_then(|(mut connection, _)| {
-                connection.set_patience(rest)?;
+            let answer = connect(address).and_then(|(mut connection, _)| {
+                connection.set_timeout(rest)?;
                 Ok(connection.administrate(request).ok())
             });
             match answer {

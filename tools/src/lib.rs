@@ -19,7 +19,6 @@ mod local_members;
 pub mod namespace;
 pub mod perf;
 pub mod ports;
-pub mod probe;
 mod process;
 pub mod protection;
 pub mod status;

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::probe;
+use crate::admin;
 
 /// One shard of one node, as it answered.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -188,7 +188,8 @@ impl ClusterStatus {
 /// # Errors
 /// When it does not answer in time or answers something else.
 pub fn shard(address: &str) -> Result<ShardStatus> {
-    let text = probe::status_json(address)?;
+    let (mut connection, _) = admin::connect(address)?;
+    let text = connection.status()?;
     if let Ok(StatusRefusal { error }) = serde_json::from_str(&text) {
         bail!("{error}");
     }

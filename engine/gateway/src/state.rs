@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use ringraft_access::{AuditEvent, Caller, ClusterRight, Denied, Refusal, Refusals, Usages, change, identity};
-use ringraft_client::tokio::{Answer, Client, ClusterInfo};
+use ringraft_client::tokio::WatchStream;
+use ringraft_client::tokio::{Answer, Client};
 use ringraft_client::watch::WatchFrom;
-use ringraft_client::watch::tokio::Watch;
-use ringraft_client::{ClientError, RangePage, RangeQuery};
+use ringraft_client::{ClientError, ClusterInfo, RangePage, RangeQuery};
 use ringraft_net::slots;
 use ringraft_net::tls::{Proven, TokenError, name_of_token, token_of_name};
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationRef, OperationResult, RequestRef};
@@ -352,7 +352,7 @@ impl State {
     }
 
     /// Begins a watch; see [`Client::watch`].
-    pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<Watch, Unanswered> {
+    pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
         self.check_watch(&prefix)?;
         Ok(self.inner.client.watch(prefix, from).await?)
     }

@@ -18,7 +18,7 @@ use serde::Deserialize;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::JoinHandle;
 
-use crate::operator::{Lines, Operator};
+use crate::operator::{Operator, StatusLinks};
 
 /// Age from which on a view is renewed when it is used.
 pub(crate) const AGE_MAX: Duration = Duration::from_millis(100);
@@ -199,7 +199,7 @@ struct Taken {
 #[derive(Debug, Default)]
 struct Asked {
     /// To ask the next one through.
-    lines: Option<Lines>,
+    links: Option<StatusLinks>,
     /// When the last one that failed began.
     failed: Option<Instant>,
 }
@@ -281,7 +281,7 @@ impl Views {
         let views = Arc::clone(self);
         tokio::spawn(async move {
             let at = Instant::now();
-            let view = views.ask(&mut asked.lines, at).await;
+            let view = views.ask(&mut asked.links, at).await;
             if view.is_none() {
                 asked.failed = Some(at);
             }
@@ -289,10 +289,10 @@ impl Views {
         })
     }
 
-    async fn ask(&self, kept: &mut Option<Lines>, at: Instant) -> Option<Arc<View>> {
-        let (lines, texts) = self.operator.own_status(kept.take()).await.ok()?;
-        let groups = lines.groups();
-        *kept = Some(lines);
+    async fn ask(&self, kept: &mut Option<StatusLinks>, at: Instant) -> Option<Arc<View>> {
+        let (links, texts) = self.operator.own_status(kept.take()).await.ok()?;
+        let groups = links.groups();
+        *kept = Some(links);
         let mut shards = Vec::with_capacity(texts.len());
         for text in texts {
             let view = serde_json::from_str::<ShardView>(&text).ok()?;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_client::watch::tokio::Watch;
+use ringraft_client::tokio::WatchStream;
 use ringraft_client::watch::{WatchFrom, WatchMessage};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::interval;
@@ -43,7 +43,7 @@ pub(crate) async fn begin<T: Send + 'static>(
 }
 
 async fn tell<T>(
-    mut watch: Watch,
+    mut watch: WatchStream,
     sender: mpsc::Sender<T>,
     _permit: OwnedSemaphorePermit,
     (state, prefix): (State, Vec<u8>),

@@ -1,58 +1,48 @@
-//! Client: from operations to answers, whatever happens to nodes and connections in between.
+//! ringraft-client: the Rust client of a ringraft cluster.
 //!
-//! The first and last step of a client's request.
+//! Applications use [`tokio::Client`] or [`blocking::BlockingClient`]. Both run the same [`core`](self::core), which decides
+//! and does no I/O. A program with its own event loop, such as the load generator, drives the core directly.
 //!
-//! ```text
-//!   caller ── submit ──▶ Core ── poll_action, next_writable, outgoing ──▶ driver: sockets and clock
-//!          ◀─ next_completion ─┘ ◀── connected, receive, disconnected, tick ──┘
-//! ```
-//!
-//! [`Core`] decides and does no I/O; a driver (the load generator's event loop, or `tokio`) owns sockets and clock.
-//!
-//! | what happens | read | write in a session | write without |
+//! | what happens | read | write in a session | write without a session |
 //! |---|---|---|---|
-//! | `NotLeader`, `Moved`, `Unavailable`, `Overloaded` | again | again | again |
-//! | connection breaks before the request was sent | again | again | again |
-//! | connection breaks after it was sent | again | again, same sequence | `OutcomeUnknown` |
-//! | `OutcomeUnknown` from the server | again | again, same sequence | `OutcomeUnknown` |
-//! | `SessionExpired` | - | again in a new session if surely not applied, else `SessionExpired` | - |
-//! | the leader's disk is full | - | again for `disk_full_patience`, then `DiskFull` | the same |
-//! | deadline | `DeadlineExceeded` | `DeadlineExceeded { outcome_unknown }` | `DeadlineExceeded { outcome_unknown }` |
+//! | `NotLeader`, `Moved`, `Unavailable`, `Overloaded` | retry | retry | retry |
+//! | the connection breaks before the request was sent | retry | retry | retry |
+//! | the connection breaks after it was sent | retry | retry, same sequence | `OutcomeUnknown` |
+//! | `OutcomeUnknown` from the server | retry | retry, same sequence | `OutcomeUnknown` |
+//! | `SessionExpired` | - | retry in a new session if surely not applied, else `SessionExpired` | - |
+//! | the leader's disk is full | - | retry for `disk_full_patience`, then `DiskFull` | the same |
+//! | the deadline passes | `DeadlineExceeded` | `DeadlineExceeded { outcome_unknown }` | the same |
 //!
-//! Invariants: every accepted submission completes exactly once, at its deadline at the latest (as far as `tick` is called
-//! when asked for); a write in a session takes effect at most once, however often it is sent; memory is bounded by
-//! `in_flight_max` requests and `pending_bytes_max`; nodes that join are found and nodes that left are forgotten (`welcome`).
+//! Invariants: every accepted request completes exactly once, at its deadline at the latest. A write in a session takes
+//! effect at most once, however often it is sent. `in_flight_max` and `pending_bytes_max` bound the memory. The client finds
+//! nodes that join and forgets nodes that leave.
 //!
-//! It does not resolve names, and does not keep the order of requests that are outstanding together.
+//! Requests that are in flight together may take effect in any order.
 
 mod address;
-mod completion;
-mod connection;
-mod core;
-mod dispatch;
-mod incoming;
+pub mod blocking;
+pub mod core;
+mod errors;
 mod pages;
-mod routing;
-mod session;
-mod slab;
-mod timers;
 pub mod tokio;
 pub mod watch;
-mod welcome;
 
 pub use self::address::{Address, addresses, listed};
-pub use self::completion::{Completion, Results};
-pub use self::core::{Action, ConnectionId, Core, CoreStatistics, Submission};
+pub use self::core::{Action, ClusterInfo, Completion, ConnectionId, Core, CoreStatistics, Results, Submission};
+pub use self::errors::{AdminError, ConnectionError};
 pub use self::pages::{KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangePage, RangeQuery};
+// With these, an application needs no other crate of ringraft.
 pub use ringraft_net::keys::{key_behind, prefix_end};
+pub use ringraft_net::{limits::Limits, redis::Value, tls, wire};
 
-use ringraft_net::{
-    handshake::HandshakeError,
-    limits::Limits,
-    tls::Tls,
-    wire::{RefusalCode, Refused, RequestError},
-};
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::{RefusalCode, RequestError};
 use std::{net::SocketAddr, time::Duration};
+
+/// Compiles the example in the README.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
 
 /// How a client behaves.
 #[derive(Clone, Debug)]
@@ -223,18 +213,6 @@ pub enum ClientError {
 impl ClientError {
     fn no_such_shard(node: u64, shard: u16) -> Self {
         Self::BadRequest { message: format!("there is no shard {shard} of node {node}") }
-    }
-
-    /// What a handshake says that no other node would put otherwise; `None`: another one may welcome this client.
-    fn lasting(error: HandshakeError) -> Option<Self> {
-        use RefusalCode::{Cluster, Credentials, Protocol};
-        match error {
-            HandshakeError::Refused(Refused { code: code @ (Protocol | Cluster | Credentials), message })
-            | HandshakeError::Mismatch(Refused { code: code @ (Protocol | Cluster | Credentials), message }) => {
-                Some(Self::Refused { code, message })
-            }
-            _ => None,
-        }
     }
 
     /// It was surely not applied, and the same request may succeed later.

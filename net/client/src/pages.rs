@@ -133,7 +133,7 @@ impl Merge {
     }
 
     /// What has to be asked before the page can go on; nothing: it is done.
-    pub(super) fn questions(&self) -> Vec<(u32, Operation)> {
+    pub(super) fn requests(&self) -> Vec<(u32, Operation)> {
         let (end, keys_only) = (&self.query.end, self.query.keys_only);
         let ask = |(group, source): (u32, &Source)| {
             let (start, end, limit) = (source.start.clone(), end.clone(), self.portion);
@@ -229,12 +229,12 @@ mod tests {
     fn page(model: &Model, groups: u32, query: &RangeQuery, bytes_max: usize) -> RangePage {
         let mut merge = Merge::new(query, groups);
         for round in 0.. {
-            let questions = merge.questions();
-            if questions.is_empty() {
+            let requests = merge.requests();
+            if requests.is_empty() {
                 return merge.into_page();
             }
             assert!(round < 10_000, "a page that does not end");
-            for (group, operation) in questions {
+            for (group, operation) in requests {
                 let (bytes, more) = answer(model, groups, &operation, bytes_max);
                 merge.answer(group, &bytes, more).unwrap();
             }
@@ -258,7 +258,7 @@ mod tests {
         let mut merge = Merge::new(&RangeQuery::default(), 1);
         merge.answer(0, &[], true).unwrap();
         merge.go_on();
-        assert!(merge.questions().is_empty());
+        assert!(merge.requests().is_empty());
         assert_eq!(merge.into_page(), RangePage::default());
     }
 

@@ -6,7 +6,7 @@ mod served;
 
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
-use ringraft_client::watch::tokio::Watch;
+use ringraft_client::tokio::WatchStream;
 use ringraft_client::watch::{WatchFrom, WatchMessage};
 use ringraft_net::wire::NodeInfo;
 use ringraft_net::wire::items::{ItemRef, push, version_at};
@@ -40,7 +40,7 @@ async fn join(cluster: &Shared) {
     accept(cluster, 4, sockets, &Rc::new(Notify::new()), Duration::ZERO);
 }
 
-async fn next(watch: &mut Watch) -> WatchMessage {
+async fn next(watch: &mut WatchStream) -> WatchMessage {
     watch.next().await.unwrap().unwrap()
 }
 

@@ -20,7 +20,7 @@ use ringraft_net::wire::{
     self, Hello, Introduction, Operation, Outcome, PROTOCOL_VERSION_BEFORE, RefusalCode, Refused, Report, Request,
     Role, WatchEnd, WatchEvent, WatchRequest,
 };
-use ringraft_tools::probe::{Connection, client_hello, status_json};
+use ringraft_tools::admin;
 use rustix::net::{AddressFamily, SocketType};
 use serde_json::json;
 
@@ -28,6 +28,7 @@ use crate::bad_peers::header;
 use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
 use crate::http::{call, cluster, exchange, get, http};
+use crate::raw::{RawConnection, client_hello};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -40,7 +41,7 @@ struct Stranger {
 impl Stranger {
     /// A welcome tells the cluster, a refusal the digest of the settings.
     fn learn(address: &str) -> Self {
-        let (_, welcome) = Connection::open(address).expect("a client is welcome");
+        let (_, welcome) = RawConnection::open(address).expect("a client is welcome");
         let somebody = Self { cluster: welcome.cluster, digest: 0 };
         let other = welcome.topology.nodes.iter().find(|node| node.node != welcome.node).expect("another node").node;
         let refused = somebody.speak_as(other, 1, welcome.node, address).expect_err("the digest is wrong");
@@ -58,12 +59,12 @@ impl Stranger {
     }
 
     /// A link that claims to come from node `from`.
-    fn speak_as(&self, from: u64, instance: u64, to: u64, address: &str) -> Result<Connection, String> {
+    fn speak_as(&self, from: u64, instance: u64, to: u64, address: &str) -> Result<RawConnection, String> {
         self.introduce(from, to, address, Introduction { instance, newcomer: false, expects: 0 })
     }
 
-    fn introduce(&self, from: u64, to: u64, address: &str, said: Introduction) -> Result<Connection, String> {
-        let mut connection = Connection::connect(address).expect("a connection");
+    fn introduce(&self, from: u64, to: u64, address: &str, said: Introduction) -> Result<RawConnection, String> {
+        let mut connection = RawConnection::connect(address).expect("a connection");
         let hello = Hello {
             cluster: self.cluster,
             protocol: PROTOCOL_VERSION_BEFORE,
@@ -152,7 +153,7 @@ fn reserved_keys() {
         limit: 0,
         keys_only: false,
     };
-    let (mut connection, _) = Connection::open(&address).expect("a connection");
+    let (mut connection, _) = RawConnection::open(&address).expect("a connection");
     for operation in [
         Operation::Get { key: key.clone() },
         range(&key, &[]),
@@ -179,7 +180,7 @@ fn reserved_keys() {
 
 /// The first that a watch of everything since the beginning is told.
 fn watch(address: &str, prefix: &[u8]) -> WatchEvent {
-    let (mut connection, _) = Connection::open(address).expect("a connection");
+    let (mut connection, _) = RawConnection::open(address).expect("a connection");
     let mut bytes = Vec::new();
     WatchRequest { group: 0, from: 1, prefix: prefix.to_vec() }.append_frame(&mut bytes, 1);
     connection.send(&bytes).expect("a connection");
@@ -251,8 +252,8 @@ fn files_are_for_their_owner_alone() {
 }
 
 /// How many the other side has not closed.
-fn count_open(connections: &mut [Connection]) -> usize {
-    let is_open = |connection: &mut Connection| {
+fn count_open(connections: &mut [RawConnection]) -> usize {
+    let is_open = |connection: &mut RawConnection| {
         connection.set_patience(Duration::from_millis(1)).expect("a socket");
         connection.receive_or_end().is_err_and(|error| error.to_string().contains("no answer in time"))
     };
@@ -266,11 +267,12 @@ fn hoarder_of_links() {
     let stranger = Stranger::learn(&address);
     let instance = stranger.instance_of(2, &cluster.address(2));
     let links = (0..40).map(|_| stranger.speak_as(2, instance, 1, &address).expect("nothing tells it from node 2"));
-    let mut links: Vec<Connection> = links.collect();
+    let mut links: Vec<RawConnection> = links.collect();
     let few = eventually(PATIENCE, || (count_open(&mut links) <= 2).then_some(()));
     few.unwrap_or_else(|| panic!("{} links of one member are open", count_open(&mut links)));
     let is_linked = || {
-        let status: serde_json::Value = serde_json::from_str(&status_json(&cluster.address(2)).ok()?).ok()?;
+        let status: serde_json::Value =
+            serde_json::from_str(&admin::connect(&cluster.address(2)).ok()?.0.status().ok()?).ok()?;
         status["peers_connected"].as_array()?.contains(&json!(1)).then_some(())
     };
     eventually(PATIENCE, is_linked).expect("node 2 itself is not shut out");
@@ -283,7 +285,7 @@ fn hoarder_of_half_frames() {
     let bytes = [header(FrameKind::Request, (4 << 20) - 64, 1), vec![0; (4 << 20) - 4_096]].concat();
     let mut connections = Vec::new();
     for _ in 0..90 {
-        let (mut connection, _) = Connection::open(&address).expect("a connection");
+        let (mut connection, _) = RawConnection::open(&address).expect("a connection");
         connection.send(&bytes).expect("it is read");
         connections.push(connection);
     }
@@ -343,7 +345,7 @@ fn who_was_refused_is_in_the_log_and_does_not_fill_it() {
     let cluster = TestCluster::start(&shape(1));
     let address = cluster.address(1);
     for number in 0..300_u16 {
-        let mut connection = Connection::connect(&address).expect("a connection");
+        let mut connection = RawConnection::connect(&address).expect("a connection");
         let [high, low] = number.to_be_bytes();
         let mut cluster = [7; 16];
         (cluster[0], cluster[1]) = (high, low);

@@ -11,16 +11,16 @@ use ringraft_net::wire::{
     self, CLIENT_PROTOCOL_VERSION, Hello, Operation, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, Request, Role,
 };
 use ringraft_tools::ports;
-use ringraft_tools::probe::{Connection, client_hello};
 use tempfile::TempDir;
 
 use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, shape};
+use crate::raw::{RawConnection, client_hello};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
 fn refusal(address: &str, hello: &Hello) -> String {
-    let answer = Connection::connect(address).and_then(|mut connection| connection.greet(hello));
+    let answer = RawConnection::connect(address).and_then(|mut connection| connection.greet(hello));
     match answer {
         Ok(welcome) => panic!("welcomed by node {}: {hello:?}", welcome.node),
         Err(error) => format!("{error:#}"),
@@ -31,7 +31,7 @@ fn refusal(address: &str, hello: &Hello) -> String {
 fn a_wrong_hello_is_refused_with_the_reason() {
     let cluster = TestCluster::start(&shape(1));
     let address = cluster.address(1);
-    let (_, welcome) = Connection::open(&address).expect("a right hello is welcome");
+    let (_, welcome) = RawConnection::open(&address).expect("a right hello is welcome");
     let client = client_hello();
     let peer =
         Hello { role: Role::Peer, node: 2, to_node: 1, to_shard: 0, protocol: PROTOCOL_VERSION, ..client.clone() };
@@ -77,7 +77,7 @@ fn request_with_a_flipped_bit() -> Vec<u8> {
 
 /// Sends bytes and waits for the end of the connection; the text of a refusal before it, if there is one.
 fn outcome(address: &str, greet: bool, bytes: &[u8]) -> String {
-    let mut connection = Connection::connect(address).expect("a connection");
+    let mut connection = RawConnection::connect(address).expect("a connection");
     if greet {
         connection.greet(&client_hello()).expect("a welcome");
     }

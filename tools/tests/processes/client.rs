@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Outcome, Reply, Request, Welcome};
-use ringraft_tools::probe::Connection;
+
+use crate::raw::RawConnection;
 
 const PAUSE: Duration = Duration::from_millis(10);
 
@@ -15,7 +16,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 pub(crate) struct Session {
     endpoints: Vec<String>,
     at: usize,
-    connection: Option<Connection>,
+    connection: Option<RawConnection>,
     welcome: Option<Welcome>,
     client: u64,
     sequence: u64,
@@ -94,7 +95,7 @@ impl Session {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => {
-                let (connection, welcome) = Connection::open(&self.endpoints[self.at])?;
+                let (connection, welcome) = RawConnection::open(&self.endpoints[self.at])?;
                 self.welcome = Some(welcome);
                 connection
             }

@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use ringraft_net::wire::{Operation, Outcome, Request};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
-use ringraft_tools::{ports, probe::Connection, status};
+use ringraft_tools::{ports, status};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, exclusive, folder, ringraft_within, shape};
+use crate::raw::RawConnection;
 
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -240,7 +241,7 @@ fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
     cluster.start().expect("it starts");
     cluster.wait_until_serving(START_PATIENCE).expect("it serves");
     let address = cluster.file().endpoints()[0].clone();
-    let (mut connection, _) = Connection::open(&address).expect("a connection");
+    let (mut connection, _) = RawConnection::open(&address).expect("a connection");
     connection.set_patience(PATIENCE).expect("a socket");
     let (written, refusal) = write_until_refused(&mut connection, &cluster);
     println!("{written} values of {VALUE_BYTES} bytes, then: {refusal}");
@@ -260,7 +261,7 @@ fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
 #[test]
 fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
     let mut cluster = TestCluster::start(&shape(1));
-    let (mut connection, _) = Connection::open(&cluster.address(1)).expect("a connection");
+    let (mut connection, _) = RawConnection::open(&cluster.address(1)).expect("a connection");
     connection.set_patience(PATIENCE).expect("a socket");
     put_one(&mut connection, 0).expect("there is room");
     let pid = cluster.running_pid(1).expect("it runs");
@@ -289,7 +290,7 @@ fn a_node_starts_again_on_a_full_disk() {
     cluster.start().expect("it starts");
     cluster.wait_until_serving(START_PATIENCE).expect("it serves");
     let address = cluster.file().endpoints()[0].clone();
-    let (mut connection, _) = Connection::open(&address).expect("a connection");
+    let (mut connection, _) = RawConnection::open(&address).expect("a connection");
     (0..5).for_each(|number| put_one(&mut connection, number).expect("there is room"));
     cluster.kill(1).expect("it is killed");
     let filler = File::create(mounted.at.join("filler")).expect("a filler");
@@ -310,7 +311,7 @@ fn value_of(number: u64) -> Vec<u8> {
     value
 }
 
-fn put_one(connection: &mut Connection, number: u64) -> Result<(), String> {
+fn put_one(connection: &mut RawConnection, number: u64) -> Result<(), String> {
     let operations = vec![Operation::Put { key: format!("key-{number}").into(), value: value_of(number) }];
     match connection.request(&Request { operations, ..Request::default() }).map(|reply| reply.outcome) {
         Ok(Outcome::Done(_)) => Ok(()),
@@ -321,7 +322,7 @@ fn put_one(connection: &mut Connection, number: u64) -> Result<(), String> {
     }
 }
 
-fn write_until_refused(connection: &mut Connection, cluster: &LocalCluster) -> (u64, String) {
+fn write_until_refused(connection: &mut RawConnection, cluster: &LocalCluster) -> (u64, String) {
     for number in 0..10_000 {
         match put_one(connection, number) {
             Ok(()) => {}

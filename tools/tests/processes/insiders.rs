@@ -8,10 +8,11 @@ use std::net::TcpListener;
 use std::thread;
 use std::time::Duration;
 
+use ringraft_client::blocking::ShardConnection;
 use ringraft_net::wire::{AdminReply, AdminRequest, Consistency, Operation, OperationResult, Outcome, Request};
+use ringraft_tools::admin;
 use ringraft_tools::authority::Authority;
 use ringraft_tools::credentials;
-use ringraft_tools::probe::Connection;
 
 use crate::client::{Session, done};
 use crate::harness::{eventually, folder, ringraft};
@@ -26,10 +27,10 @@ fn become_user(secured: &Secured, name: &str) {
 }
 
 /// The first answer to one question that is not a follower's, from a new connection to each node.
-fn ask_leader<T>(secured: &Secured, ask: impl Fn(&mut Connection) -> Option<T>) -> T {
+fn ask_leader<T>(secured: &Secured, ask: impl Fn(&mut ShardConnection) -> Option<T>) -> T {
     let endpoints = secured.cluster.file().endpoints();
     let answered = eventually(PATIENCE, || {
-        let mut connections = endpoints.iter().map(|address| Connection::open(address).expect("a user may connect").0);
+        let mut connections = endpoints.iter().map(|address| admin::connect(address).expect("a user may connect").0);
         connections.find_map(|mut connection| ask(&mut connection))
     });
     answered.expect("a leader")

@@ -15,13 +15,13 @@ use ringraft_tools::authority::Authority;
 use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::{Http, Shape};
 use ringraft_tools::ports;
-use ringraft_tools::probe::{Connection, client_hello};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::client::Session;
 use crate::harness::{TestCluster, eventually, folder, ringraft, shape, text};
 use crate::http;
+use crate::raw::{RawConnection, client_hello};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -70,7 +70,7 @@ fn a_secured_cluster_serves_its_users_and_nobody_else() {
     // A user's certificate makes no node, and that of a node no other one.
     let cluster_id = u128::from_str_radix(&id, 16).expect("an id").to_be_bytes();
     for (node, to) in [(2, 1), (3, 1), (1, 2)] {
-        let mut connection = Connection::connect(&cluster.address(to)).expect("a user may connect");
+        let mut connection = RawConnection::connect(&cluster.address(to)).expect("a user may connect");
         let protocol = PROTOCOL_VERSION_BEFORE;
         let hello =
             Hello { cluster: cluster_id, protocol, role: Role::Peer, node, to_node: to, to_shard: 0, ..client_hello() };

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use ringraft_net::frame::FrameKind;
 use ringraft_net::wire::{self, Consistency, Operation, OperationResult, Outcome, Request};
-use ringraft_tools::probe::Connection;
 use rustix::process::Signal;
 
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
+use crate::raw::RawConnection;
 
 const KEY: &str = "watched";
 const READERS: usize = 20;
@@ -23,8 +23,8 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
         Session::without(&endpoints).put(KEY, &old_value).expect("a write");
         let old = cluster.leader(0);
         let address = cluster.address(old);
-        let mut readers: Vec<Connection> =
-            (0..READERS).map(|_| Connection::open(&address).expect("a connection").0).collect();
+        let mut readers: Vec<RawConnection> =
+            (0..READERS).map(|_| RawConnection::open(&address).expect("a connection").0).collect();
         cluster.signal(old, Signal::STOP).expect("the leader is stopped");
         let (new, took) = cluster.wait_for_new_leader(old);
         println!("round {round}: node {old} stopped, node {new} leads after {took:?}");
@@ -38,7 +38,7 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
         }
         let reported = answers.iter().flatten().count();
         println!("round {round}: {reported} of {READERS} readers were answered: {:?}", answers.first());
-        let after = eventually(START_PATIENCE, || Connection::open(&address).ok());
+        let after = eventually(START_PATIENCE, || RawConnection::open(&address).ok());
         let mut after = after.expect("the woken node takes connections").0;
         ask(&mut after);
         if let Some(outcome) = answer(&mut after) {
@@ -49,7 +49,7 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
     cluster.wait_for_equal_replicas(Duration::from_secs(30));
 }
 
-fn ask(reader: &mut Connection) {
+fn ask(reader: &mut RawConnection) {
     let operations = vec![Operation::Get { key: KEY.into() }];
     let request = Request { consistency: Consistency::Linearizable, operations, ..Request::default() };
     let mut bytes = Vec::new();
@@ -58,7 +58,7 @@ fn ask(reader: &mut Connection) {
 }
 
 /// What came; nothing when the connection was closed or stays silent.
-fn answer(reader: &mut Connection) -> Option<Outcome> {
+fn answer(reader: &mut RawConnection) -> Option<Outcome> {
     let frame = reader.receive().ok()?;
     (frame.kind == FrameKind::Reply).then(|| wire::view_reply(&frame.head).expect("a reply").to_owned_reply().outcome)
 }

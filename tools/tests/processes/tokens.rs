@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 use ringraft_net::tls::{Dialing, Session, Token};
 use ringraft_net::wire::{Hello, PROTOCOL_VERSION_BEFORE, Role};
 use ringraft_tools::credentials;
-use ringraft_tools::probe::{Connection, client_hello};
 
 use crate::attacks;
 use crate::client::Session as Client;
 use crate::harness::{binary, eventually, folder, text};
+use crate::raw::{RawConnection, client_hello};
 use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -92,7 +92,7 @@ fn a_token_is_its_user_in_every_protocol() {
     let cluster = u128::from_str_radix(&secured.cluster.file().cluster_id, 16).expect("an id").to_be_bytes();
     let protocol = PROTOCOL_VERSION_BEFORE;
     let hello = Hello { cluster, protocol, role: Role::Peer, node: 2, to_node: 1, to_shard: 0, ..client_hello() };
-    let mut connection = Connection::connect(&secured.cluster.address(1)).expect("a user may connect");
+    let mut connection = RawConnection::connect(&secured.cluster.address(1)).expect("a user may connect");
     let refused = connection.greet(&hello).expect_err("it is no node").to_string();
     assert!(refused.contains("needs a certificate of its own"), "{refused}");
 }

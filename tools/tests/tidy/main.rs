@@ -3,6 +3,7 @@
 //! Invariant: an exception that is no longer needed fails, so that the lists below only shrink.
 //! What it does not do: judge prose, formatting (rustfmt does) or anything that clippy sees.
 
+mod client;
 mod imports;
 mod links;
 mod names;
@@ -148,6 +149,11 @@ fn rkyv_only_on_the_wire() {
 #[test]
 fn one_door_to_archives() {
     check(|files| rules::one_door_to_archives(files, ARCHIVE_DOOR));
+}
+
+#[test]
+fn one_client_protocol() {
+    check(client::one_client_protocol);
 }
 
 #[test]

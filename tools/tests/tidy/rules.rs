@@ -168,8 +168,15 @@ pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
 
 /// tokio is named only in adapters, in their tests and in the binaries' crates.
 pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
-    let folders =
-        ["engine/gateway/", "bench/", "tools/", "net/client/examples/", "net/client/tests/", "net/client/src/tokio/"];
+    let folders = [
+        "engine/gateway/",
+        "bench/",
+        "tools/",
+        "net/client/examples/",
+        "net/client/tests/",
+        "net/client/src/tokio/",
+        "net/client/src/blocking/client.rs",
+    ];
     crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&folders))
 }
 
@@ -227,7 +234,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
     ];
     let is_doer = |file: &SourceFile| {
         ["glommio.rs", "tokio.rs", "tls.rs"].iter().any(|name| file.is_named(name))
-            || file.is_under(&["wal/src/glommio/", "net/src/tls/"])
+            || file.is_under(&["wal/src/glommio/", "net/src/tls/", "net/client/src/tokio/"])
     };
     let impure = ["Instant", "SystemTime", "RandomState", "Mutex", "RwLock", "Condvar", "mpsc"];
     let mut broken = Vec::new();

@@ -1,8 +1,6 @@
-//! The client's calls on single keys: put, get, delete, compare and set.
+//! Calls on single keys: put, get, delete, and compare-and-set.
 //!
-//! Invariant: each is one request of one operation, its answer typed; one of another shape is an error, never a value.
-//!
-//! It sends nothing itself: `tokio.rs` does.
+//! Invariant: each call is one request with one operation. An answer of the wrong type is an error, never a value.
 
 use super::{Answer, Client, ClientError};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};

@@ -1,8 +1,6 @@
-//! The client's calls on many keys and on versions: range, prefix, get with version, compare version and set or delete.
+//! Calls on ranges of keys and on versions. `pages.rs` merges the keys of several groups.
 //!
-//! Invariant: as in `operations.rs`, an answer of another shape is an error, never a value.
-//!
-//! It sends nothing itself: `tokio.rs` does; in which order keys of several groups come, `pages.rs` decides.
+//! Invariant: an answer of the wrong type is an error, never a value.
 
 use super::operations::unexpected;
 use super::{Answer, Client, ClientError};
@@ -58,11 +56,11 @@ impl Client {
         let time_left = self.time_left();
         let mut merge = Merge::new(query, self.known_info().await?.groups);
         loop {
-            let questions = merge.questions();
-            if questions.is_empty() {
+            let requests = merge.requests();
+            if requests.is_empty() {
                 return Ok(merge.into_page());
             }
-            for some in questions.chunks(ASKED_MAX) {
+            for some in requests.chunks(ASKED_MAX) {
                 let mut answers = Vec::with_capacity(some.len());
                 for (group, operation) in some {
                     let left = Some(time_left());

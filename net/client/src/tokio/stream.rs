@@ -23,19 +23,19 @@ use ringraft_net::{
 
 /// A connection to a node.
 #[derive(Debug)]
-pub enum Stream {
+pub(super) enum NodeStream {
     /// What is said can be read on its way.
     Plain(TcpStream),
     /// It cannot.
     Secured(Box<TlsStream<TcpStream>>),
 }
 
-impl Stream {
+impl NodeStream {
     /// Connects to the first of the addresses that answers.
     ///
     /// # Errors
     /// What the system says, or that the other side is not of the cluster.
-    pub async fn connect(address: impl ToSocketAddrs, tls: &Tls) -> io::Result<Self> {
+    pub(super) async fn connect(address: impl ToSocketAddrs, tls: &Tls) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         socket::configure(&stream.as_fd(), &Options::default())?;
         Ok(match tls.connector() {
@@ -49,7 +49,7 @@ impl Stream {
     }
 
     /// Connects to a shard as the client's core knows it.
-    pub(crate) async fn to(address: &Address, tls: &Tls) -> io::Result<Self> {
+    pub(super) async fn to(address: &Address, tls: &Tls) -> io::Result<Self> {
         match address {
             Address::Socket(address) => Self::connect(address, tls).await,
             Address::Name(name) => Self::connect(&**name, tls).await,
@@ -57,7 +57,7 @@ impl Stream {
     }
 }
 
-impl AsyncRead for Stream {
+impl AsyncRead for NodeStream {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_read(context, buffer),
@@ -66,7 +66,7 @@ impl AsyncRead for Stream {
     }
 }
 
-impl AsyncWrite for Stream {
+impl AsyncWrite for NodeStream {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_write(context, bytes),

@@ -11,8 +11,8 @@ use ringraft_net::{
     redis::strings,
     slots,
     wire::{
-        self, Consistency, NodeInfo, Operation, OperationResult, Outcome, Position, Reply, Request, Topology, WatchEnd,
-        WatchEventRef, WatchRequest,
+        self, AdminReply, AdminRequest, Consistency, NodeInfo, Operation, OperationResult, Outcome, Position, Reply,
+        Request, Topology, WatchEnd, WatchEventRef, WatchRequest,
     },
 };
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -148,6 +148,16 @@ impl Cluster {
             WatchEventRef::Ended { group, end: WatchEnd::NotHere, index: 0, message: "another node has it" }
         };
         event.append_frame(out, correlation);
+    }
+
+    fn administrate(&mut self, node: u64, request: &AdminRequest) -> AdminReply {
+        let AdminRequest::Transfer { group, to } = *request else { panic!("the fake knows only transfers") };
+        let leader = &mut self.leaders[group as usize];
+        if *leader != node {
+            return AdminReply::NotLeader { group, leader: Some(*leader) };
+        }
+        *leader = to;
+        AdminReply::Transferred { group, leader: to, term: 8 }
     }
 
     fn request(&mut self, node: u64, shard: u16, request: &Request) -> (Option<Reply>, bool) {
@@ -356,6 +366,14 @@ impl Accepting {
                 FrameKind::Status if cluster.confused => {
                     let outcome = Outcome::Done(vec![OperationResult::Value(None)]);
                     (Some(Reply { position: Position::default(), outcome, term: 0 }), false)
+                }
+                FrameKind::Admin => {
+                    let verdict = cluster.script.pop_front().unwrap_or(Verdict::Apply);
+                    if verdict == Verdict::Apply {
+                        let request = wire::view_admin_request(parsed.head).expect("the client writes admin calls");
+                        cluster.administrate(node, &request).append_frame(out, correlation);
+                    }
+                    (None, verdict == Verdict::Break)
                 }
                 FrameKind::Watch => {
                     let request = wire::view_watch_request(parsed.head).expect("the client writes watches");

@@ -14,12 +14,12 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_access::rfc3339;
+use ringraft_client::blocking::ShardConnection;
 use ringraft_client::tokio::Client;
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupGroup, BackupHead, BackupReader};
 use ringraft_engine::state_machine::{KeyRecord, RESERVED};
 use ringraft_net::slots;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Consistency, Operation, Topology};
-use ringraft_tools::probe::Connection;
 use ringraft_tools::{admin, output};
 use serde_json::json;
 
@@ -209,9 +209,9 @@ async fn copy_group(
 }
 
 fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> Result<()> {
-    let connect = || -> Result<Connection> {
-        let (mut connection, _) = Connection::open(address)?;
-        connection.set_patience(SILENCE)?;
+    let connect = || -> Result<ShardConnection> {
+        let (mut connection, _) = admin::connect(address)?;
+        connection.set_timeout(SILENCE)?;
         Ok(connection)
     };
     let (mut connection, deadline) = (connect()?, Instant::now() + LAG_PATIENCE);

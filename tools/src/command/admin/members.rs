@@ -12,7 +12,6 @@ use comfy_table::{Table, presets};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::wire::AdminRequest;
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
-use ringraft_tools::probe::Connection;
 use serde_json::{Value, json};
 
 use super::change::{WaitArgs, refused, shard_addresses};
@@ -194,7 +193,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
 
 /// Nodes of which a shard does not answer.
 fn down(topology: &Topology) -> Vec<u64> {
-    let answers = |node: &NodeRecord| node.addresses.iter().all(|address| Connection::open(address).is_ok());
+    let answers = |node: &NodeRecord| node.addresses.iter().all(|address| admin::connect(address).is_ok());
     thread::scope(|scope| {
         let asked: Vec<_> =
             topology.nodes().iter().map(|node| (node.id.0, scope.spawn(move || answers(node)))).collect();

@@ -10,7 +10,6 @@ use clap::Args;
 use ringraft_net::wire::AdminRequest;
 use ringraft_raft::NodeId;
 use ringraft_tools::admin::{self, Changed, TopologyPoller};
-use ringraft_tools::probe::Connection;
 use ringraft_tools::status;
 use serde_json::json;
 
@@ -90,7 +89,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
 
 /// The node behind an address, with its cluster: `node 3 of cluster 0001...`.
 fn who_answers(address: &str) -> Option<String> {
-    let (_, welcome) = Connection::open(address).ok()?;
+    let (_, welcome) = admin::connect(address).ok()?;
     let cluster: String = welcome.cluster.iter().map(|byte| format!("{byte:02x}")).collect();
     Some(format!("node {} of cluster {cluster}", welcome.node))
 }

@@ -16,9 +16,9 @@ use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunSig
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
 use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes};
+use ringraft_tools::admin::PATIENCE;
 use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
-use ringraft_tools::probe::PATIENCE;
 use ringraft_tools::{admin, output, status};
 
 use super::compare::{self, Compare};

@@ -18,15 +18,15 @@
 //! It does not look again by itself: while nothing goes wrong, nothing is asked.
 
 use super::{
-    Address, ClientError,
-    connection::State,
-    core::{Action, Core},
+    Action, Core,
+    connection::ConnectionState,
+    protocol::{Destination, ProtocolError},
     routing::NO_ENDPOINT,
-    slab::{Kind, List},
+    slab::{RequestKind, SlotList},
 };
+use crate::{Address, ClientError};
 use ringraft_net::{
     frame,
-    handshake::{ANY_CLUSTER, ANY_NODE, ANY_SHARD, Dialer},
     link::{ceiling_us, jittered_us},
     wire::{self, Topology, Welcome},
 };
@@ -42,7 +42,7 @@ impl Core {
     /// Asks some node for the topology, unless one told it within the last `fresh_us`: for a caller that hears of other
     /// nodes in no other way, because it sends no requests.
     pub fn look(&mut self, fresh_us: u64, now_us: u64) {
-        if !self.routing.is_known() || now_us.saturating_sub(self.bootstrap.told_at_us) >= fresh_us {
+        if !self.routing.is_known() || now_us.saturating_sub(self.bootstrap.refreshed_at_us) >= fresh_us {
             self.look_again(now_us);
         }
     }
@@ -58,16 +58,15 @@ impl Core {
             return;
         }
         let address = self.someone();
-        let cluster = self.routing.cluster.or(self.options.cluster).unwrap_or(ANY_CLUSTER);
-        let dialer = Dialer::client(cluster, ANY_NODE, ANY_SHARD);
-        self.bootstrap.connection = self.open(address, NO_ENDPOINT, dialer, now_us);
+        let to = Destination::any_shard(self.routing.cluster.or(self.options.cluster));
+        self.bootstrap.connection = self.open(address, NO_ENDPOINT, to, now_us);
     }
 
     /// Whom to ask next: first those that are connected, then in turn all that are known and all that were given.
     fn someone(&mut self) -> Address {
         let turn = self.bootstrap.next_endpoint;
         self.bootstrap.next_endpoint += 1;
-        let is_ready = |place: &u32| self.connections[*place as usize].state == State::Ready;
+        let is_ready = |place: &u32| self.connections[*place as usize].state == ConnectionState::Ready;
         let endpoints = &self.routing.endpoints;
         if self.bootstrap.attempts.is_multiple_of(2) {
             let ready = || endpoints.iter().filter(|endpoint| endpoint.connections.iter().any(is_ready));
@@ -91,30 +90,20 @@ impl Core {
         self.note_timer(self.bootstrap.retry_at_us);
     }
 
-    /// Reads the answer to `Hello`; how many bytes it was.
-    pub(super) fn greet(&mut self, place: u32, bytes: &[u8], now_us: u64) -> Result<usize, String> {
-        let connection = &self.connections[place as usize];
-        let first = connection.endpoint == NO_ENDPOINT;
-        match connection.dialer.receive(bytes) {
-            Ok(None) => Ok(0),
-            Ok(Some((welcome, consumed))) => {
-                self.welcomed(place, first, &welcome, now_us)?;
-                Ok(consumed)
-            }
-            Err(error) => {
-                let told = error.to_string();
-                if let Some(refusal) = ClientError::lasting(error).filter(|_| first) {
-                    self.fail_unrouted(&refusal);
-                    self.refusal = Some(refusal);
-                }
-                Err(told)
-            }
+    /// Fails the requests that wait for the cluster if `error` shows that no node will accept this client.
+    pub(super) fn note_refusal(&mut self, place: u32, error: &ProtocolError) {
+        if self.connections[place as usize].endpoint == NO_ENDPOINT
+            && let Some(refusal) = error.lasting_refusal()
+        {
+            self.fail_unrouted(&refusal);
+            self.refusal = Some(refusal);
         }
     }
 
-    fn welcomed(&mut self, place: u32, first: bool, welcome: &Welcome, now_us: u64) -> Result<(), String> {
+    pub(super) fn welcomed(&mut self, place: u32, welcome: &Welcome, now_us: u64) -> Result<(), String> {
+        let first = self.connections[place as usize].endpoint == NO_ENDPOINT;
         let newer = self.learn(welcome, place)?;
-        self.bootstrap.told_at_us = now_us;
+        self.bootstrap.refreshed_at_us = now_us;
         if first {
             self.bootstrap.wanted = false;
             if newer {
@@ -128,7 +117,7 @@ impl Core {
         let homeless = self.connections[place as usize].endpoint == NO_ENDPOINT;
         if !homeless || self.keep(place, welcome) {
             let connection = &mut self.connections[place as usize];
-            connection.state = State::Ready;
+            connection.state = ConnectionState::Ready;
             let endpoint = connection.endpoint as usize;
             self.routing.endpoints[endpoint].attempts = 0;
             self.routing.endpoints[endpoint].retry_at_us = 0;
@@ -165,7 +154,7 @@ impl Core {
         let moves = self.routing.follow(topology);
         for place in 0..self.connections.len() as u32 {
             let connection = &mut self.connections[place as usize];
-            if connection.state == State::Free || connection.endpoint == NO_ENDPOINT {
+            if connection.state == ConnectionState::Free || connection.endpoint == NO_ENDPOINT {
                 continue;
             }
             match moves[connection.endpoint as usize] {
@@ -201,7 +190,7 @@ impl Core {
     }
 
     fn fail_statuses_of_strangers(&mut self) {
-        let mut kept = List::new();
+        let mut kept = SlotList::new();
         while let Some(index) = self.statuses.front() {
             self.unlist(index);
             let (node, shard) = self.slab.get(index).asked;
@@ -219,7 +208,7 @@ impl Core {
         while let Some(index) = self.unrouted.front() {
             self.unlist(index);
             let slot = self.slab.get_mut(index);
-            if slot.kind == Kind::Status {
+            if slot.kind == RequestKind::Status {
                 let (node, shard) = slot.asked;
                 if self.routing.find(node, shard).is_none() {
                     self.fail(index, ClientError::no_such_shard(node, shard));

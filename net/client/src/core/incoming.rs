@@ -6,23 +6,21 @@
 //! It sends nothing itself: `dispatch` does.
 
 use super::{
-    Address, ClientError,
-    connection::State,
-    core::{ConnectionId, Core},
+    ConnectionId, Core,
+    connection::ConnectionState,
     dispatch::REDIRECTS_AT_ONCE,
-    slab::{Kind, Place},
+    protocol::{Decoded, NodeMessage},
+    slab::{RequestKind, SlotLocation},
 };
-use ringraft_net::{
-    frame::{self, Frame, FrameKind},
-    wire::{self, ArchivedOutcome, ArchivedReply, Outcome},
-};
+use crate::{Address, ClientError};
+use ringraft_net::wire::{self, ArchivedOutcome, ArchivedReply, Outcome};
 
 impl Core {
     /// Bytes came on a connection.
     pub fn receive(&mut self, connection: ConnectionId, bytes: &[u8], now_us: u64) {
         let Some(place) = self.place_of(connection) else { return };
         let state = &mut self.connections[place as usize];
-        state.heard_us = now_us;
+        state.last_activity_us = now_us;
         let mut buffer = std::mem::take(&mut state.incoming);
         let result = if buffer.filled().is_empty() {
             self.process(place, bytes, now_us).map(|consumed| buffer.extend(&bytes[consumed..]))
@@ -43,50 +41,57 @@ impl Core {
     /// Handles all whole frames; how many bytes they were.
     fn process(&mut self, place: u32, bytes: &[u8], now_us: u64) -> Result<usize, String> {
         let mut consumed = 0;
-        if self.connections[place as usize].state == State::Greeting {
-            consumed = self.greet(place, bytes, now_us)?;
+        loop {
+            let connection = &mut self.connections[place as usize];
+            if !matches!(connection.state, ConnectionState::Greeting | ConnectionState::Ready) {
+                return Ok(consumed);
+            }
+            match connection.protocol.decode(&bytes[consumed..], &self.options.limits) {
+                Ok(Some(decoded)) => {
+                    consumed += decoded.total_bytes;
+                    self.handle(place, decoded, now_us)?;
+                }
+                Ok(None) => return Ok(consumed),
+                Err(error) => {
+                    self.note_refusal(place, &error);
+                    return Err(error.to_string());
+                }
+            }
         }
-        if self.connections[place as usize].state != State::Ready {
-            return Ok(consumed);
-        }
-        let limits = self.options.limits;
-        while let Some(parsed) = frame::parse(&bytes[consumed..], &limits).map_err(|error| error.to_string())? {
-            consumed += parsed.total_bytes;
-            self.handle(place, &parsed, now_us)?;
-        }
-        Ok(consumed)
     }
 
-    fn handle(&mut self, place: u32, parsed: &Frame<'_>, now_us: u64) -> Result<(), String> {
-        match parsed.kind {
-            FrameKind::Reply => {
-                let Some(index) = self.sent_on(place, parsed.correlation) else { return Ok(()) };
-                if self.slab.get(index).kind == Kind::Status {
+    #[inline]
+    fn handle(&mut self, place: u32, decoded: Decoded<'_>, now_us: u64) -> Result<(), String> {
+        match decoded.message {
+            NodeMessage::Welcome(welcome) => self.welcomed(place, &welcome, now_us),
+            NodeMessage::Reply(reply) => {
+                let Some(index) = self.sent_on(place, decoded.correlation) else { return Ok(()) };
+                if self.slab.get(index).kind == RequestKind::Status {
                     return Err(String::from("a status request was answered with a Reply"));
                 }
-                let reply = wire::view_reply(parsed.head).map_err(|error| error.to_string())?;
                 self.reply(index, place, reply, now_us)
             }
-            FrameKind::StatusReply => {
-                let Some(index) = self.sent_on(place, parsed.correlation) else { return Ok(()) };
+            NodeMessage::Status(json) => {
+                let Some(index) = self.sent_on(place, decoded.correlation) else { return Ok(()) };
                 let slot = self.slab.get(index);
-                if slot.kind != Kind::Status {
+                if slot.kind != RequestKind::Status {
                     return Err(String::from("a request was answered with a StatusReply"));
                 }
-                let (tag, abandoned) = (slot.tag, matches!(slot.place, Place::Abandoned { .. }));
-                let json = std::str::from_utf8(parsed.head).map_err(|_| "status is not UTF-8")?.to_owned();
+                let (tag, abandoned) = (slot.tag, matches!(slot.place, SlotLocation::Abandoned { .. }));
                 self.unlist(index);
                 if !abandoned {
-                    self.completions.status(tag, json);
+                    self.completions.status(tag, json.to_owned());
                 }
                 self.release(index);
                 Ok(())
             }
-            FrameKind::Goodbye => {
+            NodeMessage::Goodbye => {
                 self.leave(place);
                 Ok(())
             }
-            other => Err(format!("a {other:?} frame came after the handshake")),
+            NodeMessage::Admin(_) | NodeMessage::Watch(_) | NodeMessage::Unexpected => {
+                Err(format!("a {:?} frame came after the handshake", decoded.kind))
+            }
         }
     }
 
@@ -104,7 +109,9 @@ impl Core {
     fn sent_on(&self, place: u32, correlation: u32) -> Option<u32> {
         let index = self.slab.find(correlation)?;
         match self.slab.get(index).place {
-            Place::Sent { connection } | Place::Abandoned { connection } if connection == place => Some(index),
+            SlotLocation::Sent { connection } | SlotLocation::Abandoned { connection } if connection == place => {
+                Some(index)
+            }
             _ => None,
         }
     }
@@ -112,7 +119,7 @@ impl Core {
     #[inline]
     fn reply(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) -> Result<(), String> {
         self.unlist(index);
-        if matches!(self.slab.get(index).place, Place::Abandoned { .. }) {
+        if matches!(self.slab.get(index).place, SlotLocation::Abandoned { .. }) {
             self.release(index);
             return Ok(());
         }
@@ -126,16 +133,16 @@ impl Core {
         let asked = self.connections[place as usize].endpoint as usize / usize::from(self.routing.shards);
         let state = &mut self.routing.groups[group as usize];
         state.attempts = 0;
-        if state.leader.is_none() && !matches!(kind, Kind::StaleRead | Kind::ReplicaRead) {
+        if state.leader.is_none() && !matches!(kind, RequestKind::StaleRead | RequestKind::ReplicaRead) {
             state.leader = Some(asked);
         }
         if sequence != 0 {
             state.session.finish(generation, sequence);
         }
-        if kind == Kind::OpenSession {
+        if kind == RequestKind::OpenSession {
             self.session_opened(index, group, results, now_us)?;
         } else {
-            self.completions.done(tag, (reply.position.to_native(), reply.term.to_native()), results);
+            self.completions.done(tag, reply.position.to_native(), reply.term.to_native(), results);
             self.release(index);
         }
         if !self.routing.groups[group as usize].is_quiet() {
@@ -178,19 +185,19 @@ impl Core {
         let asked = self.connections[place as usize].endpoint;
         match reply.to_owned_reply().outcome {
             Outcome::Done(_) => {}
-            Outcome::NotLeader { .. } | Outcome::Unavailable { .. } if kind == Kind::ReplicaRead => {
+            Outcome::NotLeader { .. } | Outcome::Unavailable { .. } if kind == RequestKind::ReplicaRead => {
                 // That replica cannot tell how old it is: the leader can.
-                self.slab.get_mut(index).kind = Kind::Read;
+                self.slab.get_mut(index).kind = RequestKind::Read;
                 self.again(index);
             }
             Outcome::NotLeader { .. } | Outcome::Unavailable { .. } | Outcome::OutcomeUnknown
-                if kind == Kind::StaleRead =>
+                if kind == RequestKind::StaleRead =>
             {
                 // That replica has nothing to tell, which says nothing of the leader: another one, and at last the leader.
                 let slot = self.slab.get_mut(index);
                 slot.refusals += 1;
                 if slot.refusals as usize >= self.routing.nodes.len() {
-                    slot.kind = Kind::Read;
+                    slot.kind = RequestKind::Read;
                 }
                 self.again(index);
             }
@@ -215,8 +222,12 @@ impl Core {
                 self.routing.forget_leader(group, asked);
                 self.pause(group, 0, now_us);
             }
-            Outcome::BadRequest { message } if kind == Kind::OpenSession => self.no_session(index, group, &message),
-            Outcome::SessionExpired | Outcome::TooStale | Outcome::OutcomeUnknown if kind == Kind::OpenSession => {
+            Outcome::BadRequest { message } if kind == RequestKind::OpenSession => {
+                self.no_session(index, group, &message)
+            }
+            Outcome::SessionExpired | Outcome::TooStale | Outcome::OutcomeUnknown
+                if kind == RequestKind::OpenSession =>
+            {
                 self.again(index);
                 self.pause(group, 0, now_us);
             }
@@ -225,11 +236,11 @@ impl Core {
             Outcome::BadRequest { message } => self.fail(index, ClientError::BadRequest { message }),
             Outcome::SessionExpired => self.session_expired(index, group, maybe_applied),
             Outcome::TooStale => self.fail(index, ClientError::OutcomeUnknown),
-            Outcome::OutcomeUnknown if kind == Kind::Write && sequence == 0 => {
+            Outcome::OutcomeUnknown if kind == RequestKind::Write && sequence == 0 => {
                 self.fail(index, ClientError::OutcomeUnknown);
             }
             Outcome::OutcomeUnknown => {
-                self.slab.get_mut(index).maybe_applied = kind == Kind::Write;
+                self.slab.get_mut(index).maybe_applied = kind == RequestKind::Write;
                 self.again(index);
                 self.routing.forget_leader(group, asked);
                 self.pause(group, 0, now_us);
@@ -244,7 +255,9 @@ impl Core {
         if slot.disk_full_since_us == 0 {
             slot.disk_full_since_us = now_us.max(1);
         }
-        !slot.maybe_applied && slot.kind == Kind::Write && now_us - slot.disk_full_since_us >= self.times.disk_full_us
+        !slot.maybe_applied
+            && slot.kind == RequestKind::Write
+            && now_us - slot.disk_full_since_us >= self.times.disk_full_us
     }
 
     /// This client may not write here: writes that wait for a session hear so, and those of an earlier one go on.

@@ -1,17 +1,8 @@
-//! Watch: every change of the keys with a prefix, in all groups, across broken connections and changes of leaders.
+//! What a watch reports: every change of the keys with a prefix, across broken connections and leader changes.
 //!
-//! ```text
-//!   group 0 ──▶ Progress: passes over what was told ──▶ one stream of messages
-//!   group 1 ──▶          knows where to go on       ──▶ (the order of a group is kept, that between groups is none)
-//! ```
-//!
-//! Invariants: a change of a group is told once and in the order of its log, whichever replica it comes from; what a
-//! replica has forgotten is told as `Compacted`, never passed over in silence.
-//! A change is behind another of its key exactly when its version is higher.
-//!
-//! It opens no sockets: `tokio` does.
-
-pub mod tokio;
+//! Invariants: each change is reported once, in the order of its group's log, whichever replica it comes from. There is no
+//! order between groups. If a replica has forgotten changes, the watch reports `Compacted`; it never skips them silently.
+//! Of two changes of one key, the later one has the higher version.
 
 use ringraft_net::wire::items::{self, ItemsError, index_of_version};
 use std::collections::BTreeMap;
@@ -23,13 +14,13 @@ pub enum WatchFrom {
     Now,
     /// With this index of every group. 1 is the beginning, which is forgotten in a cluster that has been written to much.
     Index(u64),
-    /// With an index for each group, as [`tokio::Watch::positions`] tells; others from now on.
+    /// Resumes at the [`positions`](crate::tokio::WatchStream::positions) of an earlier watch. Other groups start now.
     Positions(BTreeMap<u32, u64>),
 }
 
 impl WatchFrom {
     /// The index of a group; 0: the next one.
-    fn of_group(&self, group: u32) -> u64 {
+    pub(super) fn of_group(&self, group: u32) -> u64 {
         match self {
             Self::Now => 0,
             Self::Index(index) => (*index).max(1),
@@ -77,19 +68,19 @@ pub enum WatchMessage {
 
 /// How far the watch of one group is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Progress {
+pub(super) struct WatchProgress {
     /// Everything of entries before it is told; 0: the watch begins with the next one, whichever that is.
     next: u64,
     /// Changes of that entry that are told.
-    told: u64,
+    delivered: u64,
     /// Changes of it that will come again.
     again: u64,
     started: bool,
 }
 
-impl Progress {
+impl WatchProgress {
     pub(super) fn new(from: u64) -> Self {
-        Self { next: from, told: 0, again: 0, started: false }
+        Self { next: from, delivered: 0, again: 0, started: false }
     }
 
     /// The first index that is not told.
@@ -99,7 +90,7 @@ impl Progress {
 
     /// Another connection is asked; the index to begin with.
     pub(super) fn ask(&mut self) -> u64 {
-        self.again = self.told;
+        self.again = self.delivered;
         self.next
     }
 
@@ -128,9 +119,9 @@ impl Progress {
                 continue;
             }
             if index > self.next {
-                (self.next, self.told, self.again) = (index, 0, 0);
+                (self.next, self.delivered, self.again) = (index, 0, 0);
             }
-            self.told += 1;
+            self.delivered += 1;
             let (key, value) = (item.key.to_vec(), item.value.map(<[u8]>::to_vec));
             out.push(WatchMessage::Change(Change { group, index, key, value, version: item.version }));
         }
@@ -147,7 +138,7 @@ impl Progress {
 
     fn move_to(&mut self, next: u64) {
         if next > self.next {
-            (self.next, self.told, self.again) = (next, 0, 0);
+            (self.next, self.delivered, self.again) = (next, 0, 0);
         }
     }
 }
@@ -167,7 +158,7 @@ mod tests {
 
     #[test]
     fn starts_are_told_once_and_gaps_always() {
-        let (mut progress, mut out) = (Progress::new(WatchFrom::Now.of_group(3)), Vec::new());
+        let (mut progress, mut out) = (WatchProgress::new(WatchFrom::Now.of_group(3)), Vec::new());
         assert_eq!(progress.ask(), 0);
         progress.changes(3, 8, &[], &mut out).unwrap();
         progress.changes(3, 9, &[], &mut out).unwrap();
@@ -182,7 +173,8 @@ mod tests {
 
     #[test]
     fn who_goes_on_from_where_a_watch_started_misses_nothing_of_its_first_frame() {
-        let (mut progress, mut out, mut bytes) = (Progress::new(WatchFrom::Now.of_group(3)), Vec::new(), Vec::new());
+        let (mut progress, mut out, mut bytes) =
+            (WatchProgress::new(WatchFrom::Now.of_group(3)), Vec::new(), Vec::new());
         for index in [8, 9] {
             push(&mut bytes, &ItemRef { key: b"k", value: None, version: version_at(index, 0) });
         }
@@ -199,7 +191,7 @@ mod tests {
             entries in prop::collection::vec(0..5_u32, 1..20), from in 1..6_u64, cuts in prop::collection::vec((1..7_usize, any::<bool>()), 1..200)
         ) {
             let log: Vec<u64> = (1..).zip(&entries).flat_map(|(index, count)| (0..*count).map(move |at| version_at(index, at))).collect();
-            let (mut progress, mut out) = (Progress::new(from), Vec::new());
+            let (mut progress, mut out) = (WatchProgress::new(from), Vec::new());
             let mut cuts = cuts.iter().copied().chain(std::iter::repeat((100, false)));
             let place_of = |index: u64| log.iter().position(|version| index_of_version(*version) >= index).unwrap_or(log.len());
             let mut at = place_of(progress.ask());
@@ -215,8 +207,8 @@ mod tests {
                 progress.changes(0, if ends_inside { last } else { last + 1 }, &bytes, &mut out).unwrap();
                 at = if breaks { place_of(progress.ask()) } else { end };
             }
-            let told: Vec<u64> = out.iter().filter_map(change).collect();
-            prop_assert_eq!(told, log[place_of(from)..].to_vec());
+            let delivered: Vec<u64> = out.iter().filter_map(change).collect();
+            prop_assert_eq!(delivered, log[place_of(from)..].to_vec());
         }
     }
 }

@@ -10,15 +10,16 @@
 //!
 //! It decides nothing.
 
-use super::{Address, slab::List};
-use ringraft_net::{
-    buffer::{ReceiveBuffer, SendBuffer},
-    handshake::Dialer,
+use super::{
+    protocol::{ClientProtocol, Destination},
+    slab::SlotList,
 };
+use crate::Address;
+use ringraft_net::buffer::{ReceiveBuffer, SendBuffer};
 
 /// How far a connection is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum ConnectionState {
     Free,
     Connecting,
     Greeting,
@@ -27,48 +28,48 @@ pub(super) enum State {
 
 /// One connection.
 #[derive(Debug)]
-pub(super) struct Connection {
-    pub(super) state: State,
+pub(super) struct PooledConnection {
+    pub(super) state: ConnectionState,
     pub(super) generation: u16,
     pub(super) address: Address,
     pub(super) endpoint: u32,
-    pub(super) dialer: Dialer,
+    pub(super) protocol: ClientProtocol,
     pub(super) incoming: ReceiveBuffer,
     pub(super) outgoing: SendBuffer,
-    pub(super) sent: List,
+    pub(super) sent: SlotList,
     /// When it was asked for, or when bytes last came.
-    pub(super) heard_us: u64,
+    pub(super) last_activity_us: u64,
     /// On the list of connections with bytes to write.
     pub(super) writable: bool,
 }
 
-impl Connection {
-    pub(super) fn new(address: Address, endpoint: u32, dialer: Dialer, now_us: u64) -> Self {
+impl PooledConnection {
+    pub(super) fn new(address: Address, endpoint: u32, to: Destination, now_us: u64) -> Self {
         Self {
-            state: State::Connecting,
+            state: ConnectionState::Connecting,
             generation: 0,
             address,
             endpoint,
-            dialer,
+            protocol: ClientProtocol::new(to),
             incoming: ReceiveBuffer::new(),
             outgoing: SendBuffer::new(),
-            sent: List::new(),
-            heard_us: now_us,
+            sent: SlotList::new(),
+            last_activity_us: now_us,
             writable: false,
         }
     }
 
     /// Uses a free place again.
-    pub(super) fn reuse(&mut self, address: Address, endpoint: u32, dialer: Dialer, now_us: u64) {
-        self.state = State::Connecting;
+    pub(super) fn reuse(&mut self, address: Address, endpoint: u32, to: Destination, now_us: u64) {
+        self.state = ConnectionState::Connecting;
         self.generation = self.generation.wrapping_add(1);
         self.address = address;
         self.endpoint = endpoint;
-        self.dialer = dialer;
+        self.protocol = ClientProtocol::new(to);
         self.incoming.clear();
         self.outgoing.reset();
-        self.sent = List::new();
-        self.heard_us = now_us;
+        self.sent = SlotList::new();
+        self.last_activity_us = now_us;
         self.writable = false;
     }
 }

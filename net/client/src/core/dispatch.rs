@@ -7,18 +7,18 @@
 //! It does not look at answers.
 
 use super::{
-    Address, ClientError,
-    connection::{Connection, State},
-    core::{Action, ConnectionId, Core},
+    Action, ConnectionId, Core,
+    connection::{ConnectionState, PooledConnection},
+    protocol::Destination,
     routing::NO_ENDPOINT,
     session::{self, Numbers},
-    slab::{Kind, List, Place},
+    slab::{RequestKind, SlotList, SlotLocation},
 };
+use crate::{Address, ClientError};
 use std::io;
 
 use ringraft_net::{
     frame,
-    handshake::{ANY_CLUSTER, Dialer},
     link::{ceiling_us, jittered_us},
     wire::{self, Consistency, OperationRef, RequestRef},
 };
@@ -52,23 +52,23 @@ impl Core {
     #[inline]
     pub(super) fn first_try(&mut self, index: u32, known: bool, now_us: u64) {
         if !known {
-            self.slab.get_mut(index).place = Place::Unrouted;
+            self.slab.get_mut(index).place = SlotLocation::Unrouted;
             self.slab.push_back(&mut self.unrouted, index);
             self.bootstrap(now_us);
             return;
         }
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group);
-        let numbered = kind != Kind::Write || slot.sequence != 0 || !self.options.sessions;
+        let numbered = kind != RequestKind::Write || slot.sequence != 0 || !self.options.sessions;
         let free = match kind {
-            Kind::Status => true,
-            Kind::StaleRead | Kind::ReplicaRead => true,
-            Kind::Read => self.is_first(group, |state| state.reads, now_us),
-            Kind::Write | Kind::OpenSession => self.is_first(group, |state| state.writes, now_us),
+            RequestKind::Status => true,
+            RequestKind::StaleRead | RequestKind::ReplicaRead => true,
+            RequestKind::Read => self.is_first(group, |state| state.reads, now_us),
+            RequestKind::Write | RequestKind::OpenSession => self.is_first(group, |state| state.writes, now_us),
         };
         if !(free && numbered && self.send(index, now_us)) {
             self.wait(index, false);
-            if kind == Kind::Status {
+            if kind == RequestKind::Status {
                 self.pump_statuses(now_us);
             } else {
                 self.pump(group, now_us);
@@ -77,7 +77,7 @@ impl Core {
     }
 
     #[inline]
-    fn is_first(&self, group: u32, list: impl Fn(&super::routing::Group) -> List, now_us: u64) -> bool {
+    fn is_first(&self, group: u32, list: impl Fn(&super::routing::GroupRoute) -> SlotList, now_us: u64) -> bool {
         let state = &self.routing.groups[group as usize];
         now_us >= state.paused_until_us && list(state).is_empty()
     }
@@ -85,14 +85,14 @@ impl Core {
     /// Puts a request that is on no list on the one where it waits.
     pub(super) fn wait(&mut self, index: u32, front: bool) {
         let slot = self.slab.get_mut(index);
-        slot.place = Place::Waiting;
+        slot.place = SlotLocation::Waiting;
         let (kind, group) = (slot.kind, slot.group as usize);
         let list = match kind {
-            Kind::Status => &mut self.statuses,
-            Kind::Read => &mut self.routing.groups[group].reads,
-            Kind::StaleRead | Kind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
-            Kind::Write => &mut self.routing.groups[group].writes,
-            Kind::OpenSession => &mut self.routing.groups[group].opening,
+            RequestKind::Status => &mut self.statuses,
+            RequestKind::Read => &mut self.routing.groups[group].reads,
+            RequestKind::StaleRead | RequestKind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
+            RequestKind::Write => &mut self.routing.groups[group].writes,
+            RequestKind::OpenSession => &mut self.routing.groups[group].opening,
         };
         if front { self.slab.push_front(list, index) } else { self.slab.push_back(list, index) }
     }
@@ -103,17 +103,17 @@ impl Core {
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group as usize);
         let list = match slot.place {
-            Place::Free => return,
-            Place::Unrouted => &mut self.unrouted,
-            Place::Sent { connection } | Place::Abandoned { connection } => {
+            SlotLocation::Free => return,
+            SlotLocation::Unrouted => &mut self.unrouted,
+            SlotLocation::Sent { connection } | SlotLocation::Abandoned { connection } => {
                 &mut self.connections[connection as usize].sent
             }
-            Place::Waiting => match kind {
-                Kind::Status => &mut self.statuses,
-                Kind::Read => &mut self.routing.groups[group].reads,
-                Kind::StaleRead | Kind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
-                Kind::Write => &mut self.routing.groups[group].writes,
-                Kind::OpenSession => &mut self.routing.groups[group].opening,
+            SlotLocation::Waiting => match kind {
+                RequestKind::Status => &mut self.statuses,
+                RequestKind::Read => &mut self.routing.groups[group].reads,
+                RequestKind::StaleRead | RequestKind::ReplicaRead => &mut self.routing.groups[group].replica_reads,
+                RequestKind::Write => &mut self.routing.groups[group].writes,
+                RequestKind::OpenSession => &mut self.routing.groups[group].opening,
             },
         };
         self.slab.remove(list, index);
@@ -196,7 +196,7 @@ impl Core {
         let slot = self.slab.get_mut(index);
         frame::set_correlation(&mut slot.frame, correlation);
         let connection = &mut self.connections[place as usize];
-        slot.place = Place::Sent { connection: place };
+        slot.place = SlotLocation::Sent { connection: place };
         slot.sent_us = now_us;
         slot.stream_offset = connection.outgoing.end_total();
         connection.outgoing.tail().extend_from_slice(&slot.frame);
@@ -221,11 +221,11 @@ impl Core {
     fn choose(&mut self, index: u32, now_us: u64) -> Option<u32> {
         let slot = self.slab.get(index);
         let endpoint = match slot.kind {
-            Kind::Status => {
+            RequestKind::Status => {
                 let (node, shard) = slot.asked;
                 self.routing.find(node, shard)?
             }
-            Kind::StaleRead | Kind::ReplicaRead => {
+            RequestKind::StaleRead | RequestKind::ReplicaRead => {
                 self.stale_turn += 1;
                 let shard = self.routing.groups[slot.group as usize].shard;
                 // Whoever could not answer is not asked again.
@@ -238,7 +238,7 @@ impl Core {
                 }
                 self.routing.target(self.slab.get(index).group)
             }
-            Kind::Read | Kind::Write | Kind::OpenSession => self.routing.target(slot.group),
+            RequestKind::Read | RequestKind::Write | RequestKind::OpenSession => self.routing.target(slot.group),
         };
         self.ready_connection(endpoint, now_us)
     }
@@ -257,7 +257,7 @@ impl Core {
                 state.turn = 0;
             }
             let place = state.connections[state.turn];
-            if self.connections[place as usize].state == State::Ready {
+            if self.connections[place as usize].state == ConnectionState::Ready {
                 return Some(place);
             }
         }
@@ -275,24 +275,23 @@ impl Core {
             self.note_timer(at);
             return;
         }
-        let cluster = self.routing.cluster.unwrap_or(ANY_CLUSTER);
-        let dialer = Dialer::client(cluster, state.node, state.shard);
+        let to = Destination::shard(self.routing.cluster, state.node, state.shard);
         let missing = self.options.connections - state.connections.len();
         for _ in 0..missing {
-            let Some(place) = self.open(address.clone(), endpoint, dialer.clone(), now_us) else { return };
+            let Some(place) = self.open(address.clone(), endpoint, to, now_us) else { return };
             self.routing.endpoints[endpoint as usize].connections.push(place);
         }
     }
 
-    pub(super) fn open(&mut self, address: Address, endpoint: u32, dialer: Dialer, now_us: u64) -> Option<u32> {
+    pub(super) fn open(&mut self, address: Address, endpoint: u32, to: Destination, now_us: u64) -> Option<u32> {
         let place = match self.free_connections.pop() {
             Some(place) => {
-                self.connections[place as usize].reuse(address.clone(), endpoint, dialer, now_us);
+                self.connections[place as usize].reuse(address.clone(), endpoint, to, now_us);
                 place
             }
             None if self.connections.len() >= CONNECTIONS_MAX => return None,
             None => {
-                self.connections.push(Connection::new(address.clone(), endpoint, dialer, now_us));
+                self.connections.push(PooledConnection::new(address.clone(), endpoint, to, now_us));
                 (self.connections.len() - 1) as u32
             }
         };
@@ -327,15 +326,15 @@ impl Core {
             wire::set_session(&mut slot.frame, numbers.client, numbers.sequence, numbers.acknowledged);
             return Prepared::Yes;
         }
-        if session.state == session::State::Closed {
+        if session.state == session::SessionState::Closed {
             self.open_session(group, now_us);
         }
         Prepared::Blocked
     }
 
     fn open_session(&mut self, group: u32, now_us: u64) {
-        let Some(index) = self.slab.take(0, Kind::OpenSession, u64::MAX) else { return };
-        self.routing.groups[group as usize].session.state = session::State::Opening;
+        let Some(index) = self.slab.take(0, RequestKind::OpenSession, u64::MAX) else { return };
+        self.routing.groups[group as usize].session.state = session::SessionState::Opening;
         let operations = [OperationRef::OpenSession { group }];
         let request = RequestRef {
             client: 0,
@@ -398,7 +397,7 @@ impl Core {
         let endpoint = self.routing.endpoint_of(place, self.routing.groups[group as usize].shard);
         let state = &self.routing.endpoints[endpoint as usize];
         let reachable = state.attempts == 0
-            || state.connections.iter().any(|&place| self.connections[place as usize].state == State::Ready);
+            || state.connections.iter().any(|&place| self.connections[place as usize].state == ConnectionState::Ready);
         endpoint != asked && reachable
     }
 
@@ -416,13 +415,12 @@ impl Core {
     pub fn connected(&mut self, connection: ConnectionId, now_us: u64) {
         let Some(place) = self.place_of(connection) else { return };
         let state = &mut self.connections[place as usize];
-        if state.state != State::Connecting {
+        if state.state != ConnectionState::Connecting {
             return;
         }
-        state.state = State::Greeting;
-        state.heard_us = now_us;
-        let dialer = state.dialer.clone();
-        dialer.start(state.outgoing.tail());
+        state.state = ConnectionState::Greeting;
+        state.last_activity_us = now_us;
+        state.protocol.greet(state.outgoing.tail());
         self.mark_writable(place);
         self.note_timer(now_us + self.times.connect_us);
     }
@@ -450,7 +448,7 @@ impl Core {
     }
 
     fn lose(&mut self, place: u32, now_us: u64) {
-        let was_ready = self.connections[place as usize].state == State::Ready;
+        let was_ready = self.connections[place as usize].state == ConnectionState::Ready;
         let endpoint = self.connections[place as usize].endpoint;
         self.free(place);
         if self.bootstrap.connection == Some(place) {
@@ -465,12 +463,12 @@ impl Core {
 
     /// A connection is no more: what was sent on it and not answered is recovered.
     pub(super) fn free(&mut self, place: u32) {
-        self.statistics.breaks += u64::from(self.connections[place as usize].state == State::Ready);
+        self.statistics.breaks += u64::from(self.connections[place as usize].state == ConnectionState::Ready);
         while let Some(index) = self.connections[place as usize].sent.back() {
             self.unlist(index);
             self.recover(index, place);
         }
-        self.connections[place as usize].state = State::Free;
+        self.connections[place as usize].state = ConnectionState::Free;
         self.free_connections.push(place);
     }
 
@@ -478,10 +476,10 @@ impl Core {
     fn recover(&mut self, index: u32, place: u32) {
         let sent_total = self.connections[place as usize].outgoing.sent_total();
         let slot = self.slab.get_mut(index);
-        if matches!(slot.place, Place::Abandoned { .. }) {
+        if matches!(slot.place, SlotLocation::Abandoned { .. }) {
             return self.release(index);
         }
-        if slot.kind == Kind::Write && sent_total > slot.stream_offset {
+        if slot.kind == RequestKind::Write && sent_total > slot.stream_offset {
             slot.maybe_applied = true;
             if slot.sequence == 0 {
                 return self.fail(index, ClientError::OutcomeUnknown);
@@ -505,7 +503,7 @@ impl Core {
             self.look_again(now_us);
         }
         let others = &self.routing.endpoints[endpoint as usize].connections;
-        if !others.iter().any(|&other| self.connections[other as usize].state == State::Ready) {
+        if !others.iter().any(|&other| self.connections[other as usize].state == ConnectionState::Ready) {
             for group in 0..self.routing.groups.len() as u32 {
                 if self.routing.target(group) == endpoint {
                     self.routing.forget_leader(group, endpoint);

@@ -1,26 +1,55 @@
-//! Core: the client without I/O and clock. What it is asked, what it holds; the steps are in the neighbour files.
+//! The client's core. It makes all decisions and has no I/O and no clock.
 //!
-//! The duty of a driver, after every call that may have changed something:
-//! 1. [`Core::poll_action`] until `None`: open and close sockets, report [`Core::connected`] and [`Core::disconnected`];
-//! 2. [`Core::next_writable`] until `None`: send [`Core::outgoing`], report what was sent by `SendBuffer::sent`; what a
-//!    socket does not take is sent when it is writable again;
-//! 3. [`Core::next_completion`] until `None`;
-//! 4. bytes received go to [`Core::receive`]; at [`Core::next_deadline_us`] at the latest, [`Core::tick`].
+//! | part | decides |
+//! |---|---|
+//! | `protocol` | how a node is greeted and what its frames mean; every connection uses it |
+//! | [`Core`] | where requests and status requests go, in which session, and when they are repeated |
+//! | [`Conversation`] | which answer belongs to a call to one chosen shard |
+//! | [`LeaderSearch`] | which node gets an admin call |
+//! | [`Watcher`] | which replica a watch asks, and where it resumes |
 //!
-//! Time is microseconds since any fixed moment and never goes back.
+//! A driver resolves names and owns the sockets. After every call that may have changed a [`Core`], it must:
+//! 1. call [`Core::poll_action`] until `None`, open and close sockets, and report [`Core::connected`] and
+//!    [`Core::disconnected`];
+//! 2. call [`Core::next_writable`] until `None`, send [`Core::outgoing`], and report progress with `SendBuffer::sent`.
+//!    It sends the rest when the socket is writable again;
+//! 3. call [`Core::next_completion`] until `None`;
+//! 4. pass received bytes to [`Core::receive`], and call [`Core::tick`] no later than [`Core::next_deadline_us`].
 //!
-//! Invariants: in steady state a request allocates nothing: its frame is written into its slot's buffer, copied once into
-//! the connection's, and its answer into the completions' buffer.
+//! Time is in microseconds since any fixed moment, and never goes back.
 //!
-//! It resolves no names and opens no sockets.
+//! Invariant: in steady state a request allocates nothing. Its frame is written into its slot's buffer and copied once into
+//! the connection's buffer. Its answer is copied into the completion queue.
 
-use super::{
-    Address, ClientError, IN_FLIGHT_MAX, Options, OptionsError,
-    completion::{Completion, Completions},
-    connection::{Connection, State},
+mod admin;
+mod completion;
+mod connection;
+mod conversation;
+mod dispatch;
+mod incoming;
+mod info;
+mod protocol;
+mod routing;
+mod session;
+mod slab;
+mod timers;
+mod watcher;
+mod welcome;
+
+pub use self::admin::{LeaderSearch, NoCandidate};
+pub use self::completion::{Completion, Results};
+pub use self::conversation::{Conversation, Polled};
+pub use self::info::ClusterInfo;
+pub use self::protocol::{Destination, ProtocolError};
+pub use self::watcher::{WatchAction, WatchLinkId, Watcher};
+
+use self::{
+    completion::CompletionQueue,
+    connection::{ConnectionState, PooledConnection},
     routing::Routing,
-    slab::{Kind, List, Place, Slab},
+    slab::{RequestKind, Slab, SlotList, SlotLocation},
 };
+use crate::{Address, ClientError, IN_FLIGHT_MAX, Options, OptionsError};
 use rand::{SeedableRng, rngs::SmallRng};
 use ringraft_net::{
     buffer::SendBuffer,
@@ -31,7 +60,7 @@ use std::{collections::VecDeque, time::Duration};
 
 /// Names a connection between the core and its driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ConnectionId(pub(super) u32);
+pub struct ConnectionId(u32);
 
 impl ConnectionId {
     /// A small number, unique among the connections that are open: for tables of the driver.
@@ -102,50 +131,50 @@ pub struct CoreStatistics {
 
 /// Durations of the options, as numbers.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Times {
-    pub(super) request_us: u64,
-    pub(super) connect_us: u64,
-    pub(super) stall_us: u64,
-    pub(super) disk_full_us: u64,
-    pub(super) backoff_min_us: u64,
-    pub(super) backoff_max_us: u64,
+struct Times {
+    request_us: u64,
+    connect_us: u64,
+    stall_us: u64,
+    disk_full_us: u64,
+    backoff_min_us: u64,
+    backoff_max_us: u64,
 }
 
 /// The connection that looks for the cluster, or whether its nodes have changed.
 #[derive(Debug, Default)]
-pub(super) struct Bootstrap {
-    pub(super) connection: Option<u32>,
-    pub(super) next_endpoint: usize,
-    pub(super) attempts: u32,
-    pub(super) retry_at_us: u64,
-    pub(super) wanted: bool,
+struct Bootstrap {
+    connection: Option<u32>,
+    next_endpoint: usize,
+    attempts: u32,
+    retry_at_us: u64,
+    wanted: bool,
     /// When a node last showed a topology that makes sense.
-    pub(super) told_at_us: u64,
+    refreshed_at_us: u64,
 }
 
 /// The client. See the head of this file for the duty of its driver.
 #[derive(Debug)]
 pub struct Core {
-    pub(super) options: Options,
-    pub(super) times: Times,
-    pub(super) routing: Routing,
-    pub(super) slab: Slab,
+    options: Options,
+    times: Times,
+    routing: Routing,
+    slab: Slab,
     /// Submissions in the slab; the rest are the client's own.
-    pub(super) submitted: usize,
-    pub(super) unrouted: List,
-    pub(super) statuses: List,
-    pub(super) connections: Vec<Connection>,
-    pub(super) free_connections: Vec<u32>,
-    pub(super) actions: VecDeque<Action>,
-    pub(super) writable: VecDeque<ConnectionId>,
-    pub(super) completions: Completions,
-    pub(super) bootstrap: Bootstrap,
-    pub(super) stale_turn: usize,
-    pub(super) random: SmallRng,
-    pub(super) timer_us: u64,
-    pub(super) problem: Option<String>,
-    pub(super) refusal: Option<ClientError>,
-    pub(super) statistics: CoreStatistics,
+    submitted: usize,
+    unrouted: SlotList,
+    statuses: SlotList,
+    connections: Vec<PooledConnection>,
+    free_connections: Vec<u32>,
+    actions: VecDeque<Action>,
+    writable: VecDeque<ConnectionId>,
+    completions: CompletionQueue,
+    bootstrap: Bootstrap,
+    stale_turn: usize,
+    random: SmallRng,
+    timer_us: u64,
+    problem: Option<String>,
+    refusal: Option<ClientError>,
+    statistics: CoreStatistics,
 }
 
 /// Slots of the slab: submissions, and one opening of a session per group.
@@ -159,7 +188,6 @@ impl Core {
     /// [`OptionsError`].
     pub fn new(options: Options) -> Result<Self, OptionsError> {
         options.validate()?;
-        let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         Ok(Self {
             times: Times {
                 request_us: micros(options.request_timeout),
@@ -172,13 +200,13 @@ impl Core {
             routing: Routing::default(),
             slab: Slab::new(SLAB_CAPACITY),
             submitted: 0,
-            unrouted: List::new(),
-            statuses: List::new(),
+            unrouted: SlotList::new(),
+            statuses: SlotList::new(),
             connections: Vec::new(),
             free_connections: Vec::new(),
             actions: VecDeque::new(),
             writable: VecDeque::new(),
-            completions: Completions::default(),
+            completions: CompletionQueue::default(),
             bootstrap: Bootstrap::default(),
             stale_turn: 0,
             random: SmallRng::seed_from_u64(options.seed),
@@ -279,10 +307,10 @@ impl Core {
         let group = if known { wire::group_of_operations(operations.iter().copied(), self.groups())? } else { 0 };
         let deadline_us = submission.deadline_us.unwrap_or(now_us.saturating_add(self.times.request_us));
         let index = self.take_slot(submission.tag, kind, deadline_us)?;
-        let numbers = if known && kind == Kind::Write { self.numbers_at_once(group, now_us) } else { None };
+        let numbers = if known && kind == RequestKind::Write { self.numbers_at_once(group, now_us) } else { None };
         let (client, sequence, acknowledged) = numbers.map_or((0, 0, 0), |n| (n.client, n.sequence, n.acknowledged));
         let consistency = submission.consistency;
-        let bounded = kind == Kind::ReplicaRead && consistency == Consistency::Stale;
+        let bounded = kind == RequestKind::ReplicaRead && consistency == Consistency::Stale;
         let number = if bounded { u64::from(submission.max_staleness_ms) } else { sequence };
         let request = RequestRef { client, sequence: number, acknowledged, consistency, operations };
         let slot = self.slab.get_mut(index);
@@ -313,7 +341,7 @@ impl Core {
             return Err(ClientError::no_such_shard(node, shard));
         }
         let deadline_us = now_us.saturating_add(self.times.request_us);
-        let index = self.take_slot(tag, Kind::Status, deadline_us)?;
+        let index = self.take_slot(tag, RequestKind::Status, deadline_us)?;
         let slot = self.slab.get_mut(index);
         slot.asked = (node, shard);
         let bytes = wire::append_status(&mut slot.frame, 0);
@@ -323,7 +351,7 @@ impl Core {
         Ok(())
     }
 
-    fn classify(&self, submission: &Submission<'_>) -> Result<Kind, ClientError> {
+    fn classify(&self, submission: &Submission<'_>) -> Result<RequestKind, ClientError> {
         let operations = submission.operations;
         let Options { limits, in_flight_max, pending_bytes_max, .. } = &self.options;
         if operations.is_empty() || operations.len() > limits.operations_max {
@@ -339,17 +367,17 @@ impl Core {
             return Err(ClientError::Overloaded { what: "bytes in flight" });
         }
         match (class, submission.consistency) {
-            (RequestClass::Read, Consistency::Linearizable | Consistency::Lease) => Ok(Kind::Read),
-            (RequestClass::Read, Consistency::Stale) if submission.max_staleness_ms == 0 => Ok(Kind::StaleRead),
-            (RequestClass::Read, Consistency::Stale | Consistency::Follower) => Ok(Kind::ReplicaRead),
-            (RequestClass::Write, _) => Ok(Kind::Write),
+            (RequestClass::Read, Consistency::Linearizable | Consistency::Lease) => Ok(RequestKind::Read),
+            (RequestClass::Read, Consistency::Stale) if submission.max_staleness_ms == 0 => Ok(RequestKind::StaleRead),
+            (RequestClass::Read, Consistency::Stale | Consistency::Follower) => Ok(RequestKind::ReplicaRead),
+            (RequestClass::Write, _) => Ok(RequestKind::Write),
             (RequestClass::OpenSession, _) => {
                 Err(ClientError::BadRequest { message: String::from("the client opens sessions itself") })
             }
         }
     }
 
-    fn take_slot(&mut self, tag: u64, kind: Kind, deadline_us: u64) -> Result<u32, ClientError> {
+    fn take_slot(&mut self, tag: u64, kind: RequestKind, deadline_us: u64) -> Result<u32, ClientError> {
         if self.submitted >= self.options.in_flight_max {
             return Err(ClientError::Overloaded { what: "requests in flight" });
         }
@@ -371,25 +399,25 @@ impl Core {
 
     /// A slot that is on no list is free again.
     #[inline]
-    pub(super) fn release(&mut self, index: u32) {
-        self.submitted -= usize::from(self.slab.get(index).kind != Kind::OpenSession);
+    fn release(&mut self, index: u32) {
+        self.submitted -= usize::from(self.slab.get(index).kind != RequestKind::OpenSession);
         self.slab.release(index);
     }
 
     /// The request ends without a result. It must be on no list; unless it is `Abandoned`, its slot is free after.
-    pub(super) fn fail(&mut self, index: u32, error: ClientError) {
+    fn fail(&mut self, index: u32, error: ClientError) {
         let slot = self.slab.get(index);
         let (tag, kind, group) = (slot.tag, slot.kind, slot.group);
         let (generation, sequence) = (slot.session_generation, slot.sequence);
         if sequence != 0 {
             self.routing.groups[group as usize].session.finish(generation, sequence);
         }
-        if kind == Kind::OpenSession {
-            self.routing.groups[group as usize].session.state = super::session::State::Closed;
+        if kind == RequestKind::OpenSession {
+            self.routing.groups[group as usize].session.state = session::SessionState::Closed;
         } else {
             self.completions.failed(tag, error);
         }
-        if !matches!(self.slab.get(index).place, Place::Abandoned { .. }) {
+        if !matches!(self.slab.get(index).place, SlotLocation::Abandoned { .. }) {
             self.release(index);
         }
     }
@@ -429,19 +457,24 @@ impl Core {
     }
 
     #[inline]
-    pub(super) fn note_timer(&mut self, at_us: u64) {
+    fn note_timer(&mut self, at_us: u64) {
         self.timer_us = self.timer_us.min(at_us);
     }
 
     /// The place of a connection that still exists under this id.
     #[inline]
-    pub(super) fn place_of(&self, id: ConnectionId) -> Option<u32> {
+    fn place_of(&self, id: ConnectionId) -> Option<u32> {
         let connection = self.connections.get(id.place())?;
-        let current = u32::from(connection.generation) == id.0 >> 16 && connection.state != State::Free;
+        let current = u32::from(connection.generation) == id.0 >> 16 && connection.state != ConnectionState::Free;
         current.then_some(id.0 & 0xffff)
     }
 
-    pub(super) fn id_of(&self, place: u32) -> ConnectionId {
+    fn id_of(&self, place: u32) -> ConnectionId {
         ConnectionId(u32::from(self.connections[place as usize].generation) << 16 | place)
     }
+}
+
+/// Converts a duration to the unit of the core.
+pub(crate) fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }

@@ -15,7 +15,7 @@ const KEPT_BUFFER_BYTES_MAX: usize = 16 << 10;
 
 /// What a request is to the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum RequestKind {
     /// Only gets.
     Read,
     /// Only gets, any replica, however old; becomes a `Read` when as many as there are nodes could not answer.
@@ -32,7 +32,7 @@ pub(super) enum Kind {
 
 /// Where a request is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum SlotLocation {
     Free,
     /// The cluster is not known yet.
     Unrouted,
@@ -67,8 +67,8 @@ pub(super) struct Slot {
     /// The shard asked, for `Status`.
     pub(super) asked: (u64, u16),
     pub(super) generation: u16,
-    pub(super) kind: Kind,
-    pub(super) place: Place,
+    pub(super) kind: RequestKind,
+    pub(super) place: SlotLocation,
     /// An earlier try was sent and never answered for sure.
     pub(super) maybe_applied: bool,
     /// Replicas that could not answer it.
@@ -81,12 +81,12 @@ pub(super) struct Slot {
 
 /// Requests in an order.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct List {
+pub(super) struct SlotList {
     head: u32,
     tail: u32,
 }
 
-impl List {
+impl SlotList {
     pub(super) const fn new() -> Self {
         Self { head: NONE, tail: NONE }
     }
@@ -134,7 +134,7 @@ impl Slab {
 
     /// A slot for a new request, with an empty frame.
     #[inline]
-    pub(super) fn take(&mut self, tag: u64, kind: Kind, deadline_us: u64) -> Option<u32> {
+    pub(super) fn take(&mut self, tag: u64, kind: RequestKind, deadline_us: u64) -> Option<u32> {
         let index = match self.free.pop() {
             Some(index) => index,
             None if self.slots.len() < self.capacity => {
@@ -161,7 +161,7 @@ impl Slab {
         let slot = &mut self.slots[index as usize];
         debug_assert!(slot.previous == NONE && slot.next == NONE, "released while on a list");
         self.pending_bytes -= slot.frame.len();
-        slot.place = Place::Free;
+        slot.place = SlotLocation::Free;
         slot.frame.clear();
         if slot.frame.capacity() > KEPT_BUFFER_BYTES_MAX {
             slot.frame = Vec::new();
@@ -199,11 +199,11 @@ impl Slab {
     pub(super) fn find(&self, correlation: u32) -> Option<u32> {
         let index = correlation & 0xffff;
         let slot = self.slots.get(index as usize)?;
-        (u32::from(slot.generation) == correlation >> 16 && slot.place != Place::Free).then_some(index)
+        (u32::from(slot.generation) == correlation >> 16 && slot.place != SlotLocation::Free).then_some(index)
     }
 
     #[inline]
-    pub(super) fn push_back(&mut self, list: &mut List, index: u32) {
+    pub(super) fn push_back(&mut self, list: &mut SlotList, index: u32) {
         let old_tail = std::mem::replace(&mut list.tail, index);
         let slot = &mut self.slots[index as usize];
         slot.previous = old_tail;
@@ -214,7 +214,7 @@ impl Slab {
         }
     }
 
-    pub(super) fn push_front(&mut self, list: &mut List, index: u32) {
+    pub(super) fn push_front(&mut self, list: &mut SlotList, index: u32) {
         let old_head = std::mem::replace(&mut list.head, index);
         let slot = &mut self.slots[index as usize];
         slot.previous = NONE;
@@ -226,7 +226,7 @@ impl Slab {
     }
 
     #[inline]
-    pub(super) fn remove(&mut self, list: &mut List, index: u32) {
+    pub(super) fn remove(&mut self, list: &mut SlotList, index: u32) {
         let slot = &mut self.slots[index as usize];
         let (previous, next) = (slot.previous, slot.next);
         slot.previous = NONE;
@@ -255,8 +255,8 @@ impl Slot {
             group: 0,
             asked: (0, 0),
             generation: 0,
-            kind: Kind::Read,
-            place: Place::Free,
+            kind: RequestKind::Read,
+            place: SlotLocation::Free,
             maybe_applied: false,
             refusals: 0,
             disk_full_since_us: 0,
@@ -273,9 +273,9 @@ mod tests {
     #[test]
     fn lists_keep_their_order_and_numbers_go_stale() {
         let mut slab = Slab::new(4);
-        let mut list = List::new();
-        let taken: Vec<u32> = (0..4).map(|tag| slab.take(tag, Kind::Read, 0).unwrap()).collect();
-        assert!(slab.take(9, Kind::Read, 0).is_none());
+        let mut list = SlotList::new();
+        let taken: Vec<u32> = (0..4).map(|tag| slab.take(tag, RequestKind::Read, 0).unwrap()).collect();
+        assert!(slab.take(9, RequestKind::Read, 0).is_none());
         for &index in &taken[1..] {
             slab.push_back(&mut list, index);
         }
@@ -287,7 +287,7 @@ mod tests {
             order.push(index);
         }
         assert_eq!(order, [taken[0], taken[1], taken[3]]);
-        slab.get_mut(taken[0]).place = Place::Waiting;
+        slab.get_mut(taken[0]).place = SlotLocation::Waiting;
         let first = slab.next_correlation(taken[0]);
         assert_eq!(slab.find(first), Some(taken[0]));
         let second = slab.next_correlation(taken[0]);

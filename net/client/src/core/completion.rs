@@ -6,7 +6,7 @@
 //!
 //! It decides nothing.
 
-use super::ClientError;
+use crate::ClientError;
 use ringraft_net::wire::{ArchivedOperationResult, OperationResult, OperationResultRef, Position};
 use std::collections::VecDeque;
 
@@ -48,7 +48,7 @@ impl Results<'_> {
 
 /// A result whose bytes stand in the buffer.
 #[derive(Debug)]
-enum Stored {
+enum StoredResult {
     Put { replaced: bool },
     Value(Option<(usize, usize)>),
     Deleted { existed: bool },
@@ -63,24 +63,24 @@ enum Stored {
 }
 
 #[derive(Debug)]
-struct Entry {
+struct QueuedCompletion {
     tag: u64,
     position: Position,
     term: u64,
-    result: Result<Stored, ClientError>,
+    result: Result<StoredResult, ClientError>,
 }
 
 /// Completions nobody has taken yet.
 #[derive(Debug, Default)]
-pub(super) struct Completions {
-    entries: VecDeque<Entry>,
+pub(super) struct CompletionQueue {
+    entries: VecDeque<QueuedCompletion>,
     bytes: Vec<u8>,
 }
 
 /// A buffer larger than this is given back when it is empty.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
-impl Completions {
+impl CompletionQueue {
     fn store(&mut self, bytes: Option<&[u8]>) -> Option<(usize, usize)> {
         bytes.map(|bytes| {
             self.bytes.extend_from_slice(bytes);
@@ -89,38 +89,40 @@ impl Completions {
     }
 
     #[inline]
-    pub(super) fn done(&mut self, tag: u64, (position, term): (Position, u64), results: &[ArchivedOperationResult]) {
+    pub(super) fn done(&mut self, tag: u64, position: Position, term: u64, results: &[ArchivedOperationResult]) {
         let stored = match results {
             [result] => match result.as_result_ref() {
-                OperationResultRef::Put { replaced } => Stored::Put { replaced },
-                OperationResultRef::Value(value) => Stored::Value(self.store(value)),
-                OperationResultRef::Deleted { existed } => Stored::Deleted { existed },
+                OperationResultRef::Put { replaced } => StoredResult::Put { replaced },
+                OperationResultRef::Value(value) => StoredResult::Value(self.store(value)),
+                OperationResultRef::Deleted { existed } => StoredResult::Deleted { existed },
                 OperationResultRef::Compared { swapped, current } => {
-                    Stored::Compared { swapped, current: self.store(current) }
+                    StoredResult::Compared { swapped, current: self.store(current) }
                 }
-                OperationResultRef::Session { client } => Stored::Session { client },
-                OperationResultRef::NotApplied => Stored::NotApplied,
+                OperationResultRef::Session { client } => StoredResult::Session { client },
+                OperationResultRef::NotApplied => StoredResult::NotApplied,
                 OperationResultRef::ComparedVersion { swapped, version } => {
-                    Stored::ComparedVersion { swapped, version }
+                    StoredResult::ComparedVersion { swapped, version }
                 }
-                OperationResultRef::Items { items, more } => Stored::Items { items: self.store(Some(items)), more },
-                OperationResultRef::Reply(reply) => Stored::Reply(self.store(Some(reply))),
+                OperationResultRef::Items { items, more } => {
+                    StoredResult::Items { items: self.store(Some(items)), more }
+                }
+                OperationResultRef::Reply(reply) => StoredResult::Reply(self.store(Some(reply))),
             },
-            results => Stored::Many(results.iter().map(|result| result.as_result_ref().into()).collect()),
+            results => StoredResult::Many(results.iter().map(|result| result.as_result_ref().into()).collect()),
         };
-        self.entries.push_back(Entry { tag, position, term, result: Ok(stored) });
+        self.entries.push_back(QueuedCompletion { tag, position, term, result: Ok(stored) });
     }
 
     pub(super) fn status(&mut self, tag: u64, json: String) {
-        self.ended(tag, Ok(Stored::Status(json)));
+        self.ended(tag, Ok(StoredResult::Status(json)));
     }
 
     pub(super) fn failed(&mut self, tag: u64, error: ClientError) {
         self.ended(tag, Err(error));
     }
 
-    fn ended(&mut self, tag: u64, result: Result<Stored, ClientError>) {
-        self.entries.push_back(Entry { tag, position: Position::default(), term: 0, result });
+    fn ended(&mut self, tag: u64, result: Result<StoredResult, ClientError>) {
+        self.entries.push_back(QueuedCompletion { tag, position: Position::default(), term: 0, result });
     }
 
     pub(super) fn len(&self) -> usize {
@@ -138,23 +140,23 @@ impl Completions {
         };
         let bytes = |range: Option<(usize, usize)>| range.map(|(start, end)| &self.bytes[start..end]);
         let result = entry.result.map(|stored| match stored {
-            Stored::Put { replaced } => Results::One(OperationResultRef::Put { replaced }),
-            Stored::Value(range) => Results::One(OperationResultRef::Value(bytes(range))),
-            Stored::Deleted { existed } => Results::One(OperationResultRef::Deleted { existed }),
-            Stored::Compared { swapped, current } => {
+            StoredResult::Put { replaced } => Results::One(OperationResultRef::Put { replaced }),
+            StoredResult::Value(range) => Results::One(OperationResultRef::Value(bytes(range))),
+            StoredResult::Deleted { existed } => Results::One(OperationResultRef::Deleted { existed }),
+            StoredResult::Compared { swapped, current } => {
                 Results::One(OperationResultRef::Compared { swapped, current: bytes(current) })
             }
-            Stored::Session { client } => Results::One(OperationResultRef::Session { client }),
-            Stored::NotApplied => Results::One(OperationResultRef::NotApplied),
-            Stored::ComparedVersion { swapped, version } => {
+            StoredResult::Session { client } => Results::One(OperationResultRef::Session { client }),
+            StoredResult::NotApplied => Results::One(OperationResultRef::NotApplied),
+            StoredResult::ComparedVersion { swapped, version } => {
                 Results::One(OperationResultRef::ComparedVersion { swapped, version })
             }
-            Stored::Items { items, more } => {
+            StoredResult::Items { items, more } => {
                 Results::One(OperationResultRef::Items { items: bytes(items).unwrap_or_default(), more })
             }
-            Stored::Reply(range) => Results::One(OperationResultRef::Reply(bytes(range).unwrap_or_default())),
-            Stored::Many(results) => Results::Many(results),
-            Stored::Status(json) => Results::Status(json),
+            StoredResult::Reply(range) => Results::One(OperationResultRef::Reply(bytes(range).unwrap_or_default())),
+            StoredResult::Many(results) => Results::Many(results),
+            StoredResult::Status(json) => Results::Status(json),
         });
         Some(Completion { tag: entry.tag, position: entry.position, term: entry.term, result })
     }

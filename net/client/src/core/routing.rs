@@ -6,10 +6,10 @@
 //! It holds no connections' state, only their places in the table.
 
 use super::{
-    Address,
-    session::Session,
-    slab::{List, NONE},
+    session::ClientSession,
+    slab::{NONE, SlotList},
 };
+use crate::Address;
 use ringraft_net::{limits::NODES_MAX, slots, wire::Topology};
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ pub(super) struct Endpoint {
 
 /// One group.
 #[derive(Debug)]
-pub(super) struct Group {
+pub(super) struct GroupRoute {
     pub(super) shard: u16,
     /// Place of the node that leads, as far as known.
     pub(super) leader: Option<usize>,
@@ -40,16 +40,16 @@ pub(super) struct Group {
     pub(super) attempts: u32,
     /// Nothing is sent before.
     pub(super) paused_until_us: u64,
-    pub(super) session: Session,
+    pub(super) session: ClientSession,
     /// The request that opens the session, while it waits.
-    pub(super) opening: List,
-    pub(super) reads: List,
+    pub(super) opening: SlotList,
+    pub(super) reads: SlotList,
     /// Reads that any replica may answer: they do not wait for the leader.
-    pub(super) replica_reads: List,
-    pub(super) writes: List,
+    pub(super) replica_reads: SlotList,
+    pub(super) writes: SlotList,
 }
 
-impl Group {
+impl GroupRoute {
     /// Nothing of it waits.
     #[inline]
     pub(super) fn is_quiet(&self) -> bool {
@@ -66,7 +66,7 @@ pub(super) struct Routing {
     pub(super) shards: u16,
     pub(super) nodes: Vec<u64>,
     pub(super) endpoints: Vec<Endpoint>,
-    pub(super) groups: Vec<Group>,
+    pub(super) groups: Vec<GroupRoute>,
 }
 
 impl Routing {
@@ -89,7 +89,7 @@ impl Routing {
             .map(|group| {
                 let told = leaders.get(group as usize).copied().flatten();
                 let leader = told.and_then(|node| self.place_of(node));
-                Group::new(slots::shard_of_group(group, *shards), leader, group as usize % nodes.len())
+                GroupRoute::new(slots::shard_of_group(group, *shards), leader, group as usize % nodes.len())
             })
             .collect();
         true
@@ -205,7 +205,7 @@ impl Endpoint {
     }
 }
 
-impl Group {
+impl GroupRoute {
     fn new(shard: u16, leader: Option<usize>, guess: usize) -> Self {
         Self {
             shard,
@@ -213,11 +213,11 @@ impl Group {
             guess: leader.unwrap_or(guess),
             attempts: 0,
             paused_until_us: 0,
-            session: Session::new(),
-            opening: List::new(),
-            reads: List::new(),
-            replica_reads: List::new(),
-            writes: List::new(),
+            session: ClientSession::new(),
+            opening: SlotList::new(),
+            reads: SlotList::new(),
+            replica_reads: SlotList::new(),
+            writes: SlotList::new(),
         }
     }
 }

@@ -9,11 +9,11 @@
 //! It has no clock.
 
 use super::{
-    ClientError,
-    connection::State,
-    core::Core,
-    slab::{Kind, Place},
+    Core,
+    connection::ConnectionState,
+    slab::{RequestKind, SlotLocation},
 };
+use crate::ClientError;
 
 /// Ticks do their work at most this often.
 const TICK_US_MIN: u64 = 1_000;
@@ -36,12 +36,16 @@ impl Core {
         for place in 0..self.connections.len() as u32 {
             let connection = &self.connections[place as usize];
             let (due_us, problem) = match connection.state {
-                State::Free => continue,
-                State::Connecting => (connection.heard_us + self.times.connect_us, "it did not connect in time"),
-                State::Greeting => (connection.heard_us + self.times.connect_us, "it did not answer Hello in time"),
-                State::Ready => {
+                ConnectionState::Free => continue,
+                ConnectionState::Connecting => {
+                    (connection.last_activity_us + self.times.connect_us, "it did not connect in time")
+                }
+                ConnectionState::Greeting => {
+                    (connection.last_activity_us + self.times.connect_us, "it did not answer Hello in time")
+                }
+                ConnectionState::Ready => {
                     let Some(oldest) = connection.sent.front() else { continue };
-                    let since_us = connection.heard_us.max(self.slab.get(oldest).sent_us);
+                    let since_us = connection.last_activity_us.max(self.slab.get(oldest).sent_us);
                     (since_us + self.times.stall_us, "it owed an answer for too long")
                 }
             };
@@ -57,7 +61,7 @@ impl Core {
         for index in 0..self.slab.len() as u32 {
             let slot = self.slab.get(index);
             let place = slot.place;
-            if matches!(place, Place::Free | Place::Abandoned { .. }) {
+            if matches!(place, SlotLocation::Free | SlotLocation::Abandoned { .. }) {
                 continue;
             }
             if now_us < slot.deadline_us {
@@ -65,12 +69,12 @@ impl Core {
                 self.note_timer(deadline_us);
                 continue;
             }
-            let sent = matches!(place, Place::Sent { .. });
-            let outcome_unknown = slot.kind == Kind::Write && (slot.maybe_applied || sent);
+            let sent = matches!(place, SlotLocation::Sent { .. });
+            let outcome_unknown = slot.kind == RequestKind::Write && (slot.maybe_applied || sent);
             let has_no_room = slot.disk_full_since_us > 0 && !outcome_unknown;
-            if let Place::Sent { connection } = place {
+            if let SlotLocation::Sent { connection } = place {
                 // Its slot stays taken until its answer comes or its connection goes: no other request gets its answer.
-                self.slab.get_mut(index).place = Place::Abandoned { connection };
+                self.slab.get_mut(index).place = SlotLocation::Abandoned { connection };
             } else {
                 self.unlist(index);
             }

@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 
 /// How far a session is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum SessionState {
     /// There is none; the next write opens one.
     Closed,
     /// Its opening is under way.
@@ -39,8 +39,8 @@ pub(super) struct Numbers {
 
 /// The current session of a group.
 #[derive(Debug)]
-pub(super) struct Session {
-    pub(super) state: State,
+pub(super) struct ClientSession {
+    pub(super) state: SessionState,
     /// Counts the sessions of this group.
     pub(super) generation: u32,
     base: u64,
@@ -48,14 +48,14 @@ pub(super) struct Session {
     answered: VecDeque<bool>,
 }
 
-impl Session {
+impl ClientSession {
     pub(super) fn new() -> Self {
-        Self { state: State::Closed, generation: 0, base: 1, answered: VecDeque::new() }
+        Self { state: SessionState::Closed, generation: 0, base: 1, answered: VecDeque::new() }
     }
 
     /// The group gave a session.
     pub(super) fn opened(&mut self, client: u64) {
-        self.state = State::Open { client };
+        self.state = SessionState::Open { client };
         self.generation = self.generation.wrapping_add(1);
         self.base = 1;
         self.answered.clear();
@@ -64,7 +64,7 @@ impl Session {
     /// Numbers for a new write; `None`: not open, or the window is full.
     #[inline]
     pub(super) fn assign(&mut self, window_max: usize) -> Option<Numbers> {
-        let State::Open { client } = self.state else { return None };
+        let SessionState::Open { client } = self.state else { return None };
         if self.answered.len() >= window_max {
             return None;
         }
@@ -75,7 +75,7 @@ impl Session {
 
     /// Whether a sequence given by session `generation` is of the session that is open now.
     pub(super) fn is_current(&self, generation: u32) -> bool {
-        matches!(self.state, State::Open { .. }) && generation == self.generation
+        matches!(self.state, SessionState::Open { .. }) && generation == self.generation
     }
 
     /// A write has been answered, or will never be sent again.
@@ -95,8 +95,8 @@ impl Session {
 
     /// The group does not know session `generation` any more.
     pub(super) fn expired(&mut self, generation: u32) {
-        if generation == self.generation && matches!(self.state, State::Open { .. }) {
-            self.state = State::Closed;
+        if generation == self.generation && matches!(self.state, SessionState::Open { .. }) {
+            self.state = SessionState::Closed;
         }
     }
 }
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn acknowledged_is_the_lowest_unanswered() {
-        let mut session = Session::new();
+        let mut session = ClientSession::new();
         assert_eq!(session.assign(4), None);
         session.opened(77);
         let numbers: Vec<_> = (0..4).map(|_| session.assign(4).unwrap()).collect();
@@ -127,11 +127,11 @@ mod tests {
 
     #[test]
     fn a_new_session_starts_over() {
-        let mut session = Session::new();
+        let mut session = ClientSession::new();
         session.opened(1);
         let old = session.assign(4).unwrap();
         session.expired(old.generation);
-        assert_eq!(session.state, State::Closed);
+        assert_eq!(session.state, SessionState::Closed);
         session.opened(2);
         assert!(!session.is_current(old.generation));
         session.expired(old.generation);

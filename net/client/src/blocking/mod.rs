@@ -1,0 +1,11 @@
+//! The adapter for programs without async code.
+//!
+//! [`BlockingClient`] talks to a whole cluster. [`ShardConnection`] talks to one shard and reports exactly what it answers.
+
+mod client;
+mod shard;
+mod stream;
+
+pub use self::client::{BlockingClient, BlockingWatch};
+pub use self::shard::ShardConnection;
+pub use self::stream::BlockingStream;

@@ -1,0 +1,274 @@
+//! Adapter of the client core to tokio: one task owns the core and its sockets, handles send it requests.
+//!
+//! ```text
+//!   Client (any number, any thread) ── bounded channel ──▶ Driver task: Core, sockets, timer
+//!                                   ◀──── oneshot ────────
+//! ```
+//!
+//! Invariants: the driver never blocks and is the only user of core and sockets; a call returns once, at its deadline at
+//! the latest, also when it takes several requests; calls and dials that wait are bounded in number and time; when the last
+//! handle is dropped the driver ends.
+//!
+//! It decides nothing.
+
+mod admin;
+mod commands;
+mod driver;
+mod operations;
+mod ranges;
+mod shard;
+mod stream;
+mod watch;
+
+pub use self::admin::Connector;
+pub use self::ranges::VersionCompared;
+pub use self::shard::ShardConnection;
+pub use self::watch::WatchStream;
+
+use std::{fmt::Debug, io, time::Duration};
+
+use ::tokio::net::{ToSocketAddrs, lookup_host};
+use ::tokio::sync::{mpsc, oneshot};
+use ::tokio::time::{Instant, timeout};
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
+
+use self::driver::Driver;
+use crate::address::unresolved;
+use crate::{ClientError, ClusterInfo, Core, Options, OptionsError};
+
+/// Requests between handles and driver at most.
+const QUEUE_MAX: usize = 1_024;
+/// Bytes read from a socket at once.
+const READ_BYTES: usize = 64 << 10;
+
+/// A result and where it stands in the history of its group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer<T> {
+    /// The result.
+    pub value: T,
+    /// Its place.
+    pub position: Position,
+    /// The term there: of the entry of a write, of the replica that answered a read. 0: not known any more, which only the
+    /// answer to a write that had to be repeated can say.
+    pub term: u64,
+}
+
+/// Why there is no client.
+#[derive(Debug, thiserror::Error)]
+pub enum ConnectError {
+    /// The options contradict themselves.
+    #[error(transparent)]
+    Options(#[from] OptionsError),
+    /// An address cannot be resolved.
+    #[error("cannot resolve {0}")]
+    Resolve(#[from] io::Error),
+    /// The blocking client cannot start its background thread.
+    #[error("cannot start the thread of the client: {0}")]
+    Thread(io::Error),
+    /// Nobody answered in time.
+    #[error("no node of the cluster answered within {within:?}{}", problem.as_ref().map(|problem| format!("; last: {problem}")).unwrap_or_default())]
+    NoAnswer {
+        /// How long it was tried.
+        within: Duration,
+        /// The latest thing that went wrong.
+        problem: Option<String>,
+    },
+    /// The cluster does not want this client.
+    #[error(transparent)]
+    Refused(ClientError),
+}
+
+type CallOutcome = Result<((Position, u64), CallReply), ClientError>;
+
+#[derive(Debug)]
+enum CallReply {
+    Results(Vec<OperationResult>),
+    Status(String),
+}
+
+#[derive(Debug)]
+enum DriverCommand {
+    Request {
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+        reply: oneshot::Sender<CallOutcome>,
+    },
+    Status {
+        node: u64,
+        shard: u16,
+        reply: oneshot::Sender<CallOutcome>,
+    },
+    Ready {
+        reply: oneshot::Sender<Result<(), ClientError>>,
+    },
+    Info {
+        reply: oneshot::Sender<ClusterInfo>,
+    },
+    Look {
+        fresh: Duration,
+    },
+}
+
+/// A client of a cluster. Clones share one driver, its connections and its sessions.
+#[derive(Clone, Debug)]
+pub struct Client {
+    commands: mpsc::Sender<DriverCommand>,
+    request_timeout: Duration,
+    connect_timeout: Duration,
+    tls: Tls,
+}
+
+impl Client {
+    /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has shown the cluster, for
+    /// `request_timeout` at most. `options.endpoints` are tried too.
+    ///
+    /// # Errors
+    /// [`ConnectError`].
+    pub async fn connect<A: ToSocketAddrs + Debug>(hosts: &[A], mut options: Options) -> Result<Self, ConnectError> {
+        for host in hosts {
+            options.endpoints.extend(lookup_host(host).await.map_err(unresolved(host))?);
+        }
+        let within = options.request_timeout;
+        let client = Self::start(options)?;
+        let (reply, answer) = oneshot::channel();
+        client.send(DriverCommand::Ready { reply }).await.map_err(ConnectError::Refused)?;
+        match timeout(within, answer).await {
+            Ok(Ok(Ok(()))) => Ok(client),
+            Ok(Ok(Err(refusal))) => Err(ConnectError::Refused(refusal)),
+            Ok(Err(_)) | Err(_) => {
+                let problem = client.info().await.ok().and_then(|info| info.problem);
+                Err(ConnectError::NoAnswer { within, problem })
+            }
+        }
+    }
+
+    /// Starts the driver on the current runtime and waits for nobody.
+    ///
+    /// # Errors
+    /// [`OptionsError`].
+    pub fn start(options: Options) -> Result<Self, OptionsError> {
+        let (request_timeout, connect_timeout) = (options.request_timeout, options.connect_timeout);
+        let tls = options.tls.clone();
+        let core = Core::new(options)?;
+        let (commands, queue) = mpsc::channel(QUEUE_MAX);
+        ::tokio::spawn(Driver::new(core, connect_timeout, tls.clone(), queue));
+        Ok(Self { commands, request_timeout, connect_timeout, tls })
+    }
+
+    /// Does several operations on keys of one group, all or nothing.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        self.request_within(operations, consistency, None).await
+    }
+
+    /// As [`Client::request`], with a time of its own.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request_within(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        timeout: Option<Duration>,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        self.request_with(operations, consistency, 0, timeout).await
+    }
+
+    /// As [`Client::request_within`], with a bound on the age of a stale read; 0 is none.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request_with(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        let answer = self.begin(operations, consistency, max_staleness_ms, timeout).await?;
+        Self::end(answer).await
+    }
+
+    /// Begins a request, so that several can be under way.
+    async fn begin(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+    ) -> Result<oneshot::Receiver<CallOutcome>, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply }).await?;
+        Ok(answer)
+    }
+
+    /// Waits for the end of a request.
+    async fn end(answer: oneshot::Receiver<CallOutcome>) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        match answer.await.map_err(|_| ClientError::Closed { outcome_unknown: true })?? {
+            ((position, term), CallReply::Results(value)) => Ok(Answer { value, position, term }),
+            (_, CallReply::Status(_)) => {
+                Err(ClientError::BadRequest { message: String::from("answered with a status") })
+            }
+        }
+    }
+
+    /// The state of a shard of a node, JSON text.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn status(&self, node: u64, shard: u16) -> Result<String, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Status { node, shard, reply }).await?;
+        match answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })?? {
+            (_, CallReply::Status(json)) => Ok(json),
+            (_, CallReply::Results(_)) => {
+                Err(ClientError::BadRequest { message: String::from("answered with results") })
+            }
+        }
+    }
+
+    /// What the client knows of its cluster.
+    ///
+    /// # Errors
+    /// [`ClientError::Closed`].
+    pub async fn info(&self) -> Result<ClusterInfo, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Info { reply }).await?;
+        answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })
+    }
+
+    /// How long a call that begins now may still take, whenever that is asked.
+    fn time_left(&self) -> impl Fn() -> Duration + use<> {
+        let until = Instant::now() + self.request_timeout;
+        move || until.saturating_duration_since(Instant::now())
+    }
+
+    /// As [`Client::info`], when the cluster is known.
+    async fn known_info(&self) -> Result<ClusterInfo, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Ready { reply }).await?;
+        let late = |_| ClientError::DeadlineExceeded { outcome_unknown: false };
+        let answer = timeout(self.request_timeout, answer).await.map_err(late)?;
+        answer.map_err(|_| ClientError::Closed { outcome_unknown: false })??;
+        self.info().await
+    }
+
+    /// Makes the client look whether the nodes have changed, unless one told it within the last `fresh`; what it finds,
+    /// [`Client::info`] tells later.
+    async fn look(&self, fresh: Duration) -> Result<(), ClientError> {
+        self.send(DriverCommand::Look { fresh }).await
+    }
+
+    async fn send(&self, command: DriverCommand) -> Result<(), ClientError> {
+        self.commands.send(command).await.map_err(|_| ClientError::Closed { outcome_unknown: false })
+    }
+}

@@ -1,0 +1,155 @@
+//! A connection on which a test can send any greeting and any bytes, and sees every frame.
+//!
+//! It shares only the socket with `ringraft_client`, so that tests of a node do not depend on that client's protocol code.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use ringraft_client::ConnectionError;
+use ringraft_client::blocking::BlockingStream;
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::limits::Limits;
+use ringraft_net::wire::{self, CLIENT_PROTOCOL_VERSION, Hello, Introduction, Reply, Request, Role, Welcome};
+use ringraft_tools::{admin::PATIENCE, credentials};
+
+/// A frame, copied out of the receive buffer.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnedFrame {
+    /// What it is.
+    pub(crate) kind: FrameKind,
+    /// The number of the question.
+    pub(crate) correlation: u32,
+    /// Its archive or text.
+    pub(crate) head: Vec<u8>,
+}
+
+/// An open connection.
+#[derive(Debug)]
+pub(crate) struct RawConnection {
+    stream: BlockingStream,
+    received: ReceiveBuffer,
+    correlation: u32,
+}
+
+/// What a client says that takes any cluster, node and shard.
+#[must_use]
+pub(crate) fn client_hello() -> Hello {
+    Hello {
+        cluster: [0; 16],
+        protocol: CLIENT_PROTOCOL_VERSION,
+        role: Role::Client,
+        node: 0,
+        shard: 0,
+        to_node: 0,
+        to_shard: u16::MAX,
+        config_digest: 0,
+    }
+}
+
+impl RawConnection {
+    /// Connects, without a handshake; to the first of the name's addresses where somebody listens.
+    ///
+    /// # Errors
+    /// When nobody listens there.
+    pub(crate) fn connect(address: &str) -> Result<Self> {
+        let stream = BlockingStream::connect(address, &credentials::tls(address), PATIENCE)?;
+        Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
+    }
+
+    /// Connects as a client.
+    ///
+    /// # Errors
+    /// When nobody listens there or the shard refuses.
+    pub(crate) fn open(address: &str) -> Result<(Self, Welcome)> {
+        let mut connection = Self::connect(address)?;
+        let welcome = connection.greet(&client_hello())?;
+        Ok((connection, welcome))
+    }
+
+    /// Says hello.
+    ///
+    /// # Errors
+    /// When the shard refuses; the error is what it said.
+    pub(crate) fn greet(&mut self, hello: &Hello) -> Result<Welcome> {
+        self.greet_as(hello, None)
+    }
+
+    /// The same for whoever claims to be a node, which introduces itself.
+    ///
+    /// # Errors
+    /// See [`RawConnection::greet`].
+    pub(crate) fn greet_as(&mut self, hello: &Hello, introduction: Option<Introduction>) -> Result<Welcome> {
+        let mut bytes = Vec::new();
+        hello.append_frame(&mut bytes);
+        introduction.into_iter().for_each(|introduction| _ = introduction.append_frame(&mut bytes));
+        self.send(&bytes)?;
+        let answer = self.receive()?;
+        match answer.kind {
+            FrameKind::Welcome => Ok(wire::view_welcome(&answer.head)?),
+            FrameKind::Refused => bail!("refused: {}", wire::view_refused(&answer.head)?.message),
+            other => bail!("answered a hello with {other:?}"),
+        }
+    }
+
+    /// Sends bytes as they are.
+    ///
+    /// # Errors
+    /// When the connection is closed.
+    pub(crate) fn send(&mut self, bytes: &[u8]) -> Result<()> {
+        Ok(self.stream.send(bytes)?)
+    }
+
+    /// Waits for the next frame.
+    ///
+    /// # Errors
+    /// When the connection ends, nothing comes in time, or what comes is no frame.
+    pub(crate) fn receive(&mut self) -> Result<OwnedFrame> {
+        self.receive_or_end()?.context("the connection was closed")
+    }
+
+    /// Waits for the next frame; `None` when the other side closed the connection in order.
+    ///
+    /// # Errors
+    /// When nothing comes in time, the connection breaks, or what comes is no frame.
+    pub(crate) fn receive_or_end(&mut self) -> Result<Option<OwnedFrame>> {
+        loop {
+            if let Some(frame) = frame::parse(self.received.filled(), &Limits::CLIENT)? {
+                let owned = OwnedFrame { kind: frame.kind, correlation: frame.correlation, head: frame.head.to_vec() };
+                let total = frame.total_bytes;
+                self.received.consume(total);
+                return Ok(Some(owned));
+            }
+            match self.stream.receive(&mut self.received) {
+                Err(ConnectionError::Closed) => return Ok(None),
+                received => received?,
+            }
+        }
+    }
+
+    /// Asks and waits for the answer.
+    ///
+    /// # Errors
+    /// When none comes; what became of the request is unknown then.
+    pub(crate) fn request(&mut self, request: &Request) -> Result<Reply> {
+        self.correlation += 1;
+        let mut bytes = Vec::new();
+        request.append_frame(&mut bytes, self.correlation);
+        self.send(&bytes)?;
+        loop {
+            let answer = self.receive()?;
+            if answer.kind == FrameKind::Reply && answer.correlation == self.correlation {
+                return Ok(wire::view_reply(&answer.head)?.to_owned_reply());
+            }
+            ensure!(answer.kind != FrameKind::Refused, "refused: {}", wire::view_refused(&answer.head)?.message);
+        }
+    }
+
+    /// Bounds the wait for each answer from now on.
+    ///
+    /// # Errors
+    /// When the time is 0.
+    pub(crate) fn set_patience(&mut self, patience: Duration) -> Result<()> {
+        Ok(self.stream.set_read_timeout(patience)?)
+    }
+}

@@ -116,6 +116,7 @@ impl FrameKind {
         Self::Token,
     ];
 
+    #[inline]
     fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number).wrapping_sub(1)).copied()
     }
@@ -234,6 +235,7 @@ pub fn bytes_needed(bytes: &[u8], limits: &Limits) -> Result<usize, FrameError> 
 }
 
 /// Garbage should be refused at its first bytes, not when there are enough for a header.
+#[inline]
 fn check_prefix(bytes: &[u8]) -> Result<(), FrameError> {
     if let Some(&[low, high]) = bytes.first_chunk::<2>() {
         let found = u16::from_le_bytes([low, high]);
@@ -352,6 +354,7 @@ impl FrameWriter<'_> {
 }
 
 impl Drop for FrameWriter<'_> {
+    #[inline]
     fn drop(&mut self) {
         if !self.finished {
             self.out.truncate(self.start);

@@ -74,17 +74,17 @@ fn replies(criterion: &mut Criterion) {
     group.bench_function("encode_put_frame", |bencher| {
         bencher.iter(|| {
             out.clear();
-            wire::append_done(&mut out, 9, (black_box(POSITION), 5), OperationResultRef::Put { replaced: true })
+            wire::append_done(&mut out, 9, black_box(POSITION), 5, OperationResultRef::Put { replaced: true })
         });
     });
     group.bench_function("encode_get_128_frame", |bencher| {
         bencher.iter(|| {
             out.clear();
-            wire::append_done(&mut out, 9, (black_box(POSITION), 5), OperationResultRef::Value(Some(&VALUE)))
+            wire::append_done(&mut out, 9, black_box(POSITION), 5, OperationResultRef::Value(Some(&VALUE)))
         });
     });
     out.clear();
-    wire::append_done(&mut out, 9, (POSITION, 5), OperationResultRef::Value(Some(&VALUE)));
+    wire::append_done(&mut out, 9, POSITION, 5, OperationResultRef::Value(Some(&VALUE)));
     group.bench_function("view_get_128", |bencher| {
         bencher.iter(|| wire::view_reply(black_box(&out[frame::HEADER_BYTES..])).unwrap().position.index);
     });

@@ -16,7 +16,7 @@
 
 use crate::{
     buffer::{ReceiveBuffer, SendBuffer},
-    socket::{self, Options, Socket},
+    socket::{self, Socket, SocketOptions},
     tls::{Proven, Session},
 };
 use futures_lite::{AsyncRead, AsyncWrite};
@@ -53,18 +53,18 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Both directions of one connection, for the reading and the writing task of one executor.
 #[derive(Clone, Debug)]
-pub struct Connection(Rc<Ends>);
+pub struct Connection(Rc<SharedConnection>);
 
 #[derive(Debug)]
-struct Ends {
+struct SharedConnection {
     stream: RefCell<TcpStream>,
     /// Set once, before anything else is read or written.
-    tls: RefCell<Option<Tls>>,
+    tls: RefCell<Option<TlsLayer>>,
 }
 
 /// What TLS keeps beside the socket.
 #[derive(Debug)]
-struct Tls {
+struct TlsLayer {
     session: Session,
     /// Sealed bytes that came and were not opened.
     wire: ReceiveBuffer,
@@ -105,7 +105,7 @@ fn somebody_listens(address: SocketAddr) -> bool {
 ///
 /// # Errors
 /// What the system says; the listener can go on.
-pub async fn accept(listener: &TcpListener, options: &Options) -> io::Result<Connection> {
+pub async fn accept(listener: &TcpListener, options: &SocketOptions) -> io::Result<Connection> {
     let stream = listener.accept().await.map_err(io_error)?;
     let connection = Connection::new(stream, options)?;
     // glommio may accept without it; a program that this process starts must not keep the connection open.
@@ -117,7 +117,7 @@ pub async fn accept(listener: &TcpListener, options: &Options) -> io::Result<Con
 ///
 /// # Errors
 /// What the system says, or that the time is over.
-pub async fn connect(address: SocketAddr, timeout: Duration, options: &Options) -> io::Result<Connection> {
+pub async fn connect(address: SocketAddr, timeout: Duration, options: &SocketOptions) -> io::Result<Connection> {
     let stream = TcpStream::connect_timeout(address, timeout).await.map_err(io_error)?;
     Connection::new(stream, options)
 }
@@ -136,9 +136,9 @@ impl Connection {
     ///
     /// # Errors
     /// What the system says.
-    pub fn new(stream: TcpStream, options: &Options) -> io::Result<Self> {
+    pub fn new(stream: TcpStream, options: &SocketOptions) -> io::Result<Self> {
         socket::configure(&stream, options)?;
-        Ok(Self(Rc::new(Ends { stream: RefCell::new(stream), tls: RefCell::new(None) })))
+        Ok(Self(Rc::new(SharedConnection { stream: RefCell::new(stream), tls: RefCell::new(None) })))
     }
 
     /// Goes on in TLS, as `session` begins it. `received`: what came already; then what was said behind the handshake.
@@ -157,7 +157,7 @@ impl Connection {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             if !session.is_greeting() {
-                *self.0.tls.borrow_mut() = Some(Tls { session, wire, unsent, sealed: 0 });
+                *self.0.tls.borrow_mut() = Some(TlsLayer { session, wire, unsent, sealed: 0 });
                 return Ok(());
             }
             if self.read_plain(&mut wire, WIRE_BYTES_MIN).await? == 0 {
@@ -181,7 +181,7 @@ impl Connection {
     /// Opens what came; `Some`: so many bytes, 0 at the end of the stream.
     fn open(&self, buffer: &mut ReceiveBuffer) -> io::Result<Option<usize>> {
         let mut tls = self.0.tls.borrow_mut();
-        let Some(Tls { session, wire, .. }) = &mut *tls else { return Ok(None) };
+        let Some(TlsLayer { session, wire, .. }) = &mut *tls else { return Ok(None) };
         let before = buffer.filled().len();
         let goes_on = session.open(wire, buffer)?;
         let count = buffer.filled().len() - before;
@@ -417,14 +417,14 @@ mod tests {
             let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
             let address = listener.local_addr().unwrap();
             let server = glommio::spawn_local(async move {
-                let connection = accept(&listener, &Options::default()).await.unwrap();
+                let connection = accept(&listener, &SocketOptions::default()).await.unwrap();
                 let mut buffer = ReceiveBuffer::new();
                 while connection.read_some(&mut buffer, 7).await.unwrap() > 0 {}
                 connection.write_all(buffer.filled()).await.unwrap();
                 connection.close();
                 buffer.filled().len()
             });
-            let connection = connect(address, Duration::from_secs(1), &Options::default()).await.unwrap();
+            let connection = connect(address, Duration::from_secs(1), &SocketOptions::default()).await.unwrap();
             assert_eq!(connection.peer_address().unwrap(), address);
             assert_eq!(connection.local_address().unwrap().ip(), address.ip());
             let sent: Vec<u8> = (0..100_000u32).map(|byte| byte as u8).collect();
@@ -447,7 +447,7 @@ mod tests {
             let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
             let address = listener.local_addr().unwrap();
             let server = glommio::spawn_local(async move {
-                let connection = accept(&listener, &Options::default()).await.unwrap();
+                let connection = accept(&listener, &SocketOptions::default()).await.unwrap();
                 let mut buffer = ReceiveBuffer::new();
                 connection.secure(Session::accepting(&acceptor).unwrap(), &mut buffer).await.unwrap();
                 assert!(connection.proven().unwrap().is_node([7; 16], 1));
@@ -456,7 +456,7 @@ mod tests {
                 connection.write_all(b"all").await.unwrap();
                 buffer.filled().to_vec()
             });
-            let connection = connect(address, Duration::from_secs(1), &Options::default()).await.unwrap();
+            let connection = connect(address, Duration::from_secs(1), &SocketOptions::default()).await.unwrap();
             let mut answer = ReceiveBuffer::new();
             connection.secure(Session::dialing(&dialer.into(), Some(2)).unwrap(), &mut answer).await.unwrap();
             let sent: Vec<u8> = (0..3_000_000u32).flat_map(u32::to_le_bytes).collect();
@@ -483,7 +483,7 @@ mod tests {
         let executor = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600)).make();
         executor.unwrap().run(async {
             let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
-            let options = Options::default();
+            let options = SocketOptions::default();
             let connection = connect(listener.local_addr().unwrap(), Duration::from_secs(1), &options).await.unwrap();
             let server = accept(&listener, &options).await.unwrap();
             let mut buffer = ReceiveBuffer::new();
@@ -512,8 +512,8 @@ mod tests {
             let address = first.local_addr().unwrap();
             assert_eq!(listen(address).unwrap_err().kind(), io::ErrorKind::AddrInUse);
             // With connections of before in TIME_WAIT it can be listened on again.
-            let connection = connect(address, Duration::from_secs(1), &Options::default()).await.unwrap();
-            accept(&first, &Options::default()).await.unwrap().close();
+            let connection = connect(address, Duration::from_secs(1), &SocketOptions::default()).await.unwrap();
+            accept(&first, &SocketOptions::default()).await.unwrap().close();
             drop((first, connection));
             listen(address).unwrap();
         });
@@ -526,7 +526,7 @@ mod tests {
             let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
             let address = listener.local_addr().unwrap();
             drop(listener);
-            let error = connect(address, Duration::from_secs(1), &Options::default()).await.unwrap_err();
+            let error = connect(address, Duration::from_secs(1), &SocketOptions::default()).await.unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::ConnectionRefused);
         });
     }

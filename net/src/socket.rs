@@ -30,7 +30,7 @@ pub fn source(address: IpAddr) -> IpAddr {
 
 /// What is set on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Options {
+pub struct SocketOptions {
     /// Send at once.
     pub nodelay: bool,
     /// Idle time before the first keepalive probe; probes follow at the same interval. `None`: no probes.
@@ -45,7 +45,7 @@ pub struct Options {
     pub receive_buffer_bytes: Option<usize>,
 }
 
-impl Default for Options {
+impl Default for SocketOptions {
     fn default() -> Self {
         Self {
             nodelay: true,
@@ -80,7 +80,7 @@ impl Socket for std::net::TcpStream {
 ///
 /// # Errors
 /// What the system says.
-pub fn configure(socket: &impl Socket, options: &Options) -> io::Result<()> {
+pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()> {
     let descriptor = socket.descriptor();
     let socket = SockRef::from(&descriptor);
     socket.set_tcp_nodelay(options.nodelay)?;
@@ -108,8 +108,11 @@ mod tests {
     fn options_are_set() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let stream = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-        let options =
-            Options { send_buffer_bytes: Some(100_000), receive_buffer_bytes: Some(50_000), ..Options::default() };
+        let options = SocketOptions {
+            send_buffer_bytes: Some(100_000),
+            receive_buffer_bytes: Some(50_000),
+            ..SocketOptions::default()
+        };
         configure(&stream, &options).unwrap();
         let socket = SockRef::from(&stream);
         assert!(socket.tcp_nodelay().unwrap());

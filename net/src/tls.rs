@@ -68,17 +68,17 @@ impl Mode {
 /// What a process knows of TLS. Clones share it: certificates that are read again count for all of them, from the next
 /// connection on.
 #[derive(Clone, Debug, Default)]
-pub struct Tls(Arc<Shared>);
+pub struct Tls(Arc<SharedTls>);
 
 #[derive(Debug, Default)]
-struct Shared {
-    state: RwLock<State>,
+struct SharedTls {
+    state: RwLock<TlsState>,
     plain: AtomicU64,
     plain_ever: AtomicU64,
 }
 
 #[derive(Clone, Debug, Default)]
-struct State {
+struct TlsState {
     mode: Mode,
     keys: Option<Keys>,
     /// For own connections.
@@ -86,8 +86,8 @@ struct State {
     takes_tokens: bool,
 }
 
-impl State {
-    fn tell_keys(&self) {
+impl TlsState {
+    fn update_keys(&self) {
         self.keys.iter().for_each(|keys| keys.take_tokens(self.takes_tokens));
     }
 }
@@ -96,8 +96,8 @@ impl Tls {
     /// Of a client: everything it connects to must speak TLS.
     #[must_use]
     pub fn of_client(dialing: impl Into<Dialing>) -> Self {
-        let state = State { mode: Mode::Require, dialing: Some(dialing.into()), ..State::default() };
-        Self(Arc::new(Shared { state: RwLock::new(state), ..Shared::default() }))
+        let state = TlsState { mode: Mode::Require, dialing: Some(dialing.into()), ..TlsState::default() };
+        Self(Arc::new(SharedTls { state: RwLock::new(state), ..SharedTls::default() }))
     }
 
     /// Takes a mode with its certificates; without any it is off.
@@ -105,18 +105,18 @@ impl Tls {
         let mode = if keys.is_some() { mode } else { Mode::Off };
         let dialing = keys.clone().map(Dialing::from);
         let mut state = self.0.state.write().unwrap_or_else(PoisonError::into_inner);
-        *state = State { mode, keys, dialing, takes_tokens: state.takes_tokens };
-        state.tell_keys();
+        *state = TlsState { mode, keys, dialing, takes_tokens: state.takes_tokens };
+        state.update_keys();
     }
 
     /// Whether clients may show a token in the place of a certificate, from the next connection on.
     pub fn take_tokens(&self, takes: bool) {
         let mut state = self.0.state.write().unwrap_or_else(PoisonError::into_inner);
         state.takes_tokens = takes;
-        state.tell_keys();
+        state.update_keys();
     }
 
-    fn state(&self) -> State {
+    fn state(&self) -> TlsState {
         self.0.state.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
@@ -164,7 +164,7 @@ impl Tls {
 
     /// What own connections are made with; `None`: they are plain.
     fn own(&self) -> Option<Dialing> {
-        let State { mode, dialing, .. } = self.state();
+        let TlsState { mode, dialing, .. } = self.state();
         dialing.filter(|_| matches!(mode, Mode::Prefer | Mode::Require))
     }
 

@@ -251,8 +251,8 @@ fn another_protocol_version() {
     assert!(text.contains(&versions) && text.contains("77") && text.contains("same release"), "{text}");
     let refused = frame::parse(&answer, &Limits::HANDSHAKE).unwrap().unwrap();
     assert_eq!(wire::view_refused(refused.head).unwrap().code, RefusalCode::Protocol);
-    let told = Dialer::peer(&identity(1), 2, PROTOCOL_VERSION).receive(&answer).unwrap_err();
-    assert!(told.is_of_version(), "the dialer offers the version before");
+    let reported = Dialer::peer(&identity(1), 2, PROTOCOL_VERSION).receive(&answer).unwrap_err();
+    assert!(reported.is_of_version(), "the dialer offers the version before");
 }
 
 #[test]

@@ -55,7 +55,7 @@ const UNIT_BYTES: usize = 1 << 10;
 
 /// What is on its way to one client.
 #[derive(Debug)]
-pub(crate) struct Connection {
+pub(crate) struct ClientOutbox {
     /// As much as `room`, for reads that have no answer yet.
     turns: Arc<Semaphore>,
     /// What the next read takes of it.
@@ -75,7 +75,7 @@ struct Leaving {
     is_watched: bool,
 }
 
-impl Connection {
+impl ClientOutbox {
     pub(crate) fn new(settings: &Settings) -> Self {
         let room_max = units(settings.answers_bytes_max / CONNECTIONS_FULL);
         let [turns, room] = [(); 2].map(|()| Arc::new(Semaphore::new(room_max as usize)));
@@ -157,21 +157,21 @@ impl Lane {
     }
 
     /// The connection and a place for a gRPC write that can begin at once; `None`: it is something else, or it cannot.
-    fn admit_write(&self, request: &Request) -> Option<(Arc<Connection>, OwnedSemaphorePermit)> {
+    fn admit_write(&self, request: &Request) -> Option<(Arc<ClientOutbox>, OwnedSemaphorePermit)> {
         let is_write = is_grpc(request.headers()) && !may_be_long(request) && !is_stream(request.uri().path());
-        let connection = request.extensions().get::<Arc<Connection>>()?;
+        let connection = request.extensions().get::<Arc<ClientOutbox>>()?;
         if !is_write || connection.room.available_permits() == 0 {
             return None;
         }
         Some((Arc::clone(connection), self.places.clone()?.try_acquire_owned().ok()?))
     }
 
-    fn units_of(&self, connection: &Connection, bytes: usize) -> u32 {
+    fn units_of(&self, connection: &ClientOutbox, bytes: usize) -> u32 {
         units(bytes).min(connection.room_max).min(self.room_max)
     }
 
     /// Room for an answer, if there is any now.
-    fn room_now(&self, connection: &Connection, bytes: usize) -> Option<Room> {
+    fn room_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Room> {
         if bytes <= SHORT_BYTES {
             return Some(None);
         }
@@ -181,7 +181,7 @@ impl Lane {
     }
 
     /// Waits for room.
-    async fn room(&self, connection: &Connection, bytes: usize) -> Room {
+    async fn room(&self, connection: &ClientOutbox, bytes: usize) -> Room {
         let units = self.units_of(connection, bytes);
         let own = Arc::clone(&connection.room).acquire_many_owned(units).await.ok()?;
         Some((own, Arc::clone(&self.room).acquire_many_owned(units).await.ok()?))
@@ -254,7 +254,7 @@ impl<S: Routes> Service<Request> for Bounded<S> {
             let (head, body) = answer.await.into_response().into_parts();
             let body = whole(body).await.and_then(|(bytes, trailers)| {
                 let room = lane.room_now(&connection, bytes.len()).ok_or_else(lost)?;
-                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, (Some(place), room)) }))
+                Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, Some(place), room) }))
             });
             Ok(body.map_or_else(|failure| status::of(failure).into_http(), |body| Response::from_parts(head, body)))
         })
@@ -295,8 +295,8 @@ async fn deliver(
     place: Option<OwnedSemaphorePermit>,
 ) -> Result<Response, Failure> {
     let settings = &lane.settings;
-    let connection = request.extensions().get::<Arc<Connection>>().cloned();
-    let connection = connection.unwrap_or_else(|| Arc::new(Connection::new(settings)));
+    let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
+    let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(settings)));
     let until = Instant::now() + settings.request_timeout;
     let turn =
         if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
@@ -308,8 +308,8 @@ async fn deliver(
     let (mut room, mut covered) = (None, SHORT_BYTES);
     loop {
         let (mut head, body) = ask(routes.clone(), request, turn.clone()).await?.into_parts();
-        let told = head.extensions.remove::<Again>();
-        again = again.or(told);
+        let reported = head.extensions.remove::<Again>();
+        again = again.or(reported);
         let (bytes, trailers) = whole(body).await?;
         if turn.is_some() {
             connection.has_read(bytes.len());
@@ -331,7 +331,7 @@ async fn deliver(
                 }
             };
         }
-        let hold = Hold::new(connection, (place, room));
+        let hold = Hold::new(connection, place, room);
         return Ok(Response::from_parts(head, Body::new(Outgoing { bytes, trailers, hold })));
     }
 }
@@ -390,13 +390,13 @@ fn lost() -> Failure {
 /// What an answer holds until it was written, or never will be.
 #[derive(Debug)]
 struct Hold {
-    connection: Arc<Connection>,
+    connection: Arc<ClientOutbox>,
     number: u64,
     _held: (Option<OwnedSemaphorePermit>, Room),
 }
 
 impl Hold {
-    fn new(connection: Arc<Connection>, held: (Option<OwnedSemaphorePermit>, Room)) -> Arc<Self> {
+    fn new(connection: Arc<ClientOutbox>, place: Option<OwnedSemaphorePermit>, room: Room) -> Arc<Self> {
         let number = {
             let mut leaving = connection.leaving();
             leaving.next += 1;
@@ -407,7 +407,7 @@ impl Hold {
             }
             number
         };
-        Arc::new(Self { connection, number, _held: held })
+        Arc::new(Self { connection, number, _held: (place, room) })
     }
 }
 

@@ -1,4 +1,4 @@
-//! Who asks: from the certificate of a connection, or the token in a request, to a [`State`] that does no more than he may.
+//! Who asks: from the certificate of a connection, or the token in a request, to a [`GatewayState`] that does no more than he may.
 //!
 //! ```text
 //!   Authorization: Bearer TOKEN
@@ -22,31 +22,33 @@ use ringraft_net::tls::{Proven, Token, TokenError};
 
 use crate::errors::Failure;
 use crate::grpc::status;
-use crate::state::{Names, State};
-use crate::stranger::Stranger;
+use crate::state::{ClientNames, GatewayState};
+use crate::unverified::UnverifiedClient;
 
 /// What is known of the client of a connection, or of a request on it.
 #[derive(Clone, Debug)]
-pub(crate) enum Client {
+pub(crate) enum ClientIdentity {
     /// He has shown a certificate or a token with these names; none: he does not have to.
-    Named(Names),
+    Named(ClientNames),
     /// He has shown no certificate: each request has to have a token.
-    Unnamed(Arc<Stranger>),
+    Unnamed(Arc<UnverifiedClient>),
     /// A request has none that counts.
     Wrong(IpAddr, TokenError),
     /// Nobody asks who he is: the address shows no data.
     Watching,
 }
 
-impl Client {
+impl ClientIdentity {
     /// Who asks with these headers.
     pub(crate) fn with(&self, headers: &HeaderMap) -> Self {
-        let Self::Unnamed(stranger) = self else { return self.clone() };
+        let Self::Unnamed(unverified) = self else { return self.clone() };
         match shown(headers) {
-            Ok(proven) => {
-                Self::Named(Names { proven, from: Some(stranger.from), stranger: Some(Arc::clone(stranger)) })
-            }
-            Err(error) => Self::Wrong(stranger.from, error),
+            Ok(proven) => Self::Named(ClientNames {
+                proven,
+                from: Some(unverified.from),
+                unverified: Some(Arc::clone(unverified)),
+            }),
+            Err(error) => Self::Wrong(unverified.from, error),
         }
     }
 }
@@ -55,8 +57,8 @@ impl Client {
 const OPEN_PATHS: [&str; 4] = ["/livez", "/readyz", "/health", "/openapi.json"];
 
 /// Refuses whoever has shown nothing that counts, before his request takes a place or its body any memory.
-pub(crate) fn refusal(request: &Request, state: &State) -> Option<Response> {
-    let Some(Client::Wrong(from, error)) = request.extensions().get::<Client>() else { return None };
+pub(crate) fn refusal(request: &Request, state: &GatewayState) -> Option<Response> {
+    let Some(ClientIdentity::Wrong(from, error)) = request.extensions().get::<ClientIdentity>() else { return None };
     if OPEN_PATHS.contains(&request.uri().path()) {
         return None;
     }
@@ -85,23 +87,23 @@ fn shown(headers: &HeaderMap) -> Result<Proven, TokenError> {
 
 /// The state for whoever asks.
 #[derive(Debug)]
-pub(crate) struct Asked(pub(crate) State);
+pub(crate) struct CallerState(pub(crate) GatewayState);
 
 /// The same for requests of gRPC.
-pub(crate) fn asked(state: &State, extensions: &Extensions) -> Result<State, Failure> {
-    match extensions.get::<Client>() {
-        Some(Client::Watching) => Ok(state.for_watchers()),
-        Some(Client::Named(names)) => state.for_client(names.clone()),
-        Some(Client::Unnamed(stranger)) => Err(state.unknown_from(stranger.from, TokenError::Missing)),
-        Some(Client::Wrong(from, error)) => Err(state.unknown_from(*from, *error)),
-        None => state.for_client(Names::default()),
+pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
+    match extensions.get::<ClientIdentity>() {
+        Some(ClientIdentity::Watching) => Ok(state.for_watchers()),
+        Some(ClientIdentity::Named(names)) => state.for_client(names.clone()),
+        Some(ClientIdentity::Unnamed(unverified)) => Err(state.unknown_from(unverified.from, TokenError::Missing)),
+        Some(ClientIdentity::Wrong(from, error)) => Err(state.unknown_from(*from, *error)),
+        None => state.for_client(ClientNames::default()),
     }
 }
 
-impl FromRequestParts<State> for Asked {
+impl FromRequestParts<GatewayState> for CallerState {
     type Rejection = Failure;
 
-    async fn from_request_parts(parts: &mut Parts, state: &State) -> Result<Self, Failure> {
+    async fn from_request_parts(parts: &mut Parts, state: &GatewayState) -> Result<Self, Failure> {
         asked(state, &parts.extensions).map(Self)
     }
 }

@@ -106,13 +106,13 @@ mod tests {
 
     #[test]
     fn an_error_names_the_command_that_is_wrong() {
-        let told = |line: &str| {
+        let reported = |line: &str| {
             let words: Vec<Vec<u8>> = line.split(' ').map(Into::into).collect();
             command(2, &words).map_err(|failure| failure.message)
         };
-        assert_eq!(told("INCR a"), Ok(Operation::command(&[b"INCR", b"a"])));
+        assert_eq!(reported("INCR a"), Ok(Operation::command(&[b"INCR", b"a"])));
         for (line, part) in [("FLY a", "no such command"), ("GET a b", "wrong number"), ("KEYS *", "all keys")] {
-            assert!(told(line).is_err_and(|text| text.contains(part) && text.contains("command 2")), "{line}");
+            assert!(reported(line).is_err_and(|text| text.contains(part) && text.contains("command 2")), "{line}");
         }
     }
 
@@ -123,20 +123,21 @@ mod tests {
             expected: expected.map(Into::into),
             value: b"v".to_vec(),
         };
-        let told = |write: &Operation, reply: &[u8]| result(write, &[OperationResult::Reply(reply.to_vec())]).unwrap();
+        let reported =
+            |write: &Operation, reply: &[u8]| result(write, &[OperationResult::Reply(reply.to_vec())]).unwrap();
         let compared =
             |swapped, current: Option<&str>| OperationResult::Compared { swapped, current: current.map(Into::into) };
-        assert_eq!(told(&cas(Some("1")), b"$1\r\n1\r\n"), compared(true, None));
-        assert_eq!(told(&cas(Some("1")), b"$1\r\n2\r\n"), compared(false, Some("2")));
-        assert_eq!(told(&cas(Some("1")), b"_\r\n"), compared(false, None));
-        assert_eq!(told(&cas(None), b"_\r\n"), compared(true, None));
-        assert_eq!(told(&cas(None), b"$1\r\n2\r\n"), compared(false, Some("2")));
+        assert_eq!(reported(&cas(Some("1")), b"$1\r\n1\r\n"), compared(true, None));
+        assert_eq!(reported(&cas(Some("1")), b"$1\r\n2\r\n"), compared(false, Some("2")));
+        assert_eq!(reported(&cas(Some("1")), b"_\r\n"), compared(false, None));
+        assert_eq!(reported(&cas(None), b"_\r\n"), compared(true, None));
+        assert_eq!(reported(&cas(None), b"$1\r\n2\r\n"), compared(false, Some("2")));
         let put = Operation::Put { key: b"k".to_vec(), value: b"v".to_vec() };
-        assert_eq!(told(&put, b"+OK\r\n"), compared(true, None));
+        assert_eq!(reported(&put, b"+OK\r\n"), compared(true, None));
         assert_eq!(operations(&put, Some(5)).unwrap(), [Operation::command(&[b"SET", b"k", b"v", b"PX", b"5"])]);
         let delete = Operation::Delete { key: b"k".to_vec() };
         assert!(operations(&delete, Some(5)).is_err());
         assert_eq!(operations(&delete, None).unwrap(), [Operation::command(&[b"DEL", b"k"])]);
-        assert_eq!(told(&delete, b":1\r\n"), OperationResult::Deleted { existed: true });
+        assert_eq!(reported(&delete, b":1\r\n"), OperationResult::Deleted { existed: true });
     }
 }

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// The node.
 pub(crate) const NODE: u64 = 1;
@@ -95,14 +95,14 @@ impl Fake {
     }
 
     /// A gateway's state beside it.
-    pub(crate) fn state(&self, change: impl FnOnce(&mut Settings)) -> State {
+    pub(crate) fn state(&self, change: impl FnOnce(&mut Settings)) -> GatewayState {
         let mut settings = Settings { node: NODE, endpoints: vec![self.address], ..Settings::default() };
         settings.request_timeout = Duration::from_secs(60);
         change(&mut settings);
         let endpoints = settings.endpoints.clone();
         let options = Options { endpoints, request_timeout: settings.request_timeout, ..Options::default() };
         let client = Client::start(Options { in_flight_max: settings.requests_max, ..options }).unwrap();
-        State::new(settings, Sources::default(), client).for_client(Default::default()).unwrap()
+        GatewayState::new(settings, Sources::default(), client).for_client(Default::default()).unwrap()
     }
 
     async fn connection(&self, mut stream: TcpStream) {

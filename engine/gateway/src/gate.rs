@@ -16,11 +16,11 @@ use tower::layer::layer_fn;
 
 use crate::grpc::{self, KEYS_PATH, Keys};
 use crate::leftovers::Leftovers;
-use crate::state::State;
+use crate::state::GatewayState;
 use crate::{callers, origin};
 
 /// Puts the checks before all routes, and before the answer for unknown routes.
-pub(crate) fn guard(routes: Router, state: &State) -> Router {
+pub(crate) fn guard(routes: Router, state: &GatewayState) -> Router {
     let state = state.clone();
     routes.layer(layer_fn(move |route| Gate { state: state.clone(), route }))
 }
@@ -42,7 +42,7 @@ impl Entrance {
     }
 
     /// gRPC calls for keys pass the same checks, but not the router: it takes a seventh of the gateway's time for a put.
-    pub(crate) fn with_keys(router: Router, state: &State) -> Self {
+    pub(crate) fn with_keys(router: Router, state: &GatewayState) -> Self {
         Self { router, keys: Some(Gate { state: state.clone(), route: grpc::keys(state) }) }
     }
 
@@ -56,7 +56,7 @@ impl Entrance {
 
 #[derive(Clone)]
 struct Gate<S> {
-    state: State,
+    state: GatewayState,
     route: S,
 }
 

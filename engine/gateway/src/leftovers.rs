@@ -18,7 +18,7 @@ use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
 use tokio::time::{Instant, timeout_at};
 
-use crate::request_head::{is_grpc, told_length};
+use crate::request_head::{declared_length, is_grpc};
 use crate::settings::Settings;
 
 /// A client whose body is longer than this many times the bound hears why only if it looks before it is done.
@@ -26,17 +26,17 @@ const FACTOR: usize = 4;
 
 /// A body that its route and this file read, one after the other.
 #[derive(Clone, Debug)]
-struct SharedBody(Arc<Mutex<Part>>);
+struct SharedBody(Arc<Mutex<UnreadBody>>);
 
 #[derive(Debug)]
-struct Part {
+struct UnreadBody {
     body: Body,
     is_begun: bool,
     is_over: bool,
 }
 
 impl SharedBody {
-    fn part(&self) -> MutexGuard<'_, Part> {
+    fn part(&self) -> MutexGuard<'_, UnreadBody> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -93,12 +93,12 @@ impl Leftovers {
     /// Shares the body with the route; `None`: nothing of it is to be read here.
     pub(crate) fn of(request: &mut Request, settings: &Settings) -> Option<Self> {
         let (bytes_max, headers) = (settings.body_bytes_max.saturating_mul(FACTOR), request.headers());
-        if request.body().is_end_stream() || is_grpc(headers) || told_length(headers) > Some(bytes_max) {
+        if request.body().is_end_stream() || is_grpc(headers) || declared_length(headers) > Some(bytes_max) {
             return None;
         }
         let asks_first = headers.contains_key(EXPECT);
         let body = std::mem::take(request.body_mut());
-        let body = SharedBody(Arc::new(Mutex::new(Part { body, is_begun: false, is_over: false })));
+        let body = SharedBody(Arc::new(Mutex::new(UnreadBody { body, is_begun: false, is_over: false })));
         *request.body_mut() = Body::new(body.clone());
         Some(Self { body, until: Instant::now() + settings.body_timeout, bytes_max, asks_first })
     }

@@ -33,14 +33,14 @@ mod request_head;
 mod running;
 mod settings;
 mod state;
-mod stranger;
 mod telemetry;
+mod unverified;
 mod view;
 mod watching;
 
 pub use errors::{Code, Failure};
 pub use operator::{AdminAnswer, Operator};
 pub use running::{Addresses, Running, StartError, start};
-pub use settings::{Change, CpuProfile, Profiler, Settings, Sources, Telemetry};
-pub use state::{Place, State};
-pub use view::{ElsewhereView, FollowerView, NodeView, ReplicaView, View};
+pub use settings::{CpuProfile, Profiler, ReplicaChange, Settings, Sources, Telemetry};
+pub use state::{GatewayState, WriteRoute};
+pub use view::{ClusterView, ElsewhereView, FollowerView, NodeView, ReplicaView};

@@ -25,7 +25,7 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
-use ringraft_net::socket::{self, Options};
+use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained, proven};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -35,13 +35,13 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
 use tracing::{debug, warn};
 
-use crate::answers::Connection;
-use crate::callers::Client;
+use crate::answers::ClientOutbox;
+use crate::callers::ClientIdentity;
 use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
 use crate::settings::Settings;
-use crate::state::Names;
-use crate::stranger::Stranger;
+use crate::state::ClientNames;
+use crate::unverified::UnverifiedClient;
 
 /// Pause after an accept that failed: usually file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -72,7 +72,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
     permits: Arc<Semaphore>,
-    places: Arc<Places>,
+    places: Arc<ConnectionCounts>,
     settings: Arc<Settings>,
     stopped: watch::Receiver<bool>,
     graceful: Arc<GracefulShutdown>,
@@ -81,11 +81,11 @@ pub(crate) struct Listeners {
 
 /// Open connections by where they come from.
 #[derive(Debug, Default)]
-struct Places(Mutex<BTreeMap<IpAddr, usize>>);
+struct ConnectionCounts(Mutex<BTreeMap<IpAddr, usize>>);
 
-impl Places {
+impl ConnectionCounts {
     /// Takes a place for one more; `None`: there are as many from this address already.
-    fn take(self: &Arc<Self>, from: IpAddr, max: usize) -> Option<Place> {
+    fn take(self: &Arc<Self>, from: IpAddr, max: usize) -> Option<ConnectionPermit> {
         let from = socket::source(from);
         let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = taken.entry(from).or_insert(0);
@@ -93,17 +93,17 @@ impl Places {
             return None;
         }
         *count += 1;
-        Some(Place { places: Arc::clone(self), from })
+        Some(ConnectionPermit { places: Arc::clone(self), from })
     }
 }
 
 /// The place of a connection, for as long as this lives.
-struct Place {
-    places: Arc<Places>,
+struct ConnectionPermit {
+    places: Arc<ConnectionCounts>,
     from: IpAddr,
 }
 
-impl Drop for Place {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         let mut taken = self.places.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(count) = taken.get_mut(&self.from) {
@@ -173,7 +173,7 @@ struct Acceptor {
     /// Everybody may see what is served here, which is no data.
     for_watchers: bool,
     permits: Arc<Semaphore>,
-    places: Arc<Places>,
+    places: Arc<ConnectionCounts>,
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
@@ -208,16 +208,18 @@ impl Acceptor {
                 let served = match begin {
                     Ok(Ok(Begun::Plain(stream, is_http2))) => {
                         let _plain = tls.count_plain();
-                        let names = Names { from: Some(from), ..Names::default() };
-                        let client = if for_watchers { Client::Watching } else { Client::Named(names) };
-                        connection(stream, client, is_http2, (routes, watcher), &settings).await
+                        let names = ClientNames { from: Some(from), ..ClientNames::default() };
+                        let client = if for_watchers { ClientIdentity::Watching } else { ClientIdentity::Named(names) };
+                        connection(stream, client, is_http2, routes, watcher, &settings).await
                     }
                     Ok(Ok(Begun::Secured(stream, is_http2))) => {
                         let client = match proven(stream.get_ref().1) {
-                            Some(proven) => Client::Named(Names { proven, from: Some(from), stranger: None }),
-                            None => Client::Unnamed(Stranger::new(from)),
+                            Some(proven) => {
+                                ClientIdentity::Named(ClientNames { proven, from: Some(from), unverified: None })
+                            }
+                            None => ClientIdentity::Unnamed(UnverifiedClient::new(from)),
                         };
-                        connection(*stream, client, is_http2, (routes, watcher), &settings).await
+                        connection(*stream, client, is_http2, routes, watcher, &settings).await
                     }
                     Ok(Err(error)) => Err(error),
                     Err(_) => return,
@@ -242,7 +244,8 @@ enum Begun {
 /// Looks how a connection begins. Where TLS is required others hear so, as far as they speak HTTP/1.1.
 async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<Begun, AnyError> {
     // A client that takes no more bytes is given up by the kernel too, whatever they belong to.
-    let options = Options { keepalive: None, user_timeout: Some(settings.write_timeout), ..Options::default() };
+    let options =
+        SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };
     socket::configure(&stream.as_fd(), &options)?;
     let mut first = [0];
     let is_off = tls.mode() == Mode::Off;
@@ -275,13 +278,13 @@ async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<
 }
 
 /// What a connection needs to be, whatever is below HTTP.
-trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
+trait HttpSocket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
     const SECURED: Option<Secured>;
 
     fn local_address(&self) -> io::Result<SocketAddr>;
 }
 
-impl Socket for TcpStream {
+impl HttpSocket for TcpStream {
     const SECURED: Option<Secured> = None;
 
     fn local_address(&self) -> io::Result<SocketAddr> {
@@ -289,7 +292,7 @@ impl Socket for TcpStream {
     }
 }
 
-impl Socket for TlsStream<TcpStream> {
+impl HttpSocket for TlsStream<TcpStream> {
     const SECURED: Option<Secured> = Some(Secured);
 
     fn local_address(&self) -> io::Result<SocketAddr> {
@@ -297,22 +300,24 @@ impl Socket for TlsStream<TcpStream> {
     }
 }
 
-async fn connection<S: Socket>(
+async fn connection<S: HttpSocket>(
     stream: S,
-    client: Client,
+    client: ClientIdentity,
     is_http2: bool,
-    (routes, watcher): (Entrance, Watcher),
+    routes: Entrance,
+    watcher: Watcher,
     settings: &Settings,
 ) -> Result<(), AnyError> {
     let at_loopback = AtLoopback::of(stream.local_address()?);
     let stream = TokioIo::new(stream);
-    let connection = Arc::new(Connection::new(settings));
+    let connection = Arc::new(ClientOutbox::new(settings));
     let routes = RefCell::new(routes);
     let secured = S::SECURED;
-    let stranger = if let Client::Unnamed(stranger) = &client { Some(Arc::clone(stranger)) } else { None };
+    let unverified =
+        if let ClientIdentity::Unnamed(unverified) = &client { Some(Arc::clone(unverified)) } else { None };
     let is_idle = async {
-        match stranger {
-            Some(stranger) => stranger.is_idle(settings.head_timeout).await,
+        match unverified {
+            Some(unverified) => unverified.is_idle(settings.head_timeout).await,
             None => std::future::pending().await,
         }
     };
@@ -329,8 +334,8 @@ async fn connection<S: Socket>(
 /// The routes, told on which connection a request came.
 struct OfConnection {
     routes: RefCell<Entrance>,
-    client: Client,
-    connection: Arc<Connection>,
+    client: ClientIdentity,
+    connection: Arc<ClientOutbox>,
     at_loopback: Option<AtLoopback>,
     secured: Option<Secured>,
 }
@@ -355,7 +360,7 @@ impl Service<Request<Incoming>> for OfConnection {
 }
 
 async fn serve(
-    stream: TokioIo<impl Socket>,
+    stream: TokioIo<impl HttpSocket>,
     is_http2: bool,
     service: OfConnection,
     watcher: Watcher,
@@ -428,9 +433,9 @@ mod tests {
             for (bytes, is_taken) in [(HEAD_BYTES_MAX / 2, true), (HEAD_BYTES_MAX, false)] {
                 let mut request = Request::new(GetNodeInfoRequest {});
                 request.metadata_mut().insert("long", "x".repeat(bytes).parse().unwrap());
-                let told = client.get_node_info(request).await;
-                assert_eq!(told.is_ok(), is_taken, "{bytes}: {told:?}");
-                assert!(told.is_err() || told.unwrap().get_ref().id == NODE);
+                let reported = client.get_node_info(request).await;
+                assert_eq!(reported.is_ok(), is_taken, "{bytes}: {reported:?}");
+                assert!(reported.is_err() || reported.unwrap().get_ref().id == NODE);
             }
         });
     }

@@ -15,7 +15,7 @@ use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, item
 
 use crate::commands;
 use crate::errors::{Code, Failure, Unanswered};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// How long an answer is kept.
 const KEPT_MS: &[u8] = b"3600000";
@@ -26,7 +26,7 @@ pub(crate) struct Written {
     pub(crate) is_repeated: bool,
 }
 
-impl State {
+impl GatewayState {
     /// Asks for commands of one group, all or nothing. With a name they are done once.
     pub(crate) async fn write(
         &self,
@@ -35,10 +35,9 @@ impl State {
         timeout: Option<Duration>,
     ) -> Result<Written, Unanswered> {
         self.check_operations(&operations)?;
-        let freshness = (Consistency::Linearizable, 0);
         // What only reads is done anew: there would be nothing to keep.
         let Some(name) = name.filter(|_| operations.iter().any(commands::writes)) else {
-            let answer = self.ask(operations, freshness, timeout).await?;
+            let answer = self.ask(operations, Consistency::Linearizable, 0, timeout).await?;
             return Ok(Written { answer, is_repeated: false });
         };
         let mark = mark(&operations).to_string();
@@ -46,7 +45,7 @@ impl State {
         let key = key.ok_or_else(|| Failure::bad_request("a request with an Idempotency-Key must name a key"))?;
         let name = digest::digest(&digest::SHA256, &[self.user()?.as_bytes(), name].join(&0));
         operations.push(Operation::command(&[b"ONCE", &key, name.as_ref(), mark.as_bytes(), KEPT_MS]));
-        let mut answer = self.ask(operations.clone(), freshness, timeout).await?;
+        let mut answer = self.ask(operations.clone(), Consistency::Linearizable, 0, timeout).await?;
         let last = answer.value.pop();
         let Some(OperationResult::Reply(kept)) = last else { return Ok(Written { answer, is_repeated: false }) };
         operations.pop();

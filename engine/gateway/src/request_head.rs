@@ -28,7 +28,7 @@ pub(crate) fn is_stream(path: &str) -> bool {
 }
 
 /// The length that a request says its body has.
-pub(crate) fn told_length(headers: &HeaderMap) -> Option<usize> {
+pub(crate) fn declared_length(headers: &HeaderMap) -> Option<usize> {
     headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok())
 }
 

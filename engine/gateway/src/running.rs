@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use crate::gate::Entrance;
 use crate::listen::Listeners;
 use crate::settings::{Settings, Sources};
-use crate::state::State;
+use crate::state::GatewayState;
 use crate::telemetry::Spans;
 use crate::{gate, grpc, http};
 
@@ -170,11 +170,11 @@ async fn run(
     match listeners.and_then(|listeners| Ok((listeners, client(&settings)?, spans(&settings)?))) {
         Ok((listeners, client, spans)) => {
             let addresses = listeners.addresses();
-            let state = State::new(settings, sources.clone(), client);
+            let state = GatewayState::new(settings, sources.clone(), client);
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}
-                () = serve(listeners, &state, (spans.as_ref(), &sources), stopped) => {}
+                () = serve(listeners, &state, spans.as_ref(), &sources, stopped) => {}
                 () = watch_changes(spans.as_ref(), &sources) => {}
             }
             if let Some(spans) = spans {
@@ -191,7 +191,7 @@ fn spans(settings: &Settings) -> Result<Option<Spans>, StartError> {
     Spans::new(settings.node, telemetry).map(Some).map_err(|problem| StartError::Telemetry { endpoint, problem })
 }
 
-async fn end_watches(state: &State, mut stopped: watch::Receiver<bool>) {
+async fn end_watches(state: &GatewayState, mut stopped: watch::Receiver<bool>) {
     _ = stopped.wait_for(|stopped| *stopped).await;
     state.end_watches();
     future::pending::<()>().await;
@@ -206,8 +206,9 @@ async fn watch_changes(spans: Option<&Spans>, sources: &Sources) {
 
 async fn serve(
     bound: Bound,
-    state: &State,
-    (spans, sources): (Option<&Spans>, &Sources),
+    state: &GatewayState,
+    spans: Option<&Spans>,
+    sources: &Sources,
     stopped: watch::Receiver<bool>,
 ) {
     let finish = |routes: Router, has_grpc: bool| {

@@ -104,7 +104,7 @@ pub struct Telemetry {
 
 /// Role, leader or term of a replica became others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Change {
+pub struct ReplicaChange {
     /// The group.
     pub group: u32,
     /// The term from here on.
@@ -141,7 +141,7 @@ pub struct Sources {
     /// The metrics of the node, as Prometheus reads them. Called off the shards' threads.
     pub metrics: Arc<dyn Fn() -> String + Send + Sync>,
     /// What replicas of the node have become since it was called last; only called when there are spans.
-    pub changes: Arc<dyn Fn() -> Vec<Change> + Send + Sync>,
+    pub changes: Arc<dyn Fn() -> Vec<ReplicaChange> + Send + Sync>,
     /// Records profiles; only called when there is a `pprof_address`.
     pub profile: Profiler,
     /// Who may do what. Called for each request, off the shards' threads.

@@ -23,8 +23,8 @@ use crate::answers::Lane;
 use crate::errors::{Code, Failure, Unanswered};
 use crate::operator::Operator;
 use crate::settings::{Settings, Sources};
-use crate::stranger::Stranger;
-use crate::view::{View, Views};
+use crate::unverified::UnverifiedClient;
+use crate::view::{ClusterView, Views};
 
 /// Between two looks at whether the cluster is known.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -41,7 +41,7 @@ const CONFIRMED: Duration = Duration::from_millis(5);
 
 /// Shared by all handlers.
 #[derive(Clone, Debug)]
-pub struct State {
+pub struct GatewayState {
     inner: Arc<Inner>,
     who: Who,
 }
@@ -54,19 +54,19 @@ enum Who {
     /// Whoever sees metrics and the state of the node, and nothing else.
     Watcher,
     /// Somebody.
-    Client(Names),
+    Client(ClientNames),
 }
 
 /// What is known of a client: the names in his certificate, or that of his token, and where he is.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Names {
+pub(crate) struct ClientNames {
     pub(crate) proven: Proven,
     /// He has to show a token with each request.
-    pub(crate) stranger: Option<Arc<Stranger>>,
+    pub(crate) unverified: Option<Arc<UnverifiedClient>>,
     pub(crate) from: Option<IpAddr>,
 }
 
-impl Names {
+impl ClientNames {
     fn are_of_token(&self) -> bool {
         self.proven.names().first().is_some_and(|name| token_of_name(name).is_some())
     }
@@ -114,7 +114,7 @@ fn answer_bytes(result: &OperationResult) -> usize {
 
 /// Where a write to a key belongs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum WriteRoute {
     /// Here: this node leads the key's group, or passes writes on, or does not know better.
     Here,
     /// At another node.
@@ -130,7 +130,7 @@ pub enum Place {
     },
 }
 
-impl State {
+impl GatewayState {
     /// The state over a client that runs.
     pub fn new(settings: Settings, sources: Sources, client: Client) -> Self {
         let operator = Operator::new(client.clone(), &settings);
@@ -159,11 +159,11 @@ impl State {
     ///
     /// # Errors
     /// He may do nothing.
-    pub(crate) fn for_client(&self, names: Names) -> Result<Self, Failure> {
-        let stranger = names.stranger.clone();
+    pub(crate) fn for_client(&self, names: ClientNames) -> Result<Self, Failure> {
+        let unverified = names.unverified.clone();
         let state = Self { inner: Arc::clone(&self.inner), who: Who::Client(names) };
         state.caller()?;
-        stranger.iter().for_each(|stranger| stranger.met());
+        unverified.iter().for_each(|unverified| unverified.met());
         Ok(state)
     }
 
@@ -205,7 +205,7 @@ impl State {
     /// The same, of somebody at this address.
     pub(crate) fn unknown_from(&self, from: IpAddr, error: TokenError) -> Failure {
         let proven = Proven::named([name_of_token("")]);
-        let who = Who::Client(Names { proven, from: Some(from), stranger: None });
+        let who = Who::Client(ClientNames { proven, from: Some(from), unverified: None });
         Self { inner: Arc::clone(&self.inner), who }.unknown(error)
     }
 
@@ -287,18 +287,20 @@ impl State {
     pub(crate) async fn request(
         &self,
         operations: Vec<Operation>,
-        (consistency, max_staleness_ms): (Consistency, u32),
+        consistency: Consistency,
+        max_staleness_ms: u32,
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
         self.check_operations(&operations)?;
-        self.ask(operations, (consistency, max_staleness_ms), timeout).await
+        self.ask(operations, consistency, max_staleness_ms, timeout).await
     }
 
     /// The same for what whoever asks may do.
     pub(crate) async fn ask(
         &self,
         operations: Vec<Operation>,
-        (consistency, max_staleness_ms): (Consistency, u32),
+        consistency: Consistency,
+        max_staleness_ms: u32,
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
         self.fits(&operations)?;
@@ -317,7 +319,8 @@ impl State {
     pub(crate) async fn range(
         &self,
         query: &RangeQuery,
-        (consistency, max_staleness_ms): (Consistency, u32),
+        consistency: Consistency,
+        max_staleness_ms: u32,
     ) -> Result<RangePage, Unanswered> {
         let RangeQuery { start, end, limit, keys_only } = query.clone();
         self.check_operations(&[Operation::Range { group: 0, start, end, limit, keys_only }])?;
@@ -393,12 +396,12 @@ impl State {
     }
 
     /// The cluster as the own node sees it, not much older than a moment; `None`: the own node does not answer.
-    pub async fn view(&self) -> Option<Arc<View>> {
+    pub async fn view(&self) -> Option<Arc<ClusterView>> {
         self.inner.views.recent().await
     }
 
     /// The same, asked for now.
-    pub async fn view_now(&self) -> Option<Arc<View>> {
+    pub async fn view_now(&self) -> Option<Arc<ClusterView>> {
         self.inner.views.now().await
     }
 
@@ -456,145 +459,40 @@ impl State {
     }
 
     /// Where a write to a key belongs, as far as it is this gateway's to say and can be found out in this time.
-    pub async fn place_of(&self, key: &[u8], patience: Duration) -> Place {
+    pub async fn place_of(&self, key: &[u8], patience: Duration) -> WriteRoute {
         // A client that follows to another address leaves its token behind.
         let has_token = matches!(&self.who, Who::Client(names) if names.are_of_token());
         if self.inner.settings.proxy || has_token {
-            return Place::Here;
+            return WriteRoute::Here;
         }
-        timeout(patience, self.place(key)).await.unwrap_or(Place::Here)
+        timeout(patience, self.place(key)).await.unwrap_or(WriteRoute::Here)
     }
 
-    async fn place(&self, key: &[u8]) -> Place {
+    async fn place(&self, key: &[u8]) -> WriteRoute {
         if self.caller().is_ok_and(|caller| caller.check([OperationRef::Delete { key }]).is_err()) {
-            return Place::Here; // he is told nothing but that he may not write it
+            return WriteRoute::Here; // he is told nothing but that he may not write it
         }
-        let Some(view) = self.view().await else { return Place::Here };
-        if self.place_in(&view, key) == Place::Here {
-            return Place::Here;
+        let Some(view) = self.view().await else { return WriteRoute::Here };
+        if self.place_in(&view, key) == WriteRoute::Here {
+            return WriteRoute::Here;
         }
         let confirmed = self.inner.views.confirmed(CONFIRMED).await;
-        confirmed.map_or(Place::Here, |view| self.place_in(&view, key))
+        confirmed.map_or(WriteRoute::Here, |view| self.place_in(&view, key))
     }
 
-    fn place_in(&self, view: &View, key: &[u8]) -> Place {
+    fn place_in(&self, view: &ClusterView, key: &[u8]) -> WriteRoute {
         let group = slots::group_of_key(key, view.groups.max(1));
         match view.leader(group) {
             Some(leader) if leader != self.inner.settings.node => {
                 let node = view.node(leader);
                 let http = node.map(|node| node.http_address.clone()).filter(|address| !address.is_empty());
                 let grpc = node.map(|node| node.grpc_address.clone()).filter(|address| !address.is_empty());
-                Place::Elsewhere { group, leader, http, grpc }
+                WriteRoute::Elsewhere { group, leader, http, grpc }
             }
-            _ => Place::Here,
+            _ => WriteRoute::Here,
         }
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::task::JoinSet;
-
-    use super::*;
-    use crate::fake::{Fake, OTHER, run, until};
-
-    #[test]
-    fn writes_under_way_keep_nobody_from_looking_at_the_node() {
-        run(async {
-            let fake = Fake::start().await;
-            let state = fake.state(|settings| settings.requests_max = 8);
-            let mut writes = JoinSet::new();
-            for _ in 0..8 {
-                let client = state.inner.client.clone();
-                writes.spawn(async move {
-                    let put = Operation::Put { key: b"k".to_vec(), value: b"v".to_vec() };
-                    client.request(vec![put], Consistency::Linearizable).await
-                });
-            }
-            until(|| fake.script().requests > 0).await;
-            let refused = state.inner.client.status(1, 0).await;
-            assert!(refused.is_err(), "the client takes no more: {refused:?}");
-            for _ in 0..3 {
-                assert!(state.view_now().await.is_some());
-            }
-        });
-    }
-
-    #[test]
-    fn what_the_cluster_does_not_take_at_once_is_not_sent() {
-        run(async {
-            let fake = Fake::start().await;
-            let max = 70 << 10;
-            let state = fake.state(|settings| settings.request_bytes_max = max);
-            let put = |bytes| Operation::Put { key: b"k".to_vec(), value: vec![0; bytes] };
-            let frame = |operations: &[Operation]| {
-                let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
-                let (client, sequence, acknowledged) = (u64::MAX, u64::MAX, u64::MAX);
-                let consistency = Consistency::Stale;
-                RequestRef { client, sequence, acknowledged, consistency, operations: &operations }
-                    .append_frame(&mut Vec::new(), u32::MAX)
-            };
-            for count in [1, 2, 300] {
-                let operations = |bytes: usize| vec![put(bytes / count); count];
-                let largest = (0..=max).rev().find(|bytes| frame(&operations(*bytes)) <= max).unwrap();
-                assert_eq!(state.fits(&operations(largest)), Ok(()), "{count}");
-                for bytes in [largest + count, max, 2 * max] {
-                    let refused = state.fits(&operations(bytes)).unwrap_err();
-                    assert_eq!(refused.code, Code::TooLarge, "{count} {bytes}: {refused}");
-                }
-            }
-            assert_eq!(state.fits(&vec![put(8); 64]), Ok(()));
-        });
-    }
-
-    #[test]
-    fn a_question_that_failed_answers_all_who_came_before_it() {
-        run(async {
-            let fake = Fake::start().await;
-            fake.script().answers = false;
-            let state = fake.state(|_| {});
-            let mut callers = JoinSet::new();
-            for _ in 0..20 {
-                let state = state.clone();
-                callers.spawn(async move { state.view().await });
-            }
-            while let Some(view) = callers.join_next().await {
-                assert_eq!(view.unwrap(), None);
-            }
-            let asked = fake.script().statuses;
-            assert!(asked <= 2, "{asked} questions for 20 callers");
-            fake.script().answers = true;
-            assert!(state.view().await.is_some(), "a failure is not remembered for those who come later");
-        });
-    }
-
-    #[test]
-    fn nobody_waits_for_a_place_longer_than_the_request_may_take() {
-        run(async {
-            let fake = Fake::start().await;
-            fake.script().answers = false;
-            let state = fake.state(|_| {});
-            let first = state.clone();
-            tokio::spawn(async move { first.view_now().await });
-            until(|| fake.script().statuses == 1).await;
-            assert_eq!(state.place_of(b"k", Duration::from_millis(20)).await, Place::Here);
-            assert_eq!(fake.script().statuses, 1, "it waited for the end of a question and for another one");
-        });
-    }
-
-    #[test]
-    fn a_write_is_sent_to_another_node_only_by_what_is_known_now() {
-        run(async {
-            let fake = Fake::start().await;
-            let state = fake.state(|_| {});
-            fake.script().leader = OTHER;
-            assert!(state.view_now().await.is_some());
-            let place = state.place_of(b"k", Duration::from_secs(30)).await;
-            assert!(matches!(place, Place::Elsewhere { leader: OTHER, .. }), "{place:?}");
-            fake.script().leader = 1;
-            while state.place_of(b"k", Duration::from_secs(30)).await != Place::Here {
-                sleep(CONFIRMED).await;
-            }
-        });
-    }
-}
+mod tests;

@@ -122,7 +122,7 @@ pub(crate) struct ShardView {
 
 /// The cluster as one node sees it at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct View {
+pub struct ClusterView {
     /// The node.
     pub node: u64,
     /// Groups of the cluster.
@@ -139,7 +139,7 @@ pub struct View {
     pub disk_stalled: bool,
 }
 
-impl View {
+impl ClusterView {
     /// The view that the shards of a node give.
     pub(crate) fn of(node: u64, groups: u32, shards: Vec<ShardView>) -> Self {
         let mut view = Self { node, groups, shards: shards.len() as u16, ..Self::default() };
@@ -188,8 +188,8 @@ impl View {
 
 /// A view, when it was asked for, and how long it is good.
 #[derive(Clone, Debug)]
-struct Taken {
-    view: Arc<View>,
+struct CachedView {
+    view: Arc<ClusterView>,
     at: Instant,
     took: Duration,
     good_for: Duration,
@@ -197,7 +197,7 @@ struct Taken {
 
 /// What the last question left behind.
 #[derive(Debug, Default)]
-struct Asked {
+struct LastRefresh {
     /// To ask the next one through.
     links: Option<StatusLinks>,
     /// When the last one that failed began.
@@ -209,15 +209,15 @@ struct Asked {
 pub(crate) struct Views {
     operator: Operator,
     node: u64,
-    newest: RwLock<Option<Taken>>,
-    asking: Arc<Mutex<Asked>>,
+    newest: RwLock<Option<CachedView>>,
+    asking: Arc<Mutex<LastRefresh>>,
     /// When the node's clock was 0, as it seemed when it was first seen: so that one time is always told the same.
     clock_began: OnceLock<SystemTime>,
 }
 
 impl Views {
     pub(crate) fn new(operator: Operator, node: u64) -> Self {
-        let (newest, asking) = (RwLock::new(None), Arc::new(Mutex::new(Asked::default())));
+        let (newest, asking) = (RwLock::new(None), Arc::new(Mutex::new(LastRefresh::default())));
         Self { operator, node, newest, asking, clock_began: OnceLock::new() }
     }
 
@@ -226,12 +226,12 @@ impl Views {
         self.clock_began.get()?.checked_add(Duration::from_micros(clock_us))
     }
 
-    fn newest(&self) -> Option<Taken> {
+    fn newest(&self) -> Option<CachedView> {
         self.newest.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// A view that is not old; `None`: the own node does not answer.
-    pub(crate) async fn recent(self: &Arc<Self>) -> Option<Arc<View>> {
+    pub(crate) async fn recent(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
         if let Some(taken) = self.newest() {
             let age = taken.at.elapsed();
             if age > taken.good_for && age <= taken.good_for * LATE_FACTOR {
@@ -252,20 +252,20 @@ impl Views {
     }
 
     /// A view that was asked for after this call.
-    pub(crate) async fn now(self: &Arc<Self>) -> Option<Arc<View>> {
+    pub(crate) async fn now(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
         self.since(Instant::now()).await
     }
 
     /// A view that is at most this old, or twenty times as old as asking takes: however many want it, that is a small
     /// part of what its shards do.
-    pub(crate) async fn confirmed(self: &Arc<Self>, age_max: Duration) -> Option<Arc<View>> {
+    pub(crate) async fn confirmed(self: &Arc<Self>, age_max: Duration) -> Option<Arc<ClusterView>> {
         let took = self.newest().map_or(Duration::ZERO, |taken| taken.took);
         let now = Instant::now();
         self.since(now.checked_sub(age_max.max(took * AGE_FACTOR)).unwrap_or(now)).await
     }
 
     /// A view that was asked for at this moment or later.
-    pub(crate) async fn since(self: &Arc<Self>, earliest: Instant) -> Option<Arc<View>> {
+    pub(crate) async fn since(self: &Arc<Self>, earliest: Instant) -> Option<Arc<ClusterView>> {
         let asked = Arc::clone(&self.asking).lock_owned().await;
         if let Some(taken) = self.newest().filter(|taken| taken.at >= earliest) {
             return Some(taken.view);
@@ -277,7 +277,7 @@ impl Views {
     }
 
     /// A question is finished for those who come next, even if the one who asked it does not wait for the answer.
-    fn begin(self: &Arc<Self>, mut asked: OwnedMutexGuard<Asked>) -> JoinHandle<Option<Arc<View>>> {
+    fn begin(self: &Arc<Self>, mut asked: OwnedMutexGuard<LastRefresh>) -> JoinHandle<Option<Arc<ClusterView>>> {
         let views = Arc::clone(self);
         tokio::spawn(async move {
             let at = Instant::now();
@@ -289,7 +289,7 @@ impl Views {
         })
     }
 
-    async fn ask(&self, kept: &mut Option<StatusLinks>, at: Instant) -> Option<Arc<View>> {
+    async fn ask(&self, kept: &mut Option<StatusLinks>, at: Instant) -> Option<Arc<ClusterView>> {
         let (links, texts) = self.operator.own_status(kept.take()).await.ok()?;
         let groups = links.groups();
         *kept = Some(links);
@@ -301,9 +301,9 @@ impl Views {
             }
             shards.push(view);
         }
-        let view = Arc::new(View::of(self.node, groups, shards));
+        let view = Arc::new(ClusterView::of(self.node, groups, shards));
         let took = at.elapsed();
-        let taken = Taken { view: Arc::clone(&view), at, took, good_for: AGE_MAX.max(took * AGE_FACTOR) };
+        let taken = CachedView { view: Arc::clone(&view), at, took, good_for: AGE_MAX.max(took * AGE_FACTOR) };
         *self.newest.write().unwrap_or_else(PoisonError::into_inner) = Some(taken);
         Some(view)
     }

@@ -13,7 +13,7 @@ use tokio::time::interval;
 use tokio_stream::wrappers::ReceiverStream;
 
 use crate::errors::Unanswered;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// Messages that wait for a reader here: the client behind keeps more, within a bound of bytes.
 const MESSAGES_MAX: usize = 1;
@@ -21,7 +21,7 @@ const MESSAGES_MAX: usize = 1;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a watch tells next.
-pub(crate) enum Told<'a> {
+pub(crate) enum WatchUpdate<'a> {
     /// Something happened; an error is the last that comes.
     Message(Result<WatchMessage, Unanswered>),
     /// Nothing did for a while. Where each group is to go on: a group that has passed by other keys is behind its last change.
@@ -30,30 +30,31 @@ pub(crate) enum Told<'a> {
 
 /// Begins a watch. `shape` makes of what it tells what its reader gets, if anything.
 pub(crate) async fn begin<T: Send + 'static>(
-    state: &State,
+    state: &GatewayState,
     prefix: Vec<u8>,
     from: WatchFrom,
-    shape: impl FnMut(Told<'_>) -> Option<T> + Send + 'static,
+    shape: impl FnMut(WatchUpdate<'_>) -> Option<T> + Send + 'static,
 ) -> Result<ReceiverStream<T>, Unanswered> {
     let permit = state.watch_permit()?;
     let watch = state.watch(prefix.clone(), from).await?;
     let (sender, receiver) = mpsc::channel(MESSAGES_MAX);
-    tokio::spawn(tell(watch, sender, permit, (state.clone(), prefix), shape));
+    tokio::spawn(forward(watch, sender, permit, state.clone(), prefix, shape));
     Ok(ReceiverStream::new(receiver))
 }
 
-async fn tell<T>(
+async fn forward<T>(
     mut watch: WatchStream,
     sender: mpsc::Sender<T>,
     _permit: OwnedSemaphorePermit,
-    (state, prefix): (State, Vec<u8>),
-    mut shape: impl FnMut(Told<'_>) -> Option<T>,
+    state: GatewayState,
+    prefix: Vec<u8>,
+    mut shape: impl FnMut(WatchUpdate<'_>) -> Option<T>,
 ) {
     let mut looks = interval(LOOK_INTERVAL);
     loop {
-        let told = tokio::select! {
-            told = watch.next() => match told {
-                Some(told) => Some(told.map_err(Unanswered::from)),
+        let update = tokio::select! {
+            update = watch.next() => match update {
+                Some(update) => Some(update.map_err(Unanswered::from)),
                 None => return,
             },
             _ = looks.tick() => None,
@@ -62,11 +63,11 @@ async fn tell<T>(
         };
         let denied = state.check_watch(&prefix).err();
         let is_over = denied.is_some();
-        let told = match denied.map_or(told, |denied| Some(Err(denied.into()))) {
-            Some(told) => Told::Message(told),
-            None => Told::Quiet(watch.positions()),
+        let update = match denied.map_or(update, |denied| Some(Err(denied.into()))) {
+            Some(update) => WatchUpdate::Message(update),
+            None => WatchUpdate::Quiet(watch.positions()),
         };
-        if let Some(shaped) = shape(told)
+        if let Some(shaped) = shape(update)
             && sender.send(shaped).await.is_err()
         {
             return;

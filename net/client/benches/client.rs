@@ -54,7 +54,7 @@ fn client(criterion: &mut Criterion) {
         replies.clear();
         let mut sent = outgoing.pending();
         while let Some(parsed) = frame::parse(sent, &Limits::CLIENT).unwrap() {
-            wire::append_done(&mut replies, parsed.correlation, (POSITION, 5), result);
+            wire::append_done(&mut replies, parsed.correlation, POSITION, 5, result);
             sent = &sent[parsed.total_bytes..];
         }
         outgoing.sent(outgoing.pending().len());

@@ -11,11 +11,7 @@ use ringraft_net::wire::{OperationRef, OperationResult, Outcome, RefusalCode};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use world::fake::Verdict;
-use world::{World, address, options};
-
-fn put_done(replaced: bool) -> Result<Vec<OperationResult>, ClientError> {
-    Ok(vec![OperationResult::Put { replaced }])
-}
+use world::{World, address, options, put_done};
 
 #[test]
 fn a_write_opens_a_session_and_a_read_needs_none() {
@@ -37,13 +33,13 @@ fn a_write_opens_a_session_and_a_read_needs_none() {
 }
 
 #[test]
-fn whoever_may_not_write_hears_so_at_once() {
+fn a_client_that_may_not_write_fails_at_once() {
     let mut world = World::new(1, 1, options());
-    let told = "user reader may not write any key";
-    world.cluster.script.push_back(Verdict::Answer(Outcome::BadRequest { message: told.into() }));
+    let reported = "user reader may not write any key";
+    world.cluster.script.push_back(Verdict::Answer(Outcome::BadRequest { message: reported.into() }));
     world.put(1, "a");
     world.settle();
-    assert_eq!(*world.results()[&1], Err(ClientError::BadRequest { message: told.into() }));
+    assert_eq!(*world.results()[&1], Err(ClientError::BadRequest { message: reported.into() }));
     world.put(4, "a");
     world.settle();
     assert_eq!(*world.results()[&4], put_done(false), "the next write asks again");
@@ -79,7 +75,7 @@ fn several_connections_share_the_load() {
 #[test]
 fn not_leader_is_followed_at_once_and_remembered() {
     let mut world = World::new(1, 1, options());
-    world.cluster.tells_leaders = false;
+    world.cluster.reports_leaders = false;
     world.cluster.leaders = vec![3];
     world.put(1, "a");
     world.settle();
@@ -374,87 +370,6 @@ fn a_request_across_groups_is_refused_also_when_submitted_before_the_cluster_is_
 }
 
 #[test]
-fn an_expired_session_is_replaced_when_nothing_was_sent_before() {
-    let mut world = World::new(1, 1, options());
-    world.put(1, "a");
-    world.settle();
-    world.cluster.expire_sessions();
-    for tag in 2..10 {
-        world.put(tag, "a");
-    }
-    world.run(1_000_000, 9);
-    for tag in 2..10 {
-        assert_eq!(*world.results()[&tag], put_done(true), "{tag}");
-    }
-    assert_eq!(world.cluster.sessions(), 1);
-    assert_eq!(world.core.statistics().sessions, 2);
-}
-
-#[test]
-fn an_expired_session_leaves_writes_that_were_sent_before_unknown() {
-    let mut world = World::new(1, 1, options());
-    world.put(1, "a");
-    world.settle();
-    world.cluster.script = [Verdict::ApplyAndBreak].into();
-    world.put(2, "a");
-    world.settle();
-    world.cluster.expire_sessions();
-    world.put(3, "a");
-    world.run(1_000_000, 3);
-    assert_eq!(*world.results()[&2], Err(ClientError::SessionExpired));
-    assert!(world.results()[&2].as_ref().unwrap_err().is_outcome_unknown());
-    assert_eq!(*world.results()[&3], put_done(true));
-}
-
-#[test]
-fn the_window_of_a_session_bounds_what_is_sent_not_what_is_submitted() {
-    let mut world = World::new(1, 1, Options { session_window_max: 4, ..options() });
-    world.put(0, "a");
-    world.settle();
-    world.silent.insert(1);
-    for tag in 1..=10 {
-        world.put(tag, "a");
-    }
-    world.settle();
-    assert_eq!(world.core.statistics().sends, 2 + 4);
-    world.silent.clear();
-    world.cut(1);
-    world.run(1_000_000, 11);
-    assert_eq!(world.results().len(), 11);
-    assert!(world.cluster.applied.values().all(|&times| times == 1));
-    for received in &world.cluster.received {
-        assert!(received.request.sequence < received.request.acknowledged + 4 || received.request.sequence == 0);
-    }
-}
-
-#[test]
-fn acknowledged_follows_the_answers() {
-    let mut world = World::new(1, 1, options());
-    for tag in 0..5 {
-        world.put(tag, "a");
-        world.settle();
-    }
-    let numbers: Vec<_> = world.cluster.received.iter().map(|received| &received.request).collect();
-    let numbers: Vec<_> = numbers[1..].iter().map(|request| (request.sequence, request.acknowledged)).collect();
-    assert_eq!(numbers, [(1, 1), (2, 2), (3, 3), (4, 4), (5, 5)]);
-}
-
-#[test]
-fn a_write_does_not_acknowledge_earlier_ones_that_are_outstanding() {
-    let mut world = World::new(1, 1, options());
-    world.put(0, "a");
-    world.settle();
-    world.cluster.script = [Verdict::ApplySilently].into();
-    world.put(1, "a");
-    world.put(2, "a");
-    world.settle();
-    assert_eq!(world.cluster.received.last().map(|last| last.request.acknowledged), Some(2), "put 1 is outstanding");
-    world.cut(1);
-    world.run(1_000_000, 3);
-    assert_eq!(*world.results()[&1], put_done(true), "its answer was still known");
-}
-
-#[test]
 fn an_answer_of_another_kind_ends_the_connection_and_nothing_else() {
     let mut world = World::new(1, 1, options());
     world.get(0, "a");
@@ -490,7 +405,7 @@ fn the_status_of_a_node_that_is_down_keeps_none_from_the_others() {
 }
 
 #[test]
-fn the_longest_wish_to_be_left_alone_counts() {
+fn the_longest_retry_after_counts() {
     let mut world = World::new(1, 1, options());
     world.get(0, "a");
     world.settle();

@@ -277,7 +277,7 @@ fn the_driver_ends_with_the_last_handle() {
 fn shards_are_where_the_topology_says() {
     run(async {
         let (cluster, addresses) = serve(6).await;
-        cluster.borrow_mut().tells_leaders = false;
+        cluster.borrow_mut().reports_leaders = false;
         cluster.borrow_mut().leaders = vec![1, 2, 3, 1, 2, 3];
         let client = Client::connect(&addresses[..1], Options::default()).await.unwrap();
         for key in 0..60 {

@@ -170,9 +170,9 @@ fn a_write_to_a_node_that_left_is_unknown_without_a_session() {
 
 #[test]
 fn all_nodes_are_replaced_one_by_one() {
-    for tells_leaders in [true, false] {
+    for reports_leaders in [true, false] {
         let mut world = World::new(4, 2, options());
-        world.cluster.tells_leaders = tells_leaders;
+        world.cluster.reports_leaders = reports_leaders;
         let mut nodes = vec![1, 2, 3];
         for round in 0..9_u64 {
             let (joins, leaves) = (4 + round, 1 + round);

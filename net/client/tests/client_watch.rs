@@ -71,7 +71,7 @@ fn a_client_that_only_watches_follows_when_all_nodes_are_replaced() {
             cluster.topology.nodes.retain(|info| info.node > 3);
             let mut items = Vec::new();
             push(&mut items, &ItemRef { key: b"k", value: Some(b"v"), version });
-            cluster.told = (6, items);
+            cluster.watch_answer = (6, items);
         }
         cut.notify_waiters();
         let WatchMessage::Change(change) = next(&mut watch).await else { panic!("it had started") };

@@ -121,7 +121,7 @@ pub fn error_of(outcome: &OutcomeRef<'_>, slot: u16) -> String {
 mod tests {
     use super::*;
 
-    fn told(answer: Answer, results: &[OperationResultRef<'_>]) -> String {
+    fn encoded(answer: Answer, results: &[OperationResultRef<'_>]) -> String {
         let mut out = Vec::new();
         answer.append(&OutcomeRef::Done(results), 7, Version::Two, &mut out);
         String::from_utf8(out).unwrap()
@@ -132,18 +132,18 @@ mod tests {
         use OperationResultRef::{ComparedVersion, Deleted, NotApplied, Put, Reply, Value};
         let put = Put { replaced: true };
         let (some, none) = (Value(Some(b"ab")), Value(None));
-        assert_eq!(told(Answer::Ok, &[put]), "+OK\r\n");
-        assert_eq!(told(Answer::Value, &[some]), "$2\r\nab\r\n");
-        assert_eq!(told(Answer::Values, &[some, none]), "*2\r\n$2\r\nab\r\n$-1\r\n");
-        assert_eq!(told(Answer::Count, &[Deleted { existed: true }, Deleted { existed: false }]), ":1\r\n");
+        assert_eq!(encoded(Answer::Ok, &[put]), "+OK\r\n");
+        assert_eq!(encoded(Answer::Value, &[some]), "$2\r\nab\r\n");
+        assert_eq!(encoded(Answer::Values, &[some, none]), "*2\r\n$2\r\nab\r\n$-1\r\n");
+        assert_eq!(encoded(Answer::Count, &[Deleted { existed: true }, Deleted { existed: false }]), ":1\r\n");
         let hash = Value(Some(b"\0ringraft/h"));
-        assert_eq!(told(Answer::Value, &[hash]), format!("-{WRONG_TYPE}\r\n"));
-        assert_eq!(told(Answer::Values, &[hash]), "*1\r\n$-1\r\n");
+        assert_eq!(encoded(Answer::Value, &[hash]), format!("-{WRONG_TYPE}\r\n"));
+        assert_eq!(encoded(Answer::Values, &[hash]), "*1\r\n$-1\r\n");
         let (nothing, one) = (Reply(b"_\r\n"), Reply(b":1\r\n"));
-        assert_eq!(told(Answer::Reply, &[nothing]), "$-1\r\n");
+        assert_eq!(encoded(Answer::Reply, &[nothing]), "$-1\r\n");
         let checked = |swapped| ComparedVersion { swapped, version: 3 };
-        assert_eq!(told(Answer::Transaction, &[checked(true), one, nothing]), "*2\r\n:1\r\n$-1\r\n");
-        assert_eq!(told(Answer::Transaction, &[checked(false), NotApplied]), "*-1\r\n");
+        assert_eq!(encoded(Answer::Transaction, &[checked(true), one, nothing]), "*2\r\n:1\r\n$-1\r\n");
+        assert_eq!(encoded(Answer::Transaction, &[checked(false), NotApplied]), "*-1\r\n");
     }
 
     #[test]

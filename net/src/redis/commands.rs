@@ -221,13 +221,13 @@ impl Command {
 
     /// What it does with these words.
     pub fn class<'a>(&self, words: impl Iterator<Item = &'a [u8]>) -> Class {
-        let is_exchange = self.verb == Verb::Set && tells_value(words);
+        let is_exchange = self.verb == Verb::Set && returns_value(words);
         if is_exchange { Class::Exchange } else { self.class }
     }
 }
 
 /// Whether the options of a `SET` make it tell something of the value before.
-fn tells_value<'a>(words: impl Iterator<Item = &'a [u8]>) -> bool {
+fn returns_value<'a>(words: impl Iterator<Item = &'a [u8]>) -> bool {
     let mut options = words.skip(3);
     options.any(|option| [&b"GET"[..], b"IFEQ"].iter().any(|name| option.eq_ignore_ascii_case(name)))
 }

@@ -191,17 +191,17 @@ mod tests {
         set(&mut replies, 1);
         integer(&mut replies, 7);
         map(&mut replies, 1, Version::Three);
-        let told = |version| {
+        let encoded = |version| {
             let mut out = Vec::new();
             translated(&mut out, &replies, version);
             String::from_utf8(out).unwrap().replace("\r\n", " ")
         };
-        assert_eq!(told(Version::Three), "*2 *2 $1 & ,1.5 *2 $1 b ,inf ~1 :7 %1 ");
+        assert_eq!(encoded(Version::Three), "*2 *2 $1 & ,1.5 *2 $1 b ,inf ~1 :7 %1 ");
         let mut nothing = Vec::new();
         translated(&mut nothing, b"*-1\r\n", Version::Three);
         translated(&mut nothing, b"*-1\r\n", Version::Two);
         assert_eq!(nothing, b"_\r\n*-1\r\n");
-        assert_eq!(told(Version::Two), "*4 $1 & $3 1.5 $1 b $3 inf *1 :7 *2 ");
+        assert_eq!(encoded(Version::Two), "*4 $1 & $3 1.5 $1 b $3 inf *1 :7 *2 ");
     }
 
     #[test]

@@ -88,8 +88,8 @@ fn both_sides_know_each_other_and_read_what_was_said() {
     assert!(one.is_of_node(1) && !one.is_of_node(2) && one.expires() > 1_700_000_000);
     let mut sides = [Session::dialing(&one.clone().into(), Some(2)).unwrap(), Session::accepting(&two).unwrap()];
     let long = vec![9; 100_000];
-    let heard = talk(&mut sides, [&long, b"hello"]).unwrap();
-    assert!(heard[0] == b"hello" && heard[1] == long);
+    let received = talk(&mut sides, [&long, b"hello"]).unwrap();
+    assert!(received[0] == b"hello" && received[1] == long);
     let dialer = sides[1].proven().unwrap();
     assert!(dialer.is_node(CLUSTER, 1) && !dialer.is_node(CLUSTER, 2) && !dialer.is_node([8; 16], 1));
 }
@@ -134,7 +134,7 @@ fn nodes_go_on_for_a_while_after_their_certificates_have_ended() {
     let meet = |dialer: &Keys, acceptor: &Keys| {
         let mut sides =
             [Session::dialing(&dialer.clone().into(), None).unwrap(), Session::accepting(acceptor).unwrap()];
-        talk(&mut sides, [b"a", b"b"]).is_ok_and(|heard| heard == [b"b", b"a"])
+        talk(&mut sides, [b"a", b"b"]).is_ok_and(|received| received == [b"b", b"a"])
     };
     let (good, late, too_late) = (authority.node(9), node(1, 6), node(2, 8));
     assert!(meet(&late, &late) && meet(&late, &good) && meet(&good, &late));
@@ -193,9 +193,9 @@ fn a_client_without_a_certificate_begins_with_its_token() {
 
     tls.take_tokens(true);
     let mut met = sides();
-    let heard = talk(&mut met, [b"hello", b""]).unwrap();
-    let (proven, taken) = Token::first_of(&heard[1], SystemTime::now()).unwrap().unwrap();
-    assert_eq!((&heard[1][taken..], met[1].proven()), (&b"hello"[..], None));
+    let received = talk(&mut met, [b"hello", b""]).unwrap();
+    let (proven, taken) = Token::first_of(&received[1], SystemTime::now()).unwrap().unwrap();
+    assert_eq!((&received[1][taken..], met[1].proven()), (&b"hello"[..], None));
     assert_eq!(token_of_name(&proven.names()[0]), Some(token.hash().as_str()));
     // New certificates know it too.
     tls.set(Mode::Require, Some(authority.node(3)));

@@ -172,7 +172,8 @@ impl ReplyRef<'_> {
 pub fn append_done(
     out: &mut Vec<u8>,
     correlation: u32,
-    (position, term): (Position, u64),
+    position: Position,
+    term: u64,
     result: OperationResultRef<'_>,
 ) -> usize {
     ReplyRef { position, outcome: OutcomeRef::Done(std::slice::from_ref(&result)), term }.append_frame(out, correlation)

@@ -220,12 +220,12 @@ fn users_and_roles() {
         09 8c000000f3ffffff 000000000000000000000000000000000000000000000000 # SetAccess: text, unused
     ";
     check_question("set access", question, AdminRequest::SetAccess { text: String::from("{\"format\":1}") });
-    let told = r"
+    let reported = r"
         5252 01 0d 21000000 00000000 05000000 a2474411 f84b16f2
         7b22666f726d6174223a317d
         08 8c000000f3ffffff 000000000000000000000000 # Access: text, unused
     ";
-    check_answers(&[("access told", told, AdminReply::Access { text: String::from("{\"format\":1}") })]);
+    check_answers(&[("access told", reported, AdminReply::Access { text: String::from("{\"format\":1}") })]);
 }
 
 #[test]

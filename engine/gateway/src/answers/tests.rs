@@ -228,7 +228,7 @@ fn the_answer_to_a_write_is_not_asked_for_twice() {
         let (settings, memory) =
             (Settings { request_timeout: Duration::from_millis(50), ..settings() }, Memory::default());
         let lane = Lane::of_clients(&settings);
-        let connection = Arc::new(Connection::new(&settings));
+        let connection = Arc::new(ClientOutbox::new(&settings));
         let all = lane.room_now(&connection, LONG).expect("room");
         let made = memory.clone();
         let answer = async move || made.answer(2 * LONG);

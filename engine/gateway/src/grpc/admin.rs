@@ -9,8 +9,8 @@ use ringraft_net::wire::{AdminReply, AdminRequest};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
-use super::call::Call;
-use super::cluster::{self, Node, Topology};
+use super::call::CallContext;
+use super::cluster::{self, TopologyDocument, TopologyNode};
 use super::proto::admin::admin_service_server::AdminService;
 use super::proto::admin::{
     AddNodeRequest, ChangeResponse, GetClusterStatusRequest, GetClusterStatusResponse, GetNodeInfoRequest,
@@ -21,7 +21,7 @@ use super::status::{self, Problem};
 use crate::callers::asked;
 use crate::errors::{Code, Failure};
 use crate::operator::Operator;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// The group whose leader decides about nodes.
 const CONTROL_GROUP: u32 = 0;
@@ -29,16 +29,16 @@ const CONTROL_GROUP: u32 = 0;
 /// The service.
 #[derive(Clone, Debug)]
 pub(super) struct AdminApi {
-    state: State,
+    state: GatewayState,
 }
 
 impl AdminApi {
-    pub(super) fn new(state: State) -> Self {
+    pub(super) fn new(state: GatewayState) -> Self {
         Self { state }
     }
 
     /// The state for whoever asks, if he may do this.
-    fn state<T>(&self, message: &Request<T>, right: ClusterRight) -> Result<State, Status> {
+    fn state<T>(&self, message: &Request<T>, right: ClusterRight) -> Result<GatewayState, Status> {
         let state = asked(&self.state, message.extensions()).map_err(status::of)?;
         state.check(right).map_err(status::of)?;
         Ok(state)
@@ -48,19 +48,22 @@ impl AdminApi {
     async fn ask<T>(
         &self,
         message: &Request<T>,
-        (group, right): (u32, ClusterRight),
+        group: u32,
+        right: ClusterRight,
         asked: &AdminRequest,
     ) -> Result<AdminReply, Status> {
         let state = self.state(message, right)?;
-        let timeout = Call::of(&state, message.metadata())?.timeout;
+        let timeout = CallContext::of(&state, message.metadata())?.timeout;
         let operator = state.operate(right, asked).map_err(status::of)?;
         operator.ask_leader(group, asked, timeout).await.map_err(status::of)
     }
 
     /// Asks for a change of nodes.
-    async fn change<T>(&self, message: &Request<T>, asked: &AdminRequest) -> Result<Change, Status> {
-        match self.ask(message, (CONTROL_GROUP, ClusterRight::Nodes), asked).await? {
-            AdminReply::Topology { text, shared } => Ok(Change { topology: Topology::of(&text)?, shared }),
+    async fn change<T>(&self, message: &Request<T>, asked: &AdminRequest) -> Result<ChangedNodes, Status> {
+        match self.ask(message, CONTROL_GROUP, ClusterRight::Nodes, asked).await? {
+            AdminReply::Topology { text, shared } => {
+                Ok(ChangedNodes { topology: TopologyDocument::of(&text)?, shared })
+            }
             other => Err(unexpected(&other)),
         }
     }
@@ -81,9 +84,9 @@ impl AdminService for AdminApi {
         message: Request<GetNodeInfoRequest>,
     ) -> Result<Response<GetNodeInfoResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let Call { timeout: patience, .. } = Call::of(&state, message.metadata())?;
-        let told = timeout(patience, cluster::node_info(&state)).await;
-        told.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
+        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
+        let reported = timeout(patience, cluster::node_info(&state)).await;
+        reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
 
     async fn get_cluster_status(
@@ -91,9 +94,9 @@ impl AdminService for AdminApi {
         message: Request<GetClusterStatusRequest>,
     ) -> Result<Response<GetClusterStatusResponse>, Status> {
         let state = self.state(&message, ClusterRight::Status)?;
-        let Call { timeout: patience, .. } = Call::of(&state, message.metadata())?;
-        let told = timeout(patience, cluster::status(&state)).await;
-        told.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
+        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
+        let reported = timeout(patience, cluster::status(&state)).await;
+        reported.unwrap_or_else(|_| Err(status::too_late())).map(Response::new)
     }
 
     async fn add_node(&self, message: Request<AddNodeRequest>) -> Result<Response<ChangeResponse>, Status> {
@@ -114,7 +117,7 @@ impl AdminService for AdminApi {
             cluster_id: cluster::hexadecimal(&info.cluster),
             epoch: change.topology.epoch,
             shared_settings: change.shared.into_iter().collect::<HashMap<_, _>>(),
-            nodes: change.topology.nodes.into_iter().map(Node::into_status).collect(),
+            nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),
         }))
     }
 
@@ -136,7 +139,7 @@ impl AdminService for AdminApi {
         message: Request<TransferLeadershipRequest>,
     ) -> Result<Response<TransferLeadershipResponse>, Status> {
         let TransferLeadershipRequest { group, to } = *message.get_ref();
-        match self.ask(&message, (group, ClusterRight::Operate), &AdminRequest::Transfer { group, to }).await? {
+        match self.ask(&message, group, ClusterRight::Operate, &AdminRequest::Transfer { group, to }).await? {
             AdminReply::Transferred { group, leader, term } => {
                 Ok(Response::new(TransferLeadershipResponse { group, leader_id: leader, term }))
             }
@@ -149,7 +152,7 @@ impl AdminService for AdminApi {
         message: Request<TakeSnapshotRequest>,
     ) -> Result<Response<TakeSnapshotResponse>, Status> {
         let state = self.state(&message, ClusterRight::Operate)?;
-        let Call { timeout: patience, .. } = Call::of(&state, message.metadata())?;
+        let CallContext { timeout: patience, .. } = CallContext::of(&state, message.metadata())?;
         let TakeSnapshotRequest { group, node } = *message.get_ref();
         let asked = AdminRequest::Snapshot { group };
         let operator = state.operate(ClusterRight::Operate, &asked).map_err(status::of)?;
@@ -173,14 +176,14 @@ async fn leader(operator: &Operator, group: u32) -> Result<u64, Status> {
 }
 
 /// The nodes behind a change, and what they share.
-struct Change {
-    topology: Topology,
+struct ChangedNodes {
+    topology: TopologyDocument,
     shared: Vec<(String, String)>,
 }
 
-impl Change {
+impl ChangedNodes {
     fn into_response(self) -> ChangeResponse {
-        let nodes = self.topology.nodes.into_iter().map(Node::into_status).collect();
+        let nodes = self.topology.nodes.into_iter().map(TopologyNode::into_status).collect();
         ChangeResponse { epoch: self.topology.epoch, nodes }
     }
 }
@@ -232,8 +235,8 @@ mod tests {
         }
         let info = api.get_node_info(with(GetNodeInfoRequest::default(), grpc_timeout)).await.unwrap_err();
         let status = api.get_cluster_status(with(GetClusterStatusRequest::default(), grpc_timeout)).await.unwrap_err();
-        let wish = TakeSnapshotRequest { group: 0, node: 1 };
-        let snapshot = api.take_snapshot(with(wish, grpc_timeout)).await.unwrap_err();
+        let wanted = TakeSnapshotRequest { group: 0, node: 1 };
+        let snapshot = api.take_snapshot(with(wanted, grpc_timeout)).await.unwrap_err();
         vec![info.code(), status.code(), snapshot.code()]
     }
 

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tonic::Status;
 
 use super::ANSWER_BYTES_MAX;
-use super::call::{Call, Freshness, unexpected, version};
+use super::call::{CallContext, Freshness, unexpected, version};
 use super::proto::kv::{
     DeleteResponse, GetResponse, ItemError, KeyValue, Position, PutResponse, delete_batch_response, get_batch_response,
     put_batch_response,
@@ -25,13 +25,13 @@ use crate::errors::{Code, Failure};
 /// Items of a batch: as many as one group takes at once, should they all be of one.
 const ITEMS_MAX: usize = OPERATIONS_MAX;
 
-type Outcome = Result<(Position, OperationResult), ItemError>;
+type ItemOutcome = Result<(Position, OperationResult), ItemError>;
 
 /// Several puts.
-pub(super) async fn put(call: &Call, items: Vec<KeyValue>) -> Result<Vec<put_batch_response::Item>, Status> {
+pub(super) async fn put(call: &CallContext, items: Vec<KeyValue>) -> Result<Vec<put_batch_response::Item>, Status> {
     use put_batch_response::{Item, item::Result as Answer};
     let operations = items.into_iter().map(|KeyValue { key, value }| Operation::Put { key, value }).collect();
-    let item = |outcome: Outcome| {
+    let item = |outcome: ItemOutcome| {
         let result = match outcome {
             Ok((position, OperationResult::Put { replaced })) => {
                 let version = version(&position);
@@ -47,13 +47,13 @@ pub(super) async fn put(call: &Call, items: Vec<KeyValue>) -> Result<Vec<put_bat
 
 /// Several gets.
 pub(super) async fn get(
-    call: &Call,
+    call: &CallContext,
     keys: Vec<Vec<u8>>,
     freshness: Freshness,
 ) -> Result<Vec<get_batch_response::Item>, Status> {
     use get_batch_response::{Item, item::Result as Answer};
     let operations = keys.into_iter().map(|key| Operation::Get { key }).collect();
-    let item = |outcome: Outcome| {
+    let item = |outcome: ItemOutcome| {
         let result = match outcome {
             Ok((position, OperationResult::Value(value))) => {
                 let (found, value) = (value.is_some(), value.unwrap_or_default());
@@ -85,10 +85,10 @@ fn fitting(mut items: Vec<get_batch_response::Item>) -> Vec<get_batch_response::
 }
 
 /// Several deletes.
-pub(super) async fn delete(call: &Call, keys: Vec<Vec<u8>>) -> Result<Vec<delete_batch_response::Item>, Status> {
+pub(super) async fn delete(call: &CallContext, keys: Vec<Vec<u8>>) -> Result<Vec<delete_batch_response::Item>, Status> {
     use delete_batch_response::{Item, item::Result as Answer};
     let operations = keys.into_iter().map(|key| Operation::Delete { key }).collect();
-    let item = |outcome: Outcome| {
+    let item = |outcome: ItemOutcome| {
         let result = match outcome {
             Ok((position, OperationResult::Deleted { existed })) => {
                 Answer::Done(DeleteResponse { position: Some(position), existed, current_version: 0 })
@@ -102,13 +102,13 @@ pub(super) async fn delete(call: &Call, keys: Vec<Vec<u8>>) -> Result<Vec<delete
 }
 
 /// Asks each group for its part, all at once.
-async fn run(call: &Call, operations: Vec<Operation>, freshness: Freshness) -> Result<Vec<Outcome>, Status> {
+async fn run(call: &CallContext, operations: Vec<Operation>, freshness: Freshness) -> Result<Vec<ItemOutcome>, Status> {
     if operations.len() > ITEMS_MAX {
         let message = format!("a batch has at most {ITEMS_MAX} items, not {}", operations.len());
         return Err(status::bad_request(message));
     }
     call.state.check_operations(&operations).map_err(status::of)?;
-    let mut outcomes: Vec<Option<Outcome>> = operations.iter().map(|_| None).collect();
+    let mut outcomes: Vec<Option<ItemOutcome>> = operations.iter().map(|_| None).collect();
     let mut asked = JoinSet::new();
     for (group, (places, part)) in split(operations, call.groups().await?) {
         let call = call.clone();
@@ -133,10 +133,10 @@ async fn run(call: &Call, operations: Vec<Operation>, freshness: Freshness) -> R
 }
 
 /// Places in the batch, and what stands there.
-type Part = (Vec<usize>, Vec<Operation>);
+type GroupPart = (Vec<usize>, Vec<Operation>);
 
-fn split(operations: Vec<Operation>, groups: u32) -> BTreeMap<u32, Part> {
-    let mut parts: BTreeMap<u32, Part> = BTreeMap::new();
+fn split(operations: Vec<Operation>, groups: u32) -> BTreeMap<u32, GroupPart> {
+    let mut parts: BTreeMap<u32, GroupPart> = BTreeMap::new();
     for (place, operation) in operations.into_iter().enumerate() {
         let key = operation.as_operation_ref().key().unwrap_or_default();
         let part = parts.entry(slots::group_of_key(key, groups)).or_default();
@@ -170,12 +170,12 @@ mod tests {
         use get_batch_response::{Item, item::Result as Answer};
         let value = |bytes| GetResponse { found: true, value: vec![b'v'; bytes], ..GetResponse::default() };
         let items = |bytes: usize, count| vec![Item { result: Some(Answer::Done(value(bytes))) }; count];
-        for (bytes, count, told) in
+        for (bytes, count, reported) in
             [(1 << 20, 5, 3), (1 << 20, 3, 3), (10, ITEMS_MAX, ITEMS_MAX), (8 << 10, 1_000, 480)]
         {
             let items = fitting(items(bytes, count));
             let done = items.iter().filter(|item| matches!(item.result, Some(Answer::Done(_)))).count();
-            assert!((told..told + 25).contains(&done) && items.len() == count, "{bytes} {count}: {done}");
+            assert!((reported..reported + 25).contains(&done) && items.len() == count, "{bytes} {count}: {done}");
             assert!(GetBatchResponse { items }.encoded_len() <= ANSWER_BYTES_MAX);
         }
     }

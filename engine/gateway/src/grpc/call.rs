@@ -14,7 +14,7 @@ use super::deadline;
 use super::proto::kv;
 use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// How fresh what a call reads must be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,16 +42,16 @@ impl Freshness {
 
 /// What all questions of one call share.
 #[derive(Clone, Debug)]
-pub(super) struct Call {
-    pub(super) state: State,
+pub(super) struct CallContext {
+    pub(super) state: GatewayState,
     pub(super) timeout: Duration,
     /// When that is over.
     deadline: Instant,
 }
 
-impl Call {
+impl CallContext {
     /// A call with this metadata.
-    pub(super) fn of(state: &State, metadata: &MetadataMap) -> Result<Self, Status> {
+    pub(super) fn of(state: &GatewayState, metadata: &MetadataMap) -> Result<Self, Status> {
         let timeout = deadline::of(metadata, state.settings().request_timeout)?;
         Ok(Self { state: state.clone(), timeout, deadline: Instant::now() + timeout })
     }
@@ -63,7 +63,7 @@ impl Call {
         freshness: Freshness,
     ) -> Result<(kv::Position, Vec<OperationResult>), Problem> {
         let Freshness { consistency, max_staleness_ms } = freshness;
-        let answer = self.state.request(operations, (consistency, max_staleness_ms), Some(self.timeout)).await?;
+        let answer = self.state.request(operations, consistency, max_staleness_ms, Some(self.timeout)).await?;
         let Position { group, index, position } = answer.position;
         Ok((kv::Position { group, index, position, term: answer.term }, answer.value))
     }
@@ -128,7 +128,7 @@ mod tests {
         run(async {
             let fake = Fake::start().await;
             let state = fake.state(|settings| settings.request_bytes_max = 70 << 10);
-            let call = Call::of(&state, &MetadataMap::new()).unwrap();
+            let call = CallContext::of(&state, &MetadataMap::new()).unwrap();
             let refused =
                 call.write(Operation::Put { key: b"k".to_vec(), value: vec![0; 70 << 10] }).await.unwrap_err();
             assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
@@ -150,7 +150,7 @@ mod tests {
             until(|| fake.script().statuses == 1).await;
             let mut metadata = MetadataMap::new();
             metadata.insert("grpc-timeout", "20m".parse().unwrap());
-            let call = Call::of(&state, &metadata).unwrap();
+            let call = CallContext::of(&state, &metadata).unwrap();
             let problem = call.problem(ClientError::OutcomeUnknown.into(), Some(0)).await;
             assert!(problem.outcome_unknown && problem.leader.is_none());
             assert_eq!(fake.script().statuses, 1, "it waited for the end of a question and for another one");

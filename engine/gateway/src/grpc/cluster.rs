@@ -16,25 +16,25 @@ use super::proto::admin::{
 use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 use crate::operator::Operator;
-use crate::state::State;
+use crate::state::GatewayState;
 use crate::view::{ReplicaView, ShardView};
 
 /// What matters here of the text of a topology (`engine/src/topology`).
 #[derive(Debug, Deserialize)]
-pub(super) struct Topology {
+pub(super) struct TopologyDocument {
     pub(super) epoch: u64,
-    pub(super) nodes: Vec<Node>,
+    pub(super) nodes: Vec<TopologyNode>,
 }
 
 /// A node of it.
 #[derive(Debug, Deserialize)]
-pub(super) struct Node {
+pub(super) struct TopologyNode {
     pub(super) id: u64,
     pub(super) addresses: Vec<String>,
     pub(super) state: String,
 }
 
-impl Topology {
+impl TopologyDocument {
     /// Reads a text.
     pub(super) fn of(text: &str) -> Result<Self, Status> {
         let strange = |error| status::of(Failure::new(Code::Internal, format!("the topology cannot be read: {error}")));
@@ -42,7 +42,7 @@ impl Topology {
     }
 }
 
-impl Node {
+impl TopologyNode {
     /// Without what only the node itself tells.
     pub(super) fn into_status(self) -> NodeStatus {
         let Self { id, addresses, state } = self;
@@ -51,7 +51,7 @@ impl Node {
 }
 
 /// The node that is asked.
-pub(super) async fn node_info(state: &State) -> Result<GetNodeInfoResponse, Status> {
+pub(super) async fn node_info(state: &GatewayState) -> Result<GetNodeInfoResponse, Status> {
     let silent = || status::of(Failure::new(Code::Unavailable, "the own node does not answer"));
     let view = state.view_now().await.ok_or_else(silent)?;
     let info = state.info().await.map_err(|error| Status::from(Problem::from(error)))?;
@@ -72,7 +72,7 @@ pub(super) async fn node_info(state: &State) -> Result<GetNodeInfoResponse, Stat
 }
 
 /// All nodes and groups.
-pub(super) async fn status(state: &State) -> Result<GetClusterStatusResponse, Status> {
+pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusResponse, Status> {
     let operator = state.operator(ClusterRight::Status).map_err(status::of)?;
     let topology = operator.topology().await.map_err(status::of)?;
     let info = state.info().await.map_err(|error| Status::from(Problem::from(error)))?;
@@ -115,7 +115,7 @@ pub(super) async fn status(state: &State) -> Result<GetClusterStatusResponse, St
 async fn states(operator: &Operator, own: u64) -> BTreeMap<u64, String> {
     let answer = operator.ask_node(own, 0, &AdminRequest::Topology).await;
     let Ok(AdminReply::Topology { text, .. }) = answer else { return BTreeMap::new() };
-    let nodes = Topology::of(&text).map(|topology| topology.nodes).unwrap_or_default();
+    let nodes = TopologyDocument::of(&text).map(|topology| topology.nodes).unwrap_or_default();
     nodes.into_iter().map(|node| (node.id, node.state)).collect()
 }
 
@@ -206,9 +206,9 @@ mod tests {
     fn the_text_of_a_topology_is_read() {
         let text = r#"{"format":1,"epoch":7,"shards":1,"replication_factor":3,"removed":[],"placements":[[1]],
             "nodes":[{"id":1,"seat":1,"addresses":["a:1"],"instance":9,"state":"active"}]}"#;
-        let topology = Topology::of(text).unwrap();
+        let topology = TopologyDocument::of(text).unwrap();
         let node = topology.nodes.into_iter().next().unwrap().into_status();
         assert_eq!((topology.epoch, node.id, node.state.as_str(), node.live), (7, 1, "active", false));
-        assert_eq!(Topology::of("{}").unwrap_err().code(), tonic::Code::Internal);
+        assert_eq!(TopologyDocument::of("{}").unwrap_err().code(), tonic::Code::Internal);
     }
 }

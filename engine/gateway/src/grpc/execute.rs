@@ -4,14 +4,14 @@ use ringraft_net::redis::Value;
 use ringraft_net::wire::{Operation, OperationResult};
 use tonic::Status;
 
-use super::call::{Call, Freshness, unexpected, version};
+use super::call::{CallContext, Freshness, unexpected, version};
 use super::proto::kv::reply::Kind;
 use super::proto::kv::{Check, Command, ExecuteRequest, ExecuteResponse, Replies, Reply};
 use super::status;
 use crate::commands::command;
 
 pub(super) async fn run(
-    call: &Call,
+    call: &CallContext,
     ExecuteRequest { checks, commands }: ExecuteRequest,
 ) -> Result<ExecuteResponse, Status> {
     if commands.is_empty() {
@@ -29,21 +29,21 @@ pub(super) async fn run(
     }
     let replies = results.iter().filter(|result| !matches!(result, OperationResult::ComparedVersion { .. }));
     let replies = replies.map(|result| match result {
-        OperationResult::Reply(reply) => Value::parse(reply).map(told).ok_or_else(|| unexpected(result)),
+        OperationResult::Reply(reply) => Value::parse(reply).map(reported).ok_or_else(|| unexpected(result)),
         other => Err(unexpected(other)),
     });
     let replies = replies.collect::<Result<_, _>>()?;
     Ok(ExecuteResponse { position: Some(position), applied: true, replies, version })
 }
 
-fn told(value: Value) -> Reply {
+fn reported(value: Value) -> Reply {
     let kind = match value {
         Value::Null => Kind::Nothing(true),
         Value::Integer(number) => Kind::Integer(number),
         Value::Text(text) => Kind::Text(text),
         Value::Bytes(bytes) => Kind::Bytes(bytes),
         Value::Error(text) => Kind::Error(text),
-        Value::List(list) => Kind::List(Replies { replies: list.into_iter().map(told).collect() }),
+        Value::List(list) => Kind::List(Replies { replies: list.into_iter().map(reported).collect() }),
     };
     Reply { kind: Some(kind) }
 }

@@ -16,7 +16,7 @@ use tonic_health::pb::health_server::Health;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
 use super::proto::{admin, kv};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// Between two looks for somebody who watches.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -24,11 +24,11 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The service.
 #[derive(Clone, Debug)]
 pub(super) struct HealthService {
-    state: State,
+    state: GatewayState,
 }
 
 impl HealthService {
-    pub(super) fn new(state: State) -> Self {
+    pub(super) fn new(state: GatewayState) -> Self {
         Self { state }
     }
 
@@ -63,13 +63,13 @@ impl Health for HealthService {
         let (service, name) = (self.clone(), request.into_inner().service);
         let (sender, receiver) = mpsc::channel(1);
         tokio::spawn(async move {
-            let mut told = None;
+            let mut reported = None;
             loop {
                 let status = service.status(&name).await.unwrap_or(ServingStatus::ServiceUnknown);
-                if told != Some(status) && sender.send(Ok(response(status))).await.is_err() {
+                if reported != Some(status) && sender.send(Ok(response(status))).await.is_err() {
                     return;
                 }
-                told = Some(status);
+                reported = Some(status);
                 tokio::select! {
                     () = sleep(LOOK_INTERVAL) => {}
                     () = sender.closed() => return,

@@ -7,7 +7,7 @@ use ringraft_net::wire::{Operation, OperationResult, items};
 use tonic::{Request, Response, Status};
 
 use super::batch;
-use super::call::{Call, Freshness, unexpected, version};
+use super::call::{CallContext, Freshness, unexpected, version};
 use super::execute;
 use super::proto::kv::compare_and_set_request::Expected;
 use super::proto::kv::kv_service_server::KvService;
@@ -18,32 +18,32 @@ use super::proto::kv::{
 };
 use super::range;
 use super::status;
-use super::watch::{self, Events};
+use super::watch::{self, WatchResponses};
 use crate::callers::asked;
 use crate::commands;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// The service.
 #[derive(Clone, Debug)]
 pub(crate) struct KvApi {
-    state: State,
+    state: GatewayState,
 }
 
 impl KvApi {
-    pub(super) fn new(state: State) -> Self {
+    pub(super) fn new(state: GatewayState) -> Self {
         Self { state }
     }
 
     /// A call and its message.
-    fn take<T>(&self, request: Request<T>) -> Result<(Call, T), Status> {
+    fn take<T>(&self, request: Request<T>) -> Result<(CallContext, T), Status> {
         let state = asked(&self.state, request.extensions()).map_err(status::of)?;
-        Ok((Call::of(&state, request.metadata())?, request.into_inner()))
+        Ok((CallContext::of(&state, request.metadata())?, request.into_inner()))
     }
 }
 
 #[tonic::async_trait]
 impl KvService for KvApi {
-    type WatchStream = Events;
+    type WatchStream = WatchResponses;
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
         let (call, PutRequest { key, value, ttl_ms }) = self.take(request)?;
@@ -146,7 +146,7 @@ impl KvService for KvApi {
     }
 }
 
-async fn put_expiring(call: &Call, put: Operation, ttl_ms: u64) -> Result<PutResponse, Status> {
+async fn put_expiring(call: &CallContext, put: Operation, ttl_ms: u64) -> Result<PutResponse, Status> {
     let operations = commands::operations(&put, Some(ttl_ms)).map_err(status::of)?;
     let (position, results) = call.ask(operations, Freshness::default()).await?;
     commands::result(&put, &results).map_err(status::of)?;
@@ -155,7 +155,7 @@ async fn put_expiring(call: &Call, put: Operation, ttl_ms: u64) -> Result<PutRes
 }
 
 /// The range of one key tells its version, which a get does not.
-async fn get_with_version(call: &Call, key: Vec<u8>, freshness: Freshness) -> Result<GetResponse, Status> {
+async fn get_with_version(call: &CallContext, key: Vec<u8>, freshness: Freshness) -> Result<GetResponse, Status> {
     let group = slots::group_of_key(&key, call.groups().await?);
     let mut end = key.clone();
     end.push(0);

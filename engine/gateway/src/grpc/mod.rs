@@ -31,7 +31,7 @@ use self::health::HealthService;
 use self::proto::admin::admin_service_server::AdminServiceServer;
 use self::proto::kv::kv_service_server::KvServiceServer;
 use crate::answers::Bounded;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// Code generated from the `.proto` files.
 #[allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic, reason = "generated")]
@@ -59,7 +59,7 @@ pub(crate) const KEYS_PATH: &str = "/kv.v1.KVService/";
 /// The service for keys and values, within its bounds.
 pub(crate) type Keys = Bounded<KvServiceServer<kv::KvApi>>;
 
-pub(crate) fn keys(state: &State) -> Keys {
+pub(crate) fn keys(state: &GatewayState) -> Keys {
     let service = KvServiceServer::new(kv::KvApi::new(state.clone()))
         .max_decoding_message_size(state.settings().body_bytes_max)
         .max_encoding_message_size(ANSWER_BYTES_MAX);
@@ -67,7 +67,7 @@ pub(crate) fn keys(state: &State) -> Keys {
 }
 
 /// The routes of the gRPC services.
-pub fn router(state: &State) -> Router {
+pub fn router(state: &GatewayState) -> Router {
     let bytes_max = state.settings().body_bytes_max;
     let kv = keys(state);
     let admin = AdminServiceServer::new(admin::AdminApi::new(state.clone())).max_decoding_message_size(bytes_max);

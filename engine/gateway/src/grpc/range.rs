@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use super::ANSWER_BYTES_MAX;
-use super::call::{Call, Freshness};
+use super::call::{CallContext, Freshness};
 use super::proto::kv::{Item, RangeRequest, RangeResponse};
 use super::status::{self, Problem};
 
@@ -22,10 +22,10 @@ pub(super) fn field_bytes(bytes: usize) -> usize {
 }
 
 /// Reads one page.
-pub(super) async fn read(call: &Call, message: RangeRequest) -> Result<RangeResponse, Status> {
+pub(super) async fn read(call: &CallContext, message: RangeRequest) -> Result<RangeResponse, Status> {
     let freshness = Freshness::of(message.consistency, message.max_staleness_ms)?;
     let query = query(message);
-    let pages = call.state.range(&query, (freshness.consistency, freshness.max_staleness_ms));
+    let pages = call.state.range(&query, freshness.consistency, freshness.max_staleness_ms);
     let page = match timeout(call.timeout, pages).await {
         Ok(Ok(page)) => page,
         Ok(Err(error)) => return Err(Problem::from(error).into()),

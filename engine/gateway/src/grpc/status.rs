@@ -12,7 +12,7 @@ use tonic::{Code as GrpcCode, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::errors::{Code, Failure, Unanswered};
-use crate::view::View;
+use crate::view::ClusterView;
 
 const DOMAIN: &str = "ringraft";
 const DEADLINE_EXCEEDED: &str = "DEADLINE_EXCEEDED";
@@ -68,7 +68,7 @@ impl From<Unanswered> for Problem {
 
 impl Problem {
     /// With who leads the group, as far as known.
-    pub(super) fn in_group(mut self, group: u32, view: Option<&View>) -> Self {
+    pub(super) fn in_group(mut self, group: u32, view: Option<&ClusterView>) -> Self {
         let leader = view.and_then(|view| view.leader(group));
         let node = leader.and_then(|leader| view.and_then(|view| view.node(leader)));
         let addresses = node.map(|node| [&node.grpc_address, &node.http_address]);
@@ -191,7 +191,8 @@ mod tests {
     fn the_leader_is_told_where_known() {
         let node = crate::view::NodeView { node: 2, http_address: "h:1".into(), ..Default::default() };
         let elsewhere = crate::view::ElsewhereView { group: 5, leader: 2, term: 1 };
-        let view = View { nodes: [(2, node)].into(), elsewhere: [(5, elsewhere)].into(), ..View::default() };
+        let view =
+            ClusterView { nodes: [(2, node)].into(), elsewhere: [(5, elsewhere)].into(), ..ClusterView::default() };
         let status = Status::from(Problem::from(ClientError::OutcomeUnknown).in_group(5, Some(&view)));
         assert_eq!(text(&status, "ringraft-leader-id"), Some("2"));
         assert_eq!(text(&status, "ringraft-leader-address"), Some("h:1"));

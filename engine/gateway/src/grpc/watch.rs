@@ -7,22 +7,22 @@ use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use tokio_stream::Stream;
 use tonic::Status;
 
-use super::call::Call;
+use super::call::CallContext;
 use super::proto::kv::watch_response;
 use super::proto::kv::{Event, GroupIndex, WatchRequest, WatchResponse};
 use super::status::{self, Problem};
-use crate::watching::{self, Told};
+use crate::watching::{self, WatchUpdate};
 
 /// What a watch answers with.
-pub(super) type Events = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
+pub(super) type WatchResponses = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
 
 /// Begins one.
-pub(super) async fn begin(call: &Call, message: WatchRequest) -> Result<Events, Status> {
+pub(super) async fn begin(call: &CallContext, message: WatchRequest) -> Result<WatchResponses, Status> {
     let groups = call.groups().await?;
     let from = from(&message, groups).map_err(status::bad_request)?;
-    let shape = |told: Told<'_>| match told {
-        Told::Message(told) => Some(told.map(response).map_err(|error| Status::from(Problem::from(error)))),
-        Told::Quiet(_) => None,
+    let shape = |update: WatchUpdate<'_>| match update {
+        WatchUpdate::Message(update) => Some(update.map(response).map_err(|error| Status::from(Problem::from(error)))),
+        WatchUpdate::Quiet(_) => None,
     };
     let begun = watching::begin(&call.state, message.prefix, from, shape).await;
     Ok(Box::pin(begun.map_err(|error| Status::from(Problem::from(error)))?))

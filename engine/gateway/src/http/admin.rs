@@ -14,12 +14,12 @@ use ringraft_net::wire::{AdminReply, AdminRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::answer::{Answer, either, json_ok, json_with};
+use super::answer::{HandlerResult, either, json_ok, json_with};
 use super::body;
 use super::query::Query;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// The group that decides which nodes there are.
 const CONTROL_GROUP: u32 = 0;
@@ -68,7 +68,7 @@ struct NewNode {
 }
 
 /// `POST /admin/nodes`.
-pub(super) async fn add_node(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn add_node(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     let answer = async {
         Query::of(request.uri(), &[])?;
         let new: NewNode = read(&state, request).await?;
@@ -85,7 +85,7 @@ pub(super) async fn add_node(Asked(state): Asked, request: Request<Body>) -> Res
 }
 
 /// `DELETE /admin/nodes/{id}`.
-pub(super) async fn remove_node(Asked(state): Asked, Path(name): Path<String>, uri: Uri) -> Response<Body> {
+pub(super) async fn remove_node(CallerState(state): CallerState, Path(name): Path<String>, uri: Uri) -> Response<Body> {
     let answer = async {
         Query::of(&uri, &[])?;
         let node = NodeName::Name(name).id()?;
@@ -95,7 +95,7 @@ pub(super) async fn remove_node(Asked(state): Asked, Path(name): Path<String>, u
 }
 
 /// `DELETE /admin/nodes?id=`.
-pub(super) async fn remove_named(Asked(state): Asked, uri: Uri) -> Response<Body> {
+pub(super) async fn remove_named(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     let answer = async {
         let query = Query::of(&uri, &["id"])?;
         let name = query.text("id")?.ok_or_else(|| Failure::bad_request("which node? DELETE /admin/nodes/4"))?;
@@ -105,7 +105,7 @@ pub(super) async fn remove_named(Asked(state): Asked, uri: Uri) -> Response<Body
     either(answer.await)
 }
 
-async fn change(state: &State, node: u64, request: AdminRequest) -> Answer {
+async fn change(state: &GatewayState, node: u64, request: AdminRequest) -> HandlerResult {
     let patience = state.settings().request_timeout;
     match state.operate(ClusterRight::Nodes, &request)?.ask_leader(CONTROL_GROUP, &request, patience).await? {
         AdminReply::Topology { text, .. } => {
@@ -136,8 +136,8 @@ fn addresses(first: Option<String>, all: Option<Vec<String>>, shards: u16) -> Re
 }
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Transfer {
+#[serde(deny_unknown_fields, expecting = "struct Transfer")]
+struct TransferBody {
     #[serde(default, deserialize_with = "body::some")]
     group: Option<u32>,
     #[serde(default, deserialize_with = "body::some")]
@@ -145,11 +145,11 @@ struct Transfer {
 }
 
 /// `POST /admin/transfer`.
-pub(super) async fn transfer(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn transfer(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     let answer = async {
         Query::of(request.uri(), &[])?;
-        let wish: Transfer = read(&state, request).await?;
-        let (group, to) = (wish.group.unwrap_or(CONTROL_GROUP), wish.to.map_or(Ok(0), |to| to.id())?);
+        let wanted: TransferBody = read(&state, request).await?;
+        let (group, to) = (wanted.group.unwrap_or(CONTROL_GROUP), wanted.to.map_or(Ok(0), |to| to.id())?);
         let patience = state.settings().request_timeout;
         let request = AdminRequest::Transfer { group, to };
         match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {
@@ -172,12 +172,12 @@ struct Snapshot {
 }
 
 /// `POST /admin/snapshot`.
-pub(super) async fn snapshot(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn snapshot(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     let answer = async {
         Query::of(request.uri(), &[])?;
-        let wish: Snapshot = read(&state, request).await?;
-        let node = wish.node.map_or(Ok(state.settings().node), |node| node.id())?;
-        let groups = match wish.group {
+        let wanted: Snapshot = read(&state, request).await?;
+        let node = wanted.node.map_or(Ok(state.settings().node), |node| node.id())?;
+        let groups = match wanted.group {
             Some(group) => vec![group],
             None if node == state.settings().node => groups_here(&state).await?,
             None => return Err(Failure::bad_request("which group of that node? {\"node\": 2, \"group\": 0}")),
@@ -196,13 +196,13 @@ pub(super) async fn snapshot(Asked(state): Asked, request: Request<Body>) -> Res
     either(answer.await)
 }
 
-async fn groups_here(state: &State) -> Result<Vec<u32>, Failure> {
+async fn groups_here(state: &GatewayState) -> Result<Vec<u32>, Failure> {
     let view = state.view_now().await;
     let view = view.ok_or_else(|| Failure::new(Code::Unavailable, "the shards of this node do not answer"))?;
     Ok(view.replicas.keys().copied().collect())
 }
 
-async fn read<T: serde::de::DeserializeOwned>(state: &State, request: Request<Body>) -> Result<T, Failure> {
+async fn read<T: serde::de::DeserializeOwned>(state: &GatewayState, request: Request<Body>) -> Result<T, Failure> {
     let (head, body) = request.into_parts();
     body::object_or_nothing(&head.headers, &body::read(&head.headers, body, state.settings()).await?)
 }

@@ -25,7 +25,7 @@ pub(super) const INDEX: HeaderName = HeaderName::from_static("x-ringraft-index")
 pub(super) const TERM: HeaderName = HeaderName::from_static("x-ringraft-term");
 
 /// What a handler gives.
-pub(super) type Answer = Result<Response<Body>, Failure>;
+pub(super) type HandlerResult = Result<Response<Body>, Failure>;
 
 impl Code {
     /// The status that HTTP gives it.
@@ -161,7 +161,7 @@ pub(super) fn insert_bytes(body: &mut Map<String, Value>, name: &str, bytes: &[u
 }
 
 /// A handler's answer, right or wrong.
-pub(super) fn either(answer: Answer) -> Response<Body> {
+pub(super) fn either(answer: HandlerResult) -> Response<Body> {
     answer.unwrap_or_else(Failure::into_response)
 }
 

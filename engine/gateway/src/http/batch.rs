@@ -17,27 +17,27 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tokio::task::JoinSet;
 
-use super::answer::{Answer, Stand, either, insert_bytes, json_with};
+use super::answer::{HandlerResult, Stand, either, insert_bytes, json_with};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
 use crate::answers::Again;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// Operations of one batch.
 const OPERATIONS_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Batch {
-    operations: Vec<Member>,
+#[serde(deny_unknown_fields, expecting = "struct Batch")]
+struct BatchBody {
+    operations: Vec<BatchItem>,
 }
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Member {
+#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct Member")]
+struct BatchItem {
     op: Verb,
     #[serde(default, deserialize_with = "body::some")]
     key: Option<String>,
@@ -57,7 +57,7 @@ enum Verb {
     Delete,
 }
 
-impl Member {
+impl BatchItem {
     fn into_operation(self) -> Result<Operation, Failure> {
         let key = bytes_of("key", self.key, self.key_base64)?;
         let key = key.ok_or_else(|| Failure::bad_request("an operation has no \"key\""))?;
@@ -75,11 +75,11 @@ impl Member {
 /// Which operations of a batch go to one group.
 type Parts = BTreeMap<u32, Vec<usize>>;
 
-pub(super) async fn batch(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     either(batch_or_fail(&state, request).await)
 }
 
-async fn batch_or_fail(state: &State, request: Request<Body>) -> Answer {
+async fn batch_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
     let query = Query::of(request.uri(), &["consistency", "max_staleness_ms", "timeout_ms"])?;
     let ((consistency, staleness), timeout) = (query.freshness()?, query.timeout()?);
     let (head, body) = request.into_parts();
@@ -90,11 +90,11 @@ async fn batch_or_fail(state: &State, request: Request<Body>) -> Answer {
         ));
     }
     let bytes = body::read(&head.headers, body, state.settings()).await?;
-    let batch: Batch = body::object_of(&head.headers, &bytes)?;
+    let batch: BatchBody = body::object_of(&head.headers, &bytes)?;
     if batch.operations.is_empty() || batch.operations.len() > OPERATIONS_MAX {
         return Err(Failure::bad_request(format!("a batch has 1 to {OPERATIONS_MAX} operations")));
     }
-    let operations: Vec<_> = batch.operations.into_iter().map(Member::into_operation).collect::<Result<_, _>>()?;
+    let operations: Vec<_> = batch.operations.into_iter().map(BatchItem::into_operation).collect::<Result<_, _>>()?;
     state.check_operations(&operations)?;
     let groups = state.groups().await?;
     let mut parts = Parts::new();
@@ -107,7 +107,7 @@ async fn batch_or_fail(state: &State, request: Request<Body>) -> Answer {
         let state = state.clone();
         let part: Vec<_> = places.iter().map(|place| operations[*place].clone()).collect();
         asked.spawn(async move {
-            let answered = state.request(part, (consistency, staleness), timeout).await.map_err(Failure::from);
+            let answered = state.request(part, consistency, staleness, timeout).await.map_err(Failure::from);
             (group, places, answered)
         });
     }
@@ -116,13 +116,13 @@ async fn batch_or_fail(state: &State, request: Request<Body>) -> Answer {
     let mut room = state.settings().body_bytes_max;
     while let Some(answered) = asked.join_next().await {
         let (group, places, answered) = answered.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
-        let told = tell(group, answered);
-        failures.extend(told.as_ref().err().cloned());
-        failures.extend(fill(&mut results, &operations, &places, &told, &mut room));
+        let reported = group_result(group, answered);
+        failures.extend(reported.as_ref().err().cloned());
+        failures.extend(fill(&mut results, &operations, &places, &reported, &mut room));
     }
     let none_done = results.iter().all(|result| result.get("error").is_some());
     let body = json!({ "results": results });
-    let mut response = match telling(&failures).filter(|_| none_done) {
+    let mut response = match most_significant(&failures).filter(|_| none_done) {
         Some(failure) => failure.mark(json_with(failure.code.status(), &body)),
         None => json_with(status_of(&failures, none_done), &body),
     };
@@ -132,9 +132,9 @@ async fn batch_or_fail(state: &State, request: Request<Body>) -> Answer {
     Ok(response)
 }
 
-type Told = Result<(Stand, Vec<OperationResult>), Failure>;
+type GroupResult = Result<(Stand, Vec<OperationResult>), Failure>;
 
-fn tell(group: u32, answered: Result<Answered<Vec<OperationResult>>, Failure>) -> Told {
+fn group_result(group: u32, answered: Result<Answered<Vec<OperationResult>>, Failure>) -> GroupResult {
     let answer = answered?;
     debug_assert_eq!(answer.position.group, group);
     let stand = Stand { position: answer.position, term: answer.term };
@@ -146,7 +146,7 @@ fn fill(
     results: &mut [Value],
     operations: &[Operation],
     places: &[usize],
-    told: &Told,
+    reported: &GroupResult,
     room: &mut usize,
 ) -> Option<Failure> {
     let mut failed = None;
@@ -154,7 +154,7 @@ fn fill(
         let key = operations[*place].as_operation_ref().key().unwrap_or_default();
         let mut body = Map::new();
         insert_bytes(&mut body, "key", key);
-        match told {
+        match reported {
             Ok((stand, done)) => {
                 stand.insert(&mut body);
                 let bytes = done.get(at).map_or(0, value_bytes);
@@ -200,7 +200,7 @@ fn insert_result(body: &mut Map<String, Value>, result: Option<&OperationResult>
 
 /// What is said of a batch of which nothing is known to be done. A part that may have been done speaks for all: nobody may
 /// take the batch for one that can be sent again. Then what makes sending it again useless, then what takes longest to pass.
-fn telling(failures: &[Failure]) -> Option<&Failure> {
+fn most_significant(failures: &[Failure]) -> Option<&Failure> {
     let rank = |failure: &&Failure| match failure.code {
         Code::OutcomeUnknown => 0,
         Code::Internal => 1,
@@ -229,8 +229,8 @@ mod tests {
     use crate::fake::{Fake, run};
 
     fn operations(text: &str) -> Result<Vec<Operation>, Failure> {
-        let batch: Batch = body::json(text.as_bytes())?;
-        batch.operations.into_iter().map(Member::into_operation).collect()
+        let batch: BatchBody = body::json(text.as_bytes())?;
+        batch.operations.into_iter().map(BatchItem::into_operation).collect()
     }
 
     #[test]
@@ -274,8 +274,8 @@ mod tests {
         let stand = Stand { position: ringraft_net::wire::Position { group: 0, index: 1, position: 0 }, term: 1 };
         let operations = vec![Operation::Get { key: b"k".to_vec() }; 3];
         let (mut results, mut room) = (vec![Value::Null; 3], 100);
-        let told = Ok((stand, vec![value(60), value(60), value(40)]));
-        let failure = fill(&mut results, &operations, &[0, 1, 2], &told, &mut room).unwrap();
+        let reported = Ok((stand, vec![value(60), value(60), value(40)]));
+        let failure = fill(&mut results, &operations, &[0, 1, 2], &reported, &mut room).unwrap();
         assert_eq!((failure.code, room), (Code::TooLarge, 0));
         let has = |member: &str| results.iter().map(|result| result.get(member).is_some()).collect::<Vec<_>>();
         assert_eq!((has("value"), has("error")), (vec![true, false, true], vec![false, true, false]));
@@ -288,14 +288,14 @@ mod tests {
         assert_eq!(status_of(&[], false), StatusCode::OK);
         assert_eq!(status_of(&[], true), StatusCode::INTERNAL_SERVER_ERROR);
         assert_eq!(status_of(&failures, false), StatusCode::MULTI_STATUS);
-        assert_eq!(telling(&[]), None);
+        assert_eq!(most_significant(&[]), None);
     }
 
     #[test]
     fn of_several_failures_the_same_one_tells_whichever_came_first() {
-        let told = |codes: &[Code]| {
+        let reported = |codes: &[Code]| {
             let failures: Vec<_> = codes.iter().map(|code| Failure::new(*code, "why")).collect();
-            telling(&failures).map(|failure| failure.code)
+            most_significant(&failures).map(|failure| failure.code)
         };
         for (codes, expected) in [
             ([Code::Overloaded, Code::OutcomeUnknown, Code::Unavailable], Code::OutcomeUnknown),
@@ -306,16 +306,16 @@ mod tests {
         ] {
             let [a, b, c] = codes;
             for turned in [[a, b, c], [b, c, a], [c, a, b], [c, b, a]] {
-                assert_eq!(told(&turned), Some(expected), "{turned:?}");
+                assert_eq!(reported(&turned), Some(expected), "{turned:?}");
             }
         }
     }
 
     #[test]
     fn what_may_be_sent_again_later_says_when() {
-        for (code, told) in [(Code::Unavailable, true), (Code::Overloaded, true), (Code::OutcomeUnknown, false)] {
+        for (code, reported) in [(Code::Unavailable, true), (Code::Overloaded, true), (Code::OutcomeUnknown, false)] {
             let response = Failure::new(code, "why").mark(json_with(code.status(), &Value::Null));
-            assert_eq!(response.headers().contains_key(RETRY_AFTER), told, "{code:?}");
+            assert_eq!(response.headers().contains_key(RETRY_AFTER), reported, "{code:?}");
         }
     }
 }

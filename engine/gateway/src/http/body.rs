@@ -14,14 +14,14 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::timeout;
 
 use crate::errors::{Code, Failure};
-use crate::request_head::told_length;
+use crate::request_head::declared_length;
 use crate::settings::Settings;
 
 /// The bytes of a request's body.
 pub(super) async fn read(headers: &HeaderMap, body: Body, settings: &Settings) -> Result<Bytes, Failure> {
     let max = settings.body_bytes_max;
     let too_large = || Failure::new(Code::TooLarge, format!("the body is longer than {max} bytes"));
-    if told_length(headers).is_some_and(|length| length > max) {
+    if declared_length(headers).is_some_and(|length| length > max) {
         return Err(too_large());
     }
     let collected = Limited::new(body, max).collect();
@@ -38,7 +38,7 @@ pub(super) async fn read(headers: &HeaderMap, body: Body, settings: &Settings) -
 
 /// What a body is, by its `Content-Type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum BodyKind {
     /// JSON: said so, not said at all, or what `curl -d` says by itself.
     Json,
     /// A value as it is.
@@ -59,14 +59,14 @@ fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
 }
 
 /// What the body of a request is.
-pub(super) fn kind(headers: &HeaderMap) -> Result<Kind, Failure> {
+pub(super) fn kind(headers: &HeaderMap) -> Result<BodyKind, Failure> {
     check_encoding(headers)?;
-    let Some(given) = headers.get(CONTENT_TYPE) else { return Ok(Kind::Json) };
+    let Some(given) = headers.get(CONTENT_TYPE) else { return Ok(BodyKind::Json) };
     let text = given.to_str().unwrap_or_default();
     let essence = text.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     match essence.as_str() {
-        "application/json" | "application/x-www-form-urlencoded" => Ok(Kind::Json),
-        "application/octet-stream" | "text/plain" => Ok(Kind::Raw),
+        "application/json" | "application/x-www-form-urlencoded" => Ok(BodyKind::Json),
+        "application/octet-stream" | "text/plain" => Ok(BodyKind::Raw),
         _ => {
             let message =
                 "Content-Type must be application/json, or application/octet-stream or text/plain for a value";
@@ -87,7 +87,7 @@ pub(super) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
 
 /// The same of routes that take nothing but JSON.
 pub(super) fn object_of<T: DeserializeOwned>(headers: &HeaderMap, bytes: &[u8]) -> Result<T, Failure> {
-    if kind(headers)? == Kind::Raw {
+    if kind(headers)? == BodyKind::Raw {
         return Err(Failure::new(Code::UnsupportedMediaType, "Content-Type must be application/json"));
     }
     json(bytes)
@@ -101,8 +101,8 @@ pub(super) fn object_or_nothing<T: DeserializeOwned>(headers: &HeaderMap, bytes:
 
 /// What the body of a single write may say.
 #[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Write {
+#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct Write")]
+pub(super) struct WriteBody {
     /// Of `/kv/put` and `/kv/del`.
     #[serde(default, deserialize_with = "some")]
     pub(super) key: Option<String>,
@@ -146,7 +146,7 @@ pub(super) fn bytes_of(name: &str, text: Option<String>, base64: Option<String>)
     }
 }
 
-impl Write {
+impl WriteBody {
     /// The key, if the body names one.
     pub(super) fn take_key(&mut self) -> Result<Option<Vec<u8>>, Failure> {
         bytes_of("key", self.key.take(), self.key_base64.take())
@@ -171,7 +171,7 @@ impl Write {
 mod tests {
     use super::*;
 
-    fn write(text: &str) -> Result<Write, Failure> {
+    fn write(text: &str) -> Result<WriteBody, Failure> {
         json(text.as_bytes())
     }
 
@@ -213,9 +213,9 @@ mod tests {
             kind(&headers).map_err(|failure| failure.code)
         };
         for values in [&["identity"][..], &["Identity, identity"], &[""], &[]] {
-            assert_eq!(kind_of(CONTENT_ENCODING, values), Ok(Kind::Json), "{values:?}");
+            assert_eq!(kind_of(CONTENT_ENCODING, values), Ok(BodyKind::Json), "{values:?}");
         }
-        assert_eq!(kind_of(TRANSFER_ENCODING, &["chunked"]), Ok(Kind::Json));
+        assert_eq!(kind_of(TRANSFER_ENCODING, &["chunked"]), Ok(BodyKind::Json));
         for values in [&["gzip"][..], &["br"], &["identity, zstd"], &["identity", "deflate"]] {
             assert_eq!(kind_of(CONTENT_ENCODING, values), Err(Code::UnsupportedMediaType), "{values:?}");
         }
@@ -229,11 +229,11 @@ mod tests {
             headers.insert(CONTENT_TYPE, text.parse().unwrap());
             kind(&headers)
         };
-        assert_eq!(kind(&HeaderMap::new()), Ok(Kind::Json));
-        assert_eq!(kind_of("Application/JSON; charset=utf-8"), Ok(Kind::Json));
-        assert_eq!(kind_of("application/x-www-form-urlencoded"), Ok(Kind::Json));
-        assert_eq!(kind_of("application/octet-stream"), Ok(Kind::Raw));
-        assert_eq!(kind_of("text/plain;charset=utf-8"), Ok(Kind::Raw));
+        assert_eq!(kind(&HeaderMap::new()), Ok(BodyKind::Json));
+        assert_eq!(kind_of("Application/JSON; charset=utf-8"), Ok(BodyKind::Json));
+        assert_eq!(kind_of("application/x-www-form-urlencoded"), Ok(BodyKind::Json));
+        assert_eq!(kind_of("application/octet-stream"), Ok(BodyKind::Raw));
+        assert_eq!(kind_of("text/plain;charset=utf-8"), Ok(BodyKind::Raw));
         assert_eq!(kind_of("application/xml").unwrap_err().code, Code::UnsupportedMediaType);
     }
 }

@@ -14,12 +14,12 @@ use ringraft_net::slots;
 use ringraft_net::wire::Topology;
 use serde_json::{Map, Value, json};
 
-use super::answer::{Answer, either, json_ok, json_with};
+use super::answer::{HandlerResult, either, json_ok, json_with};
 use super::query::Query;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
-use crate::state::State;
-use crate::view::{FollowerView, ReplicaView, ShardView, View};
+use crate::state::GatewayState;
+use crate::view::{ClusterView, FollowerView, ReplicaView, ShardView};
 
 /// The group that every node is a member of: what stands for the cluster where the documents know one group alone.
 const FIRST_GROUP: u32 = 0;
@@ -29,7 +29,7 @@ pub(super) async fn livez() -> Response<Body> {
 }
 
 /// Ready to serve: it has what it knew to be committed, its disk works, and it knows a leader of every group it has.
-pub(super) async fn readyz(Shared(state): Shared<State>) -> Response<Body> {
+pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Response<Body> {
     let node = state.settings().node;
     let reasons = match state.view().await {
         Some(view) => unready(&view),
@@ -41,7 +41,7 @@ pub(super) async fn readyz(Shared(state): Shared<State>) -> Response<Body> {
     json_with(StatusCode::SERVICE_UNAVAILABLE, &json!({ "status": "not ready", "id": node, "reasons": reasons }))
 }
 
-fn unready(view: &View) -> Vec<String> {
+fn unready(view: &ClusterView) -> Vec<String> {
     let mut reasons = Vec::new();
     if view.disk_stalled {
         reasons.push(String::from("flushes have stopped"));
@@ -59,7 +59,7 @@ fn unready(view: &View) -> Vec<String> {
     reasons
 }
 
-pub(super) async fn status(Asked(state): Asked, uri: Uri) -> Response<Body> {
+pub(super) async fn status(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     let answer = async {
         Query::of(&uri, &[])?;
         Ok(json_ok(&Value::Object(status_of(&state).await?)))
@@ -68,7 +68,7 @@ pub(super) async fn status(Asked(state): Asked, uri: Uri) -> Response<Body> {
 }
 
 /// The union of what the documents show of a node and of a cluster, with a row for each group.
-pub(super) async fn status_of(state: &State) -> Result<Map<String, Value>, Failure> {
+pub(super) async fn status_of(state: &GatewayState) -> Result<Map<String, Value>, Failure> {
     let view = seen(state).await?;
     let topology = state.operator(ClusterRight::Status)?.topology().await?;
     let members: BTreeSet<u64> = topology.nodes.iter().map(|node| node.node).collect();
@@ -96,12 +96,12 @@ pub(super) async fn status_of(state: &State) -> Result<Map<String, Value>, Failu
     Ok(super::answer::object(status))
 }
 
-async fn seen(state: &State) -> Result<std::sync::Arc<View>, Failure> {
+async fn seen(state: &GatewayState) -> Result<std::sync::Arc<ClusterView>, Failure> {
     let view = state.view_now().await;
     view.ok_or_else(|| Failure::new(Code::Unavailable, "the shards of this node do not answer"))
 }
 
-fn group_row(view: &View, group: u32) -> Option<Value> {
+fn group_row(view: &ClusterView, group: u32) -> Option<Value> {
     if let Some(replica) = view.replicas.get(&group) {
         return Some(json!({
             "group": group,
@@ -132,7 +132,7 @@ fn by_node(followers: &[FollowerView]) -> Value {
 }
 
 /// How far the members of the first group are: its leader says, wherever it is.
-async fn progress(state: &State, view: &View, topology: &Topology) -> Value {
+async fn progress(state: &GatewayState, view: &ClusterView, topology: &Topology) -> Value {
     let here = view.replicas.get(&FIRST_GROUP).filter(|replica| replica.role == "leader");
     if let Some(replica) = here {
         return by_node(&replica.followers);
@@ -143,7 +143,7 @@ async fn progress(state: &State, view: &View, topology: &Topology) -> Value {
     }
 }
 
-async fn leaders_replica(state: &State, leader: Option<u64>, topology: &Topology) -> Option<ReplicaView> {
+async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &Topology) -> Option<ReplicaView> {
     let node = topology.nodes.iter().find(|node| Some(node.node) == leader)?;
     let shard = slots::shard_of_group(FIRST_GROUP, topology.shards);
     let operator = state.operator(ClusterRight::Status).ok()?;
@@ -152,7 +152,7 @@ async fn leaders_replica(state: &State, leader: Option<u64>, topology: &Topology
     shard.groups.into_iter().find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
 }
 
-pub(super) async fn nodes(Asked(state): Asked, uri: Uri) -> Response<Body> {
+pub(super) async fn nodes(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     let answer = async {
         Query::of(&uri, &[])?;
         Ok(json_ok(&json!({ "nodes": nodes_of(&state).await? })))
@@ -161,7 +161,7 @@ pub(super) async fn nodes(Asked(state): Asked, uri: Uri) -> Response<Body> {
 }
 
 /// A row for each node of the cluster.
-pub(super) async fn nodes_of(state: &State) -> Result<Vec<Value>, Failure> {
+pub(super) async fn nodes_of(state: &GatewayState) -> Result<Vec<Value>, Failure> {
     let view = seen(state).await?;
     let topology = state.operator(ClusterRight::Status)?.topology().await?;
     let led = |node: u64| topology.leaders.iter().filter(|leader| **leader == Some(node)).count();
@@ -188,7 +188,7 @@ pub(super) async fn nodes_of(state: &State) -> Result<Vec<Value>, Failure> {
 }
 
 /// `GET /admin/status`: the same, the nodes, and everything that the shards of this node say.
-pub(super) async fn admin_status(Asked(state): Asked, uri: Uri) -> Response<Body> {
+pub(super) async fn admin_status(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     let answer = async {
         Query::of(&uri, &[])?;
         let mut status = status_of(&state).await?;
@@ -196,11 +196,11 @@ pub(super) async fn admin_status(Asked(state): Asked, uri: Uri) -> Response<Body
         status.insert("shards".into(), shards(&state).await?.into());
         Ok(json_ok(&Value::Object(status)))
     };
-    let answer: Answer = answer.await;
+    let answer: HandlerResult = answer.await;
     either(answer)
 }
 
-async fn shards(state: &State) -> Result<Vec<Value>, Failure> {
+async fn shards(state: &GatewayState) -> Result<Vec<Value>, Failure> {
     let (_, texts) = state.operator(ClusterRight::Status)?.own_status(None).await?;
     let read = |text: &String| serde_json::from_str(text);
     let read: Result<_, _> = texts.iter().map(read).collect();
@@ -222,16 +222,16 @@ mod tests {
         serde_json::from_value(text).unwrap()
     }
 
-    fn view(replicas: Vec<ReplicaView>) -> View {
+    fn view(replicas: Vec<ReplicaView>) -> ClusterView {
         let replicas: BTreeMap<_, _> = replicas.into_iter().map(|replica| (replica.group, replica)).collect();
-        View { node: 1, groups: 2, shards: 1, replicas, ..View::default() }
+        ClusterView { node: 1, groups: 2, shards: 1, replicas, ..ClusterView::default() }
     }
 
     #[test]
     fn a_node_is_ready_when_it_serves_and_knows_the_leaders() {
         assert_eq!(unready(&view(vec![replica(0, true, Some(2))])), Vec::<String>::new());
         assert_eq!(unready(&view(vec![replica(0, false, None), replica(1, true, None)])).len(), 2);
-        assert_eq!(unready(&View { disk_stalled: true, ..view(vec![]) }).len(), 2);
+        assert_eq!(unready(&ClusterView { disk_stalled: true, ..view(vec![]) }).len(), 2);
     }
 
     #[test]

@@ -15,15 +15,15 @@ use ringraft_net::wire::{Operation, OperationResult, items};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::answer::{self, Answer, Stand, either, insert_bytes, json_ok, json_with, replayed};
+use super::answer::{self, HandlerResult, Stand, either, insert_bytes, json_ok, json_with, replayed};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::commands::{command, writes};
 use crate::errors::{Code, Failure};
 use crate::once::Written;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// In the place of a reply that nobody knows any more.
 const TOO_LONG: &str = "ERR the command was done before, and its answer was too long to be kept";
@@ -79,11 +79,11 @@ impl Wanted {
     }
 }
 
-pub(super) async fn run(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     either(run_or_fail(&state, request).await)
 }
 
-async fn run_or_fail(state: &State, request: Request<Body>) -> Answer {
+async fn run_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
     let timeout = Query::of(request.uri(), &["timeout_ms"])?.timeout()?;
     let (head, body) = request.into_parts();
     headers::refuse_conditions(&head.headers)?;
@@ -109,7 +109,7 @@ async fn run_or_fail(state: &State, request: Request<Body>) -> Answer {
         return Ok(stand.mark(json_with(StatusCode::PRECONDITION_FAILED, &Value::Object(body))));
     }
     let replies = answer.value.iter().filter_map(|result| match result {
-        OperationResult::Reply(reply) => Some(Reply::parse(reply).map_or(Value::Null, told)),
+        OperationResult::Reply(reply) => Some(Reply::parse(reply).map_or(Value::Null, reported)),
         OperationResult::NotApplied => Some(json!({ "error": TOO_LONG })),
         _ => None,
     });
@@ -122,7 +122,7 @@ async fn run_or_fail(state: &State, request: Request<Body>) -> Answer {
 }
 
 /// A reply as JSON. One that failed is an object with its error.
-fn told(reply: Reply) -> Value {
+fn reported(reply: Reply) -> Value {
     match reply {
         Reply::Null => Value::Null,
         Reply::Integer(number) => number.into(),
@@ -132,7 +132,7 @@ fn told(reply: Reply) -> Value {
             Err(error) => json!({ "base64": STANDARD.encode(error.as_bytes()) }),
         },
         Reply::Error(text) => json!({ "error": text }),
-        Reply::List(list) => list.into_iter().map(told).collect(),
+        Reply::List(list) => list.into_iter().map(reported).collect(),
     }
 }
 
@@ -179,6 +179,9 @@ mod tests {
             Reply::Bytes(vec![255]),
             Reply::Error("ERR no".into()),
         ];
-        assert_eq!(told(Reply::List(list)), json!([null, -1, "OK", "a", { "base64": "/w==" }, { "error": "ERR no" }]));
+        assert_eq!(
+            reported(Reply::List(list)),
+            json!([null, -1, "OK", "a", { "base64": "/w==" }, { "error": "ERR no" }])
+        );
     }
 }

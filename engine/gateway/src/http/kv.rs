@@ -21,16 +21,16 @@ use ringraft_net::wire::items;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::{Map, Value};
 
-use super::answer::{self, Answer, Stand, either, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
-use super::body::{self, Kind};
+use super::answer::{self, HandlerResult, Stand, either, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
+use super::body::{self, BodyKind};
 use super::headers::{self, Condition};
 use super::query::{Query, decoded};
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::commands;
 use crate::errors::{Code, Failure};
 use crate::once::Written;
 use crate::origin::Secured;
-use crate::state::{Place, State};
+use crate::state::{GatewayState, WriteRoute};
 
 /// What all routes of this file begin with.
 pub(super) const PREFIX: &str = "/kv/";
@@ -42,7 +42,7 @@ const TTL_MS_MAX: u64 = 100_000_000_000_000;
 const SHOWN_BYTES_MAX: usize = 64;
 
 /// What a write asks for.
-struct Wish {
+struct WriteIntent {
     key: Vec<u8>,
     operation: Operation,
     /// The value, as a line of text shows it.
@@ -55,11 +55,11 @@ struct Wish {
 }
 
 /// `PUT` and `POST`.
-pub(super) async fn set(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     either(set_or_fail(&state, request).await)
 }
 
-async fn set_or_fail(state: &State, request: Request<Body>) -> Answer {
+async fn set_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
     let (head, body) = request.into_parts();
     let scheme = scheme(&head.extensions);
     let (uri, headers, method) = (head.uri, head.headers, head.method);
@@ -72,30 +72,31 @@ async fn set_or_fail(state: &State, request: Request<Body>) -> Answer {
     let (condition, kind) = (Condition::of(&headers)?, body::kind(&headers)?);
     let once = headers::idempotency_key(&headers)?;
     let raw = raw_key(&uri);
-    let may_be_verb = kind == Kind::Json && matches!(raw, "put" | "del");
+    let may_be_verb = kind == BodyKind::Json && matches!(raw, "put" | "del");
     let path_key = decoded(raw)?;
-    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, (scheme, &uri), &mut patience).await {
+    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, &uri, &mut patience).await {
         return Ok(redirect);
     }
     let bytes = body::read(&headers, body, state.settings()).await?;
-    let wish = match kind {
-        Kind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(&headers))?,
-        Kind::Json => wish(raw, path_key, body::json(&bytes)?, (&method, &headers), condition)?,
+    let intent = match kind {
+        BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(&headers))?,
+        BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, &method, &headers, condition)?,
     };
-    if may_be_verb && let Some(redirect) = redirect(state, &wish.key, (scheme, &uri), &mut patience).await {
+    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, &uri, &mut patience).await {
         return Ok(redirect);
     }
-    carry_out(state, Wish { ttl_ms, once, ..wish }, patience).await
+    carry_out(state, WriteIntent { ttl_ms, once, ..intent }, patience).await
 }
 
 /// What a JSON body asks for.
-fn wish(
+fn intent(
     raw: &str,
     path_key: Vec<u8>,
-    mut body: body::Write,
-    (method, headers): (&Method, &HeaderMap),
+    mut body: body::WriteBody,
+    method: &Method,
+    headers: &HeaderMap,
     condition: Condition,
-) -> Result<Wish, Failure> {
+) -> Result<WriteIntent, Failure> {
     match (raw, body.take_key()?) {
         ("put", Some(key)) => write(key, body.take_value()?, body.take_expected()?, condition, true),
         ("del", Some(key)) if method == Method::POST => {
@@ -124,7 +125,7 @@ fn write(
     expected: Option<Option<Vec<u8>>>,
     condition: Condition,
     as_json: bool,
-) -> Result<Wish, Failure> {
+) -> Result<WriteIntent, Failure> {
     let shown = shown(&value);
     let owned = key.clone();
     let operation = match (expected, condition) {
@@ -135,40 +136,42 @@ fn write(
             return Err(Failure::bad_request("\"expected\" and If-Match or If-None-Match exclude each other"));
         }
     };
-    Ok(Wish { key, operation, shown, as_json, ttl_ms: None, once: None })
+    Ok(WriteIntent { key, operation, shown, as_json, ttl_ms: None, once: None })
 }
 
-fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<Wish, Failure> {
+fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteIntent, Failure> {
     let owned = key.clone();
     let operation = match condition {
         Condition::Any => Operation::Delete { key: owned },
         Condition::Version(0) => return Err(Failure::bad_request("a delete of an absent key has no use")),
         Condition::Version(version) => Operation::CompareVersion { key: owned, version, value: None },
     };
-    Ok(Wish { key, operation, shown: String::new(), as_json, ttl_ms: None, once: None })
+    Ok(WriteIntent { key, operation, shown: String::new(), as_json, ttl_ms: None, once: None })
 }
 
 /// `DELETE`.
-pub(super) async fn remove(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn remove(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     either(remove_or_fail(&state, &request.into_parts().0).await)
 }
 
-async fn remove_or_fail(state: &State, head: &axum::http::request::Parts) -> Answer {
+async fn remove_or_fail(state: &GatewayState, head: &axum::http::request::Parts) -> HandlerResult {
     let timeout = Query::of(&head.uri, &["timeout_ms"])?.timeout()?;
     let mut patience = timeout.unwrap_or(state.settings().request_timeout);
     let key = decoded(raw_key(&head.uri))?;
-    let wish = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
-    match redirect(state, &wish.key, (scheme(&head.extensions), &head.uri), &mut patience).await {
+    let intent = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
+    match redirect(state, &intent.key, scheme(&head.extensions), &head.uri, &mut patience).await {
         Some(redirect) => Ok(redirect),
-        None => carry_out(state, Wish { once: headers::idempotency_key(&head.headers)?, ..wish }, patience).await,
+        None => {
+            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
+        }
     }
 }
 
-async fn carry_out(state: &State, wish: Wish, patience: Duration) -> Answer {
+async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration) -> HandlerResult {
     if patience.is_zero() {
         return Err(Failure::new(Code::Unavailable, "this node did not say in time who leads the key's group"));
     }
-    let Wish { key, operation, shown, as_json, ttl_ms, once } = wish;
+    let WriteIntent { key, operation, shown, as_json, ttl_ms, once } = intent;
     let as_commands = ttl_ms.is_some() || once.is_some();
     let operations = if as_commands { commands::operations(&operation, ttl_ms)? } else { vec![operation.clone()] };
     let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(patience)).await?;
@@ -237,11 +240,11 @@ fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Response<
 }
 
 /// `GET` and `HEAD`.
-pub(super) async fn get(Asked(state): Asked, request: Request<Body>) -> Response<Body> {
+pub(super) async fn get(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
     either(get_or_fail(&state, request.uri(), request.headers()).await)
 }
 
-async fn get_or_fail(state: &State, uri: &Uri, headers: &HeaderMap) -> Answer {
+async fn get_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> HandlerResult {
     const KNOWN: [&str; 4] = ["consistency", "max_staleness_ms", "timeout_ms", "key"];
     let raw = raw_key(uri);
     let query = Query::of(uri, if raw == "get" { &KNOWN } else { &KNOWN[..3] })?;
@@ -257,7 +260,7 @@ async fn get_or_fail(state: &State, uri: &Uri, headers: &HeaderMap) -> Answer {
     let group = slots::group_of_key(&key, state.groups().await?);
     let (start, end) = (key.clone(), key_behind(&key));
     let operation = Operation::Range { group, start, end, limit: 1, keys_only: false };
-    let answer = state.request(vec![operation], (consistency, staleness), timeout).await?;
+    let answer = state.request(vec![operation], consistency, staleness, timeout).await?;
     let stand = Stand { position: answer.position, term: answer.term };
     let Some(OperationResult::Items { items, .. }) = answer.value.into_iter().next() else { return Err(no_result()) };
     let found = items::items(&items).next().transpose();
@@ -298,15 +301,16 @@ fn scheme(extensions: &Extensions) -> &'static str {
 /// The answer to a write that belongs to another node's leader, if this gateway knows where that is; finding out takes of
 /// the time that the write has.
 async fn redirect(
-    state: &State,
+    state: &GatewayState,
     key: &[u8],
-    (scheme, uri): (&str, &Uri),
+    scheme: &str,
+    uri: &Uri,
     patience: &mut Duration,
 ) -> Option<Response<Body>> {
     let asked = Instant::now();
     let place = state.place_of(key, *patience).await;
     *patience = patience.saturating_sub(asked.elapsed());
-    let Place::Elsewhere { group, leader, http: Some(address), .. } = place else { return None };
+    let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = place else { return None };
     let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
     let location = HeaderValue::try_from(format!("{scheme}://{address}{path}")).ok()?;
     let message = format!("node {} does not lead group {group}: node {leader} does", state.settings().node);
@@ -341,11 +345,11 @@ mod tests {
     use super::*;
     use crate::fake::{Fake, run};
 
-    fn wished(raw: &str, method: &Method, text: &str) -> Result<Operation, Failure> {
+    fn intended(raw: &str, method: &Method, text: &str) -> Result<Operation, Failure> {
         let body = body::json(text.as_bytes())?;
         let headers = HeaderMap::new();
-        let wish = wish(raw, decoded(raw)?, body, (method, &headers), Condition::Any)?;
-        Ok(wish.operation)
+        let intent = intent(raw, decoded(raw)?, body, method, &headers, Condition::Any)?;
+        Ok(intent.operation)
     }
 
     fn put(key: &str, value: &str) -> Result<Operation, Failure> {
@@ -354,13 +358,13 @@ mod tests {
 
     #[test]
     fn a_key_in_the_body_makes_the_path_a_verb() {
-        assert_eq!(wished("put", &Method::PUT, r#"{"key":"k","value":"v"}"#), put("k", "v"));
-        assert_eq!(wished("put", &Method::PUT, r#"{"value":"v"}"#), put("put", "v"));
-        assert_eq!(wished("del", &Method::POST, r#"{"key":"k"}"#), Ok(Operation::Delete { key: b"k".to_vec() }));
-        assert_eq!(wished("del", &Method::POST, r#"{"value":"v"}"#), put("del", "v"));
-        assert_eq!(wished("get", &Method::POST, r#"{"value":"v"}"#), put("get", "v"));
-        assert_eq!(wished("a%2Fb", &Method::PUT, r#"{"value":"v"}"#), put("a/b", "v"));
-        assert_eq!(wished("a", &Method::PUT, r#"{"key":"a","value":"v"}"#), put("a", "v"));
+        assert_eq!(intended("put", &Method::PUT, r#"{"key":"k","value":"v"}"#), put("k", "v"));
+        assert_eq!(intended("put", &Method::PUT, r#"{"value":"v"}"#), put("put", "v"));
+        assert_eq!(intended("del", &Method::POST, r#"{"key":"k"}"#), Ok(Operation::Delete { key: b"k".to_vec() }));
+        assert_eq!(intended("del", &Method::POST, r#"{"value":"v"}"#), put("del", "v"));
+        assert_eq!(intended("get", &Method::POST, r#"{"value":"v"}"#), put("get", "v"));
+        assert_eq!(intended("a%2Fb", &Method::PUT, r#"{"value":"v"}"#), put("a/b", "v"));
+        assert_eq!(intended("a", &Method::PUT, r#"{"key":"a","value":"v"}"#), put("a", "v"));
         for (raw, method, text) in [
             ("a", &Method::PUT, r#"{"key":"b","value":"v"}"#),
             ("del", &Method::PUT, r#"{"key":"k"}"#),
@@ -371,7 +375,7 @@ mod tests {
             ("del", &Method::POST, "{}"),
             ("put", &Method::PUT, r#"{"key":"k"}"#),
         ] {
-            assert_eq!(wished(raw, method, text).unwrap_err().code, Code::BadRequest, "{raw} {text}");
+            assert_eq!(intended(raw, method, text).unwrap_err().code, Code::BadRequest, "{raw} {text}");
         }
     }
 

@@ -11,11 +11,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ringraft_client::{KeyValue, RangeQuery};
 use serde_json::{Map, Value, json};
 
-use super::answer::{Answer, either, insert_bytes, json_ok};
+use super::answer::{HandlerResult, either, insert_bytes, json_ok};
 use super::query::Query;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::Failure;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// Keys of a page.
 const LIMIT_MAX: u64 = 10_000;
@@ -24,15 +24,15 @@ const LIMIT: u32 = 1_000;
 
 const KNOWN: [&str; 8] = ["prefix", "start", "end", "limit", "cursor", "keys_only", "consistency", "max_staleness_ms"];
 
-pub(super) async fn list(Asked(state): Asked, uri: Uri) -> Response<Body> {
+pub(super) async fn list(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     either(list_or_fail(&state, &uri).await)
 }
 
-async fn list_or_fail(state: &State, uri: &Uri) -> Answer {
+async fn list_or_fail(state: &GatewayState, uri: &Uri) -> HandlerResult {
     let query = Query::of(uri, &KNOWN)?;
     let (consistency, staleness) = query.freshness()?;
     let asked = range(&query)?;
-    let page = state.range(&asked, (consistency, staleness)).await?;
+    let page = state.range(&asked, consistency, staleness).await?;
     let items: Vec<_> = page.items.iter().map(|item| shown(item, asked.keys_only)).collect();
     let next = page.next.map(|next| URL_SAFE_NO_PAD.encode(next));
     Ok(json_ok(&json!({ "items": items, "next": next })))

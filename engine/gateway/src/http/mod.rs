@@ -36,23 +36,23 @@ use ringraft_access::ClusterRight;
 
 pub use self::pprof::profile_router;
 use crate::answers::bounded;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::request_head::BATCH;
-use crate::state::State;
+use crate::state::GatewayState;
 
 /// The description of the routes, OpenAPI 3.1.
 pub const OPENAPI: &str = include_str!("../../openapi.json");
 
 /// The routes of HTTP, gRPC's not among them.
-pub fn router(state: &State) -> Router {
+pub fn router(state: &GatewayState) -> Router {
     // A watch has a bound of its own: its answer does not end.
     let watch = Router::new().route("/watch", get(watch::watch)).with_state(state.clone());
     clients(state).merge(watch).merge(operators(state)).merge(watchers_router(state))
 }
 
 /// What clients ask, within `requests_max`.
-fn clients(state: &State) -> Router {
+fn clients(state: &GatewayState) -> Router {
     Router::new()
         .route("/kv/{*key}", put(kv::set).post(kv::set).get(kv::get).delete(kv::remove))
         .route("/kv", get(list::list))
@@ -63,7 +63,7 @@ fn clients(state: &State) -> Router {
 }
 
 /// What operators ask.
-fn operators(state: &State) -> Router {
+fn operators(state: &GatewayState) -> Router {
     Router::new()
         .route("/cluster/status", get(cluster::status))
         .route("/cluster/nodes", get(cluster::nodes))
@@ -78,7 +78,7 @@ fn operators(state: &State) -> Router {
 }
 
 /// What probes and programs that watch ask. There is no data in it.
-pub fn watchers_router(state: &State) -> Router {
+pub fn watchers_router(state: &GatewayState) -> Router {
     Router::new()
         .route("/health", get(cluster::readyz))
         .route("/readyz", get(cluster::readyz))
@@ -88,7 +88,7 @@ pub fn watchers_router(state: &State) -> Router {
         .with_state(state.clone())
 }
 
-async fn metrics(Asked(state): Asked) -> Response<Body> {
+async fn metrics(CallerState(state): CallerState) -> Response<Body> {
     if let Err(failure) = state.check(ClusterRight::Status) {
         return failure.into_response();
     }

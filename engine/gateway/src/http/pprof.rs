@@ -19,7 +19,7 @@ use ringraft_heap::{Allocations, SAMPLE_BYTES};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
-use super::answer::{self, Answer};
+use super::answer::{self, HandlerResult};
 use super::query::Query;
 use crate::errors::{Code, Failure};
 use crate::settings::{CpuProfile, Profiler};
@@ -70,7 +70,7 @@ fn text(failure: &Failure) -> Response<Body> {
     response
 }
 
-async fn record(Shared(profiles): Shared<Profiles>, uri: Uri) -> Answer {
+async fn record(Shared(profiles): Shared<Profiles>, uri: Uri) -> HandlerResult {
     let seconds = Query::of(&uri, &["seconds"])?.number("seconds", SECONDS_MAX)?.filter(|seconds| *seconds > 0);
     let seconds = seconds.unwrap_or(SECONDS);
     let Ok(one) = profiles.cpu_under_way.try_lock_owned() else {
@@ -135,9 +135,10 @@ fn message<'a>(units: [Unit; 2], period: Unit, stacks: impl Iterator<Item = (Vec
                 id
             })
         };
-        samples.push(Sample { locations: stack.into_iter().map(&mut location).collect(), values: values.to_vec() });
+        samples
+            .push(ProfileSample { locations: stack.into_iter().map(&mut location).collect(), values: values.to_vec() });
     }
-    let line = |function: &Function| Location { id: function.id, lines: vec![Line { function: function.id }] };
+    let line = |function: &Function| Location { id: function.id, lines: vec![ProfileLine { function: function.id }] };
     let locations = functions.iter().map(line).collect();
     Profile { sample_types, samples, locations, functions, texts: texts.all, period_type, ..Profile::default() }
 }
@@ -166,7 +167,7 @@ struct Profile {
     #[prost(message, repeated, tag = "1")]
     sample_types: Vec<ValueType>,
     #[prost(message, repeated, tag = "2")]
-    samples: Vec<Sample>,
+    samples: Vec<ProfileSample>,
     #[prost(message, repeated, tag = "4")]
     locations: Vec<Location>,
     #[prost(message, repeated, tag = "5")]
@@ -190,7 +191,7 @@ struct ValueType {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Sample {
+struct ProfileSample {
     /// The innermost function first.
     #[prost(uint64, repeated, tag = "1")]
     locations: Vec<u64>,
@@ -203,11 +204,11 @@ struct Location {
     #[prost(uint64, tag = "1")]
     id: u64,
     #[prost(message, repeated, tag = "4")]
-    lines: Vec<Line>,
+    lines: Vec<ProfileLine>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Line {
+struct ProfileLine {
     #[prost(uint64, tag = "1")]
     function: u64,
 }
@@ -231,7 +232,7 @@ mod tests {
         let stacks = vec![(String::from("shard;turn;apply"), 3), (String::from("shard;turn"), 1)];
         let profile = CpuProfile { stacks, period_ns: 1_000_000, duration: Duration::from_secs(2) };
         let read = Profile::decode(encode_cpu(&profile).as_slice()).expect("it is what it says");
-        let names = |sample: &Sample| -> Vec<&str> {
+        let names = |sample: &ProfileSample| -> Vec<&str> {
             let function = |id: &u64| {
                 let location = read.locations.iter().find(|location| location.id == *id).expect("a location");
                 let function = read.functions.iter().find(|function| function.id == location.lines[0].function);

@@ -19,12 +19,12 @@ use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use serde_json::{Map, Value};
 use tokio_stream::StreamExt;
 
-use super::answer::{self, Answer, either, insert_bytes};
+use super::answer::{self, HandlerResult, either, insert_bytes};
 use super::query::Query;
-use crate::callers::Asked;
+use crate::callers::CallerState;
 use crate::errors::Failure;
-use crate::state::State;
-use crate::watching::{self, Told};
+use crate::state::GatewayState;
+use crate::watching::{self, WatchUpdate};
 
 /// Where a browser says it was when its connection broke.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -35,11 +35,11 @@ const GROUPS_PER_EVENT: usize = 16;
 /// After so many seconds without an event the client is shown that the connection lives.
 const QUIET_MAX: u32 = 10;
 
-pub(super) async fn watch(Asked(state): Asked, request: Request) -> Response<Body> {
+pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> Response<Body> {
     either(watch_or_fail(&state, request.uri(), request.headers()).await)
 }
 
-async fn watch_or_fail(state: &State, uri: &Uri, headers: &HeaderMap) -> Answer {
+async fn watch_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> HandlerResult {
     let query = Query::of(uri, &["prefix", "from"])?;
     let prefix = query.bytes("prefix").unwrap_or_default().to_vec();
     let from = match headers.get(LAST_EVENT_ID).map(HeaderValue::to_str) {
@@ -58,9 +58,9 @@ async fn watch_or_fail(state: &State, uri: &Uri, headers: &HeaderMap) -> Answer 
     if let Some(group) = positions.iter().flatten().map(|(group, _)| *group).find(|group| *group >= groups) {
         return Err(Failure::bad_request(format!("there is no group {group}: the cluster has {groups}")));
     }
-    let mut events = Events::new((mark, is_foreign), groups as usize, positions.clone().unwrap_or_default());
+    let mut events = EventEncoder::new(mark, is_foreign, groups as usize, positions.clone().unwrap_or_default());
     let from = positions.map_or(WatchFrom::Now, WatchFrom::Positions);
-    let stream = watching::begin(state, prefix, from, move |told| events.text(told)).await?;
+    let stream = watching::begin(state, prefix, from, move |update| events.text(update)).await?;
     let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
     let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -68,7 +68,7 @@ async fn watch_or_fail(state: &State, uri: &Uri, headers: &HeaderMap) -> Answer 
 }
 
 /// What the ids of a cluster begin with: one of a cluster that was made anew says nothing about this one.
-fn mark(state: &State) -> String {
+fn mark(state: &GatewayState) -> String {
     let cluster = state.settings().cluster.unwrap_or_default();
     cluster[..4].iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -84,7 +84,7 @@ fn positions(id: &str) -> Result<BTreeMap<u32, u64>, Failure> {
 }
 
 /// What a client was told.
-struct Events {
+struct EventEncoder {
     mark: String,
     /// The client was told of another cluster before: it has to read all keys.
     is_foreign: bool,
@@ -98,16 +98,16 @@ struct Events {
     quiet: u32,
 }
 
-impl Events {
-    fn new((mark, is_foreign): (String, bool), groups: usize, positions: BTreeMap<u32, u64>) -> Self {
+impl EventEncoder {
+    fn new(mark: String, is_foreign: bool, groups: usize, positions: BTreeMap<u32, u64>) -> Self {
         Self { mark, is_foreign, groups, positions, has_all: false, since_id: 0, quiet: 0 }
     }
 
     /// What goes on the wire.
-    fn text(&mut self, told: Told<'_>) -> Option<String> {
-        let message = match told {
-            Told::Message(message) => message,
-            Told::Quiet(positions) => {
+    fn text(&mut self, update: WatchUpdate<'_>) -> Option<String> {
+        let message = match update {
+            WatchUpdate::Message(message) => message,
+            WatchUpdate::Quiet(positions) => {
                 self.quiet += 1;
                 for (group, next) in positions {
                     // One further than its last change is that change: others of the same index may follow.
@@ -163,9 +163,9 @@ impl Events {
 mod tests {
     use super::*;
 
-    fn change(group: u32, index: u64) -> Told<'static> {
+    fn change(group: u32, index: u64) -> WatchUpdate<'static> {
         let value = Some(b"1\n".to_vec());
-        Told::Message(Ok(WatchMessage::Change(Change {
+        WatchUpdate::Message(Ok(WatchMessage::Change(Change {
             group,
             index,
             key: b"a".to_vec(),
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn an_event_is_text_and_its_id_leads_back_to_it() {
-        let mut events = Events::new((String::from("c"), false), 4, BTreeMap::new());
+        let mut events = EventEncoder::new(String::from("c"), false, 4, BTreeMap::new());
         let text = events.text(change(0, 17)).unwrap();
         let data = r#"{"group":0,"index":17,"key":"a","value":"1\n","version":1114112}"#;
         assert_eq!(text, format!("id: c-0:17\nevent: put\ndata: {data}\n\n"));
@@ -189,12 +189,12 @@ mod tests {
 
     #[test]
     fn ids_of_many_groups_are_rare() {
-        let mut events = Events::new((String::from("c"), false), 1_000, (0..999).map(|group| (group, 1)).collect());
+        let mut events = EventEncoder::new(String::from("c"), false, 1_000, (0..999).map(|group| (group, 1)).collect());
         assert!(events.text(change(999, 1)).unwrap().starts_with("id: c-0:1,"), "the first one with all groups");
         let ids = (0..1_000).filter(|_| events.text(change(0, 17)).unwrap().starts_with("id:")).count();
         assert_eq!(ids, 1_000 / 1_000_usize.div_ceil(GROUPS_PER_EVENT));
         let passed = BTreeMap::from([(0, 18), (1, 9)]);
-        let quiet = (0..QUIET_MAX).filter_map(|_| events.text(Told::Quiet(&passed))).collect::<Vec<_>>();
+        let quiet = (0..QUIET_MAX).filter_map(|_| events.text(WatchUpdate::Quiet(&passed))).collect::<Vec<_>>();
         assert!(quiet.len() == 1 && quiet[0].starts_with("id: c-0:17,1:9,2:1,"), "{quiet:?}");
     }
 }

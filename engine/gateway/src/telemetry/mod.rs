@@ -28,7 +28,7 @@ use tokio::time::sleep;
 use tracing::debug;
 
 use self::exporter::Exporter;
-use crate::settings::{Change, Sources, Telemetry};
+use crate::settings::{ReplicaChange, Sources, Telemetry};
 
 /// Between two looks at what replicas have become.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
@@ -83,13 +83,13 @@ impl Spans {
     pub(crate) async fn watch(&self, sources: &Sources) {
         loop {
             sleep(LOOK_INTERVAL).await;
-            self.tell(sources);
+            self.report_changes(sources);
         }
     }
 
     /// Sends what is left.
     pub(crate) async fn finish(self, sources: &Sources) {
-        self.tell(sources);
+        self.report_changes(sources);
         // The sending is done by this very runtime: waiting for it is not.
         let flushed = spawn_blocking(move || self.provider.shutdown_with_timeout(FLUSH_PATIENCE)).await;
         if !matches!(flushed, Ok(Ok(()))) {
@@ -97,12 +97,12 @@ impl Spans {
         }
     }
 
-    fn tell(&self, sources: &Sources) {
+    fn report_changes(&self, sources: &Sources) {
         (sources.changes)().iter().for_each(|change| self.change(change));
     }
 
     /// An election takes from its beginning to what came of it; other changes take no time.
-    fn change(&self, change: &Change) {
+    fn change(&self, change: &ReplicaChange) {
         let was_election = matches!(change.role_before, "candidate" | "pre_candidate");
         let begin = if was_election { change.since.min(change.at) } else { change.at };
         let attributes = [

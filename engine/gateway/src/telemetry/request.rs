@@ -48,7 +48,7 @@ static METHODS: [Method; 9] = [
 
 /// Makes a span of a request.
 pub(super) async fn trace(State(spans): State<Spans>, request: Request, next: Next) -> Response {
-    let mut call = Call::begin(&spans, &request);
+    let mut call = TracedRequest::begin(&spans, &request);
     let response = next.run(request).await;
     if !call.span.is_recording() {
         return response;
@@ -59,12 +59,12 @@ pub(super) async fn trace(State(spans): State<Spans>, request: Request, next: Ne
 
 /// A request under way; it ends with its answer, or when nobody waits for that any more.
 #[derive(Debug)]
-struct Call {
+struct TracedRequest {
     span: Span,
     is_grpc: bool,
 }
 
-impl Call {
+impl TracedRequest {
     fn begin(spans: &Spans, request: &Request) -> Self {
         let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &Headers(request.headers()));
         let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
@@ -148,7 +148,7 @@ impl Extractor for Headers<'_> {
 /// A body as it is; with its end, or when it is dropped, its request is over.
 struct TracedBody {
     body: Body,
-    call: Call,
+    call: TracedRequest,
 }
 
 impl HttpBody for TracedBody {

@@ -110,8 +110,8 @@ async fn names_come_from_routes_and_never_from_keys() {
         let response = ask(&routes, method, path, headers).await;
         assert!(memory.take().is_empty(), "{name}: it ends with the body, not before");
         response.into_body().collect().await.unwrap();
-        let told = memory.take();
-        let [span] = told.as_slice() else { panic!("{name}: {told:?}") };
+        let reported = memory.take();
+        let [span] = reported.as_slice() else { panic!("{name}: {reported:?}") };
         assert_eq!((span.name.as_ref(), &span.span_kind), (name, &SpanKind::Server));
         assert_eq!((attribute(span, "http.route").as_str(), attribute(span, "raft.node").as_str()), (route, "7"));
         assert_eq!(attribute(span, "http.response.status_code"), status, "{name}");
@@ -160,7 +160,7 @@ async fn a_parent_is_followed_and_decides() {
     let sampled = format!("00-{TRACE}-{PARENT}-01");
     let unsampled = format!("00-{TRACE}-{PARENT}-00");
     let malformed = format!("00-{TRACE}-0000000000000000-01");
-    for (ratio, parent, is_told, is_child) in [
+    for (ratio, parent, is_reported, is_child) in [
         (0.0, None, false, false),
         (0.0, Some(&sampled), true, true),
         (1.0, Some(&sampled), true, true),
@@ -172,9 +172,9 @@ async fn a_parent_is_followed_and_decides() {
         let (spans, memory) = spans(ratio);
         let headers: Vec<(&str, &str)> = parent.iter().map(|parent| ("traceparent", parent.as_str())).collect();
         drop(ask(&routes(&spans), "GET", "/kv/a", &headers).await);
-        let told = memory.take();
-        assert_eq!(told.len(), usize::from(is_told), "{ratio} {parent:?}");
-        for span in told {
+        let reported = memory.take();
+        assert_eq!(reported.len(), usize::from(is_reported), "{ratio} {parent:?}");
+        for span in reported {
             let (trace, own) = (span.span_context.trace_id().to_string(), span.span_context.span_id());
             let expected = if is_child { SpanId::from_hex(PARENT).unwrap() } else { SpanId::INVALID };
             assert_eq!(
@@ -207,17 +207,24 @@ fn the_ratio_is_kept_and_every_node_decides_alike() {
 fn an_election_takes_time_and_other_changes_take_none() {
     let (spans, memory) = spans(0.0);
     let at = |ms| SystemTime::UNIX_EPOCH + Duration::from_secs(1_700_000_000) + Duration::from_millis(ms);
-    let change =
-        |role_before, role, leader, since, at| Change { group: 3, term: 9, role, role_before, leader, since, at };
-    let told = vec![
+    let change = |role_before, role, leader, since, at| ReplicaChange {
+        group: 3,
+        term: 9,
+        role,
+        role_before,
+        leader,
+        since,
+        at,
+    };
+    let reported = vec![
         change("follower", "candidate", 0, at(0), at(100)),
         change("candidate", "leader", 7, at(100), at(130)),
         change("pre_candidate", "follower", 0, at(300), at(200)),
     ];
-    let sources = Sources { changes: Arc::new(move || told.clone()), ..Sources::default() };
-    spans.tell(&sources);
-    let told = memory.take();
-    let times: Vec<_> = told.iter().map(|span| (span.start_time, span.end_time)).collect();
+    let sources = Sources { changes: Arc::new(move || reported.clone()), ..Sources::default() };
+    spans.report_changes(&sources);
+    let reported = memory.take();
+    let times: Vec<_> = reported.iter().map(|span| (span.start_time, span.end_time)).collect();
     assert_eq!(times, [(at(100), at(100)), (at(100), at(130)), (at(200), at(200))]);
     for (name, value) in [
         ("raft.node", "7"),
@@ -227,9 +234,9 @@ fn an_election_takes_time_and_other_changes_take_none() {
         ("raft.role", "leader"),
         ("raft.leader", "7"),
     ] {
-        assert_eq!(attribute(&told[1], name), value, "{name}");
+        assert_eq!(attribute(&reported[1], name), value, "{name}");
     }
-    assert!(told.iter().all(|span| span.name == "raft.transition" && span.parent_span_id == SpanId::INVALID));
+    assert!(reported.iter().all(|span| span.name == "raft.transition" && span.parent_span_id == SpanId::INVALID));
     let resource = memory.resource.lock().unwrap().clone().expect("a resource");
     for (key, value) in
         [("service.name", "store"), ("service.instance.id", "7"), ("service.version", env!("CARGO_PKG_VERSION"))]

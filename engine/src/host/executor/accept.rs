@@ -13,7 +13,7 @@ use glommio::timer::sleep;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::glommio as sockets;
 use ringraft_net::redis;
-use ringraft_net::socket::Options;
+use ringraft_net::socket::SocketOptions;
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
@@ -39,7 +39,7 @@ pub(in crate::host) async fn accept_forever(host: Rc<Host>, listener: TcpListene
             sleep(FULL_PAUSE).await;
             continue;
         }
-        let stream = match sockets::accept(&listener, &Options::default()).await {
+        let stream = match sockets::accept(&listener, &SocketOptions::default()).await {
             Ok(stream) => stream,
             Err(error) => {
                 warn!(%error, "cannot accept a connection; trying again");

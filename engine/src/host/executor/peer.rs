@@ -10,7 +10,7 @@ use std::time::Duration;
 use glommio::timer::sleep;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::glommio as sockets;
-use ringraft_net::socket::Options;
+use ringraft_net::socket::SocketOptions;
 
 use super::accept::{in_time, read_first};
 use super::{Host, Link};
@@ -49,7 +49,7 @@ pub(super) async fn link_forever(host: Rc<Host>, sender: SenderId) {
 /// Connects and lets the peer answer; `None`: the server knows that it came to nothing.
 async fn connect(host: &Host, sender: SenderId, address: SocketAddr) -> Option<Link> {
     let failed = |reason: String| host.server.borrow_mut().failed(sender, reason, &mut host.node.board());
-    let link = match sockets::connect(address, CONNECT_PATIENCE, &Options::default()).await {
+    let link = match sockets::connect(address, CONNECT_PATIENCE, &SocketOptions::default()).await {
         Ok(stream) => Link::new(stream),
         Err(error) => {
             failed(format!("cannot connect to {address}: {error}"));

@@ -87,8 +87,8 @@ impl Routing {
         self.learn_nodes(topology);
         self.groups = (0..*groups)
             .map(|group| {
-                let told = leaders.get(group as usize).copied().flatten();
-                let leader = told.and_then(|node| self.place_of(node));
+                let reported = leaders.get(group as usize).copied().flatten();
+                let leader = reported.and_then(|node| self.place_of(node));
                 GroupRoute::new(slots::shard_of_group(group, *shards), leader, group as usize % nodes.len())
             })
             .collect();

@@ -17,7 +17,7 @@ use tokio_rustls::client::TlsStream;
 
 use crate::Address;
 use ringraft_net::{
-    socket::{self, Options},
+    socket::{self, SocketOptions},
     tls::{self, Tls},
 };
 
@@ -37,7 +37,7 @@ impl NodeStream {
     /// What the system says, or that the other side is not of the cluster.
     pub(super) async fn connect(address: impl ToSocketAddrs, tls: &Tls) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
-        socket::configure(&stream.as_fd(), &Options::default())?;
+        socket::configure(&stream.as_fd(), &SocketOptions::default())?;
         Ok(match tls.connector() {
             Some((connector, name, first)) => {
                 let mut stream = connector.connect(name, stream).await.map_err(tls::explained)?;

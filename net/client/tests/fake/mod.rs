@@ -70,9 +70,9 @@ pub(crate) struct Cluster {
     /// Nodes that have replicas to watch; `None`: all.
     pub(crate) watched_at: Option<BTreeSet<u64>>,
     /// What a watch is told: where it stands then, and the changes.
-    pub(crate) told: (u64, Vec<u8>),
+    pub(crate) watch_answer: (u64, Vec<u8>),
     /// Tells leaders in `Welcome`.
-    pub(crate) tells_leaders: bool,
+    pub(crate) reports_leaders: bool,
     sessions: BTreeMap<(u32, u64), Session>,
     index: u64,
 }
@@ -102,8 +102,8 @@ impl Cluster {
             script: VecDeque::new(),
             confused: false,
             watched_at: None,
-            told: (1, Vec::new()),
-            tells_leaders: true,
+            watch_answer: (1, Vec::new()),
+            reports_leaders: true,
             sessions: BTreeMap::new(),
             index: 0,
         }
@@ -131,9 +131,9 @@ impl Cluster {
         self.sessions.len()
     }
 
-    fn topology_told(&self, node: u64) -> Topology {
+    fn reported_topology(&self, node: u64) -> Topology {
         let mut topology = self.behind.get(&node).unwrap_or(&self.topology).clone();
-        if self.tells_leaders {
+        if self.reports_leaders {
             topology.leaders = self.leaders.iter().map(|&leader| Some(leader)).collect();
         }
         topology
@@ -141,7 +141,7 @@ impl Cluster {
 
     /// The one answer to a watch.
     fn watch(&self, node: u64, request: &WatchRequest, correlation: u32, out: &mut Vec<u8>) {
-        let (group, (next, items)) = (request.group, &self.told);
+        let (group, (next, items)) = (request.group, &self.watch_answer);
         let event = if self.watched_at.as_ref().is_none_or(|nodes| nodes.contains(&node)) {
             WatchEventRef::Changes { group, next: *next, items }
         } else {
@@ -344,7 +344,7 @@ impl Accepting {
         self.received.extend_from_slice(bytes);
         if !self.greeted {
             let identity = cluster.identity(node, shard);
-            match Acceptor::new(&identity).receive(&self.received, || cluster.topology_told(node), out) {
+            match Acceptor::new(&identity).receive(&self.received, || cluster.reported_topology(node), out) {
                 Ok(None) => return true,
                 Ok(Some(accepted)) => {
                     self.received.drain(..accepted.consumed);

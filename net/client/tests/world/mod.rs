@@ -202,3 +202,7 @@ impl World {
         writes.map(|received| (received.node, received.request.client, received.request.sequence)).collect()
     }
 }
+
+pub(crate) fn put_done(replaced: bool) -> Result<Vec<OperationResult>, ClientError> {
+    Ok(vec![OperationResult::Put { replaced }])
+}

@@ -13,7 +13,7 @@ use anyhow::{Context, Result};
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::{Addresses, Change, CpuProfile, Running, Settings, Sources, Telemetry, start};
+use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry, start};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 
@@ -65,9 +65,9 @@ fn profile(duration: Duration, stop: &AtomicBool) -> Result<CpuProfile> {
     Ok(CpuProfile { stacks: stacks.on_cpu.into_iter().collect(), period_ns, duration: stacks.duration })
 }
 
-fn change(change: &host::Change) -> Change {
+fn change(change: &host::Change) -> ReplicaChange {
     let host::Change { transition, since, at } = *change;
-    Change {
+    ReplicaChange {
         group: transition.group,
         term: transition.term,
         role: transition.state.name(),

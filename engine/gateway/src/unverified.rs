@@ -9,13 +9,13 @@ use tokio::time::sleep;
 
 /// A client without a certificate.
 #[derive(Debug)]
-pub(crate) struct Stranger {
+pub(crate) struct UnverifiedClient {
     pub(crate) from: IpAddr,
     /// Whether a request on this connection had a token that counts.
     is_known: AtomicBool,
 }
 
-impl Stranger {
+impl UnverifiedClient {
     pub(crate) fn new(from: IpAddr) -> Arc<Self> {
         Arc::new(Self { from, is_known: AtomicBool::new(false) })
     }

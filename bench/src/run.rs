@@ -3,6 +3,8 @@
 //! Systems take turns and are never loaded at once; with several rounds the turns alternate, because machines change
 //! their speed over minutes and only neighbours in time can be compared.
 
+mod error;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::SocketAddr;
@@ -13,13 +15,13 @@ use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringraft_client::listed;
-use thiserror::Error;
 
-use crate::arguments::{ArgumentsError, BenchArgs, Protocol, TargetName};
+pub use self::error::BenchError;
+use crate::arguments::{BenchArgs, Protocol, TargetName};
 use crate::clock::MonotonicClock;
 use crate::driver::{Driver, LoadSpec};
 use crate::machine::{self, BareReport, CountFlushes, Watched};
-use crate::plot::{PlotError, Series};
+use crate::plot::Series;
 use crate::progress::RunObserver;
 use crate::recorder::Recorder;
 use crate::report::{self, BenchReport, Deployment, MeasuredRound, RunFacts, SystemReport};
@@ -38,66 +40,6 @@ use crate::{hgrm, host, plot, samples, table};
 
 /// The report in the folder of `--output`.
 const REPORT: &str = "report.json";
-
-/// Why a run gave no report. Failed operations are part of the report instead.
-#[derive(Debug, Error)]
-pub enum BenchError {
-    /// Flags that contradict each other.
-    #[error(transparent)]
-    Arguments(#[from] ArgumentsError),
-    /// No address of the ringraft cluster.
-    #[error("no endpoint of the ringraft cluster was given")]
-    NoEndpoints,
-    /// A system cannot be reached or used.
-    #[error("{system}: {source}")]
-    Target {
-        /// Which.
-        system: &'static str,
-        /// Why.
-        source: TargetError,
-    },
-    /// Keys could not be written before the run.
-    #[error("{system}: preloading stopped after {written} keys: {failures} puts failed, the first as {first}")]
-    Preload {
-        /// Which.
-        system: &'static str,
-        /// Keys written.
-        written: u64,
-        /// Failed puts.
-        failures: usize,
-        /// Why the first failed.
-        first: &'static str,
-    },
-    /// The disk of the cluster cannot be looked at.
-    #[error("cannot flush a file of our own beside the cluster's: {0}")]
-    Disk(std::io::Error),
-    /// The system does not let this process take cores away.
-    #[error(
-        "--steal needs real-time threads, which the system refuses ({0}): run it as root, or allow them to this user \
-         (`ulimit -r 1`, or CAP_SYS_NICE)"
-    )]
-    Steal(std::io::Error),
-    /// Stopped before anything was measured.
-    #[error("stopped before anything was measured")]
-    Interrupted,
-    /// The folder of `--output` holds a report.
-    #[error("{path} exists already: give another --output, or move it away")]
-    Exists {
-        /// The report.
-        path: String,
-    },
-    /// A file of `--output` could not be written.
-    #[error("{path}: {source}")]
-    Output {
-        /// Which.
-        path: String,
-        /// Why.
-        source: std::io::Error,
-    },
-    /// The plot could not be drawn.
-    #[error(transparent)]
-    Plot(#[from] PlotError),
-}
 
 /// The ringraft cluster of a run, as far as whoever started it knows it.
 #[derive(Clone, Copy, Default)]

@@ -18,8 +18,10 @@ use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 use crate::network::NetworkLatency;
 use crate::random::Random;
 
+mod fault;
 mod members;
 
+pub use fault::Fault;
 pub(crate) use members::MembershipChurn;
 
 /// The address clients and peers know a shard by.
@@ -31,94 +33,6 @@ pub(crate) fn address(node: usize, shard: usize) -> String {
 pub(crate) fn shard_at(address: SocketAddr) -> Option<(usize, usize)> {
     let IpAddr::V4(host) = address.ip() else { return None };
     Some((usize::from(host.octets()[3]).checked_sub(1)?, usize::from(address.port()).checked_sub(7_000)?))
-}
-
-/// Classes of faults. One that is switched off never happens in a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
-#[serde(rename_all = "snake_case")]
-#[allow(missing_docs, reason = "the name says it; nemesis.rs does it")]
-pub enum Fault {
-    Kill,
-    PowerLoss,
-    PowerLossOfAll,
-    Trap,
-    Pause,
-    GracefulStop,
-    RollingRestart,
-    Partition,
-    OneWayPartition,
-    ClientsCut,
-    Flapping,
-    Slow,
-    Sever,
-    CorruptBytes,
-    Datagrams,
-    DiskStall,
-    DiskSlow,
-    WriteError,
-    ReadError,
-    DiskFull,
-    Damage,
-    Wipe,
-    DeadDisk,
-    DiskStallForEver,
-    Overload,
-    ClientRestart,
-    Transfer,
-    InsideChange,
-    LyingDisk,
-    LateAnswers,
-}
-
-impl Fault {
-    /// Every class.
-    pub const ALL: [Self; 30] = [
-        Self::Kill,
-        Self::PowerLoss,
-        Self::PowerLossOfAll,
-        Self::Trap,
-        Self::Pause,
-        Self::GracefulStop,
-        Self::RollingRestart,
-        Self::Partition,
-        Self::OneWayPartition,
-        Self::ClientsCut,
-        Self::Flapping,
-        Self::Slow,
-        Self::Sever,
-        Self::CorruptBytes,
-        Self::Datagrams,
-        Self::DiskStall,
-        Self::DiskSlow,
-        Self::WriteError,
-        Self::ReadError,
-        Self::DiskFull,
-        Self::Damage,
-        Self::Wipe,
-        Self::DeadDisk,
-        Self::DiskStallForEver,
-        Self::Overload,
-        Self::ClientRestart,
-        Self::Transfer,
-        Self::InsideChange,
-        Self::LyingDisk,
-        Self::LateAnswers,
-    ];
-
-    /// How often it is drawn beside the others.
-    fn weight(self) -> u32 {
-        match self {
-            Self::Kill | Self::PowerLoss | Self::Trap | Self::Pause | Self::Partition => 8,
-            Self::OneWayPartition
-            | Self::Flapping
-            | Self::Sever
-            | Self::DiskStall
-            | Self::ClientRestart
-            | Self::Transfer => 4,
-            Self::Wipe | Self::DeadDisk | Self::DiskStallForEver => 1,
-            _ => 3,
-        }
-    }
 }
 
 /// What the clients do.

@@ -28,5 +28,6 @@ mod program;
 pub mod rights;
 pub mod runner;
 pub mod scenario;
+pub mod setup;
 pub mod stage;
 pub mod verdict;

@@ -16,7 +16,8 @@ use super::load::LoadOptions;
 use super::network::{Network, NetworkMember};
 use super::rights::Need;
 use super::scenario::ChaosScenario;
-use super::stage::{ChaosStage, Environment};
+use super::setup::Environment;
+use super::stage::ChaosStage;
 use super::verdict::{self, NotLinearizable, RunSummary};
 use crate::namespace;
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,9 +16,10 @@ use super::console::Console;
 use super::disk::{FaultyDisk, Loss, Lost, Settings};
 use super::image::Image;
 use super::journal::{Journal, milliseconds};
-use super::load::{BackgroundLoad, LoadOptions};
+use super::load::BackgroundLoad;
 use super::network::{Network, NetworkMember};
 use super::rights::Need;
+use super::setup::{Environment, Setup};
 use crate::local_cluster::{Http, Lifetime, LocalCluster, Shape};
 use crate::status::{self, ClusterStatus};
 
@@ -31,34 +32,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Requests take a tenth of this before power is lost, so that some are on their way then.
 const BEFORE_POWER_LOSS: Duration = Duration::from_millis(200);
 const IMAGE_BYTES: u64 = 192 << 20;
-
-/// What every run is given.
-#[derive(Clone, Copy, Debug)]
-pub struct Environment<'a> {
-    /// The binary `ringraft`.
-    pub executable: &'a Path,
-    /// Raised by ^C.
-    pub stop: &'a AtomicBool,
-    /// The clients.
-    pub load: LoadOptions,
-}
-
-/// The cluster that a scenario wants, and what its machine must have.
-#[derive(Clone, Copy, Debug)]
-pub struct Setup {
-    /// Nodes of the cluster.
-    pub nodes: u64,
-    /// Its Raft groups.
-    pub groups: u32,
-    /// Executors of each node.
-    pub shards: u16,
-    /// What the machine must have.
-    pub needs: &'static [Need],
-    /// Further arguments of all nodes.
-    pub arguments: &'static [&'static str],
-    /// Further arguments of each node.
-    pub node_arguments: &'static [&'static [&'static str]],
-}
 
 /// The stage.
 #[derive(Debug)]

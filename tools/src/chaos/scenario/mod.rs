@@ -15,7 +15,8 @@ mod pause;
 use anyhow::Result;
 
 use super::rights::Need;
-use super::stage::{ChaosStage, Setup};
+use super::setup::Setup;
+use super::stage::ChaosStage;
 
 /// A scenario.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,7 @@ use clap::Args;
 use ringraft_tools::chaos::load::LoadOptions;
 use ringraft_tools::chaos::runner::{RunResult, RunVerdict, Runner};
 use ringraft_tools::chaos::scenario::{ChaosScenario, SCENARIOS, find};
-use ringraft_tools::chaos::stage::Environment;
+use ringraft_tools::chaos::setup::Environment;
 use ringraft_tools::folder::real_folder;
 use serde_json::{Value, json};
 

@@ -1,0 +1,35 @@
+//! The inputs of a chaos run: its environment, and the cluster that its scenario needs.
+
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+
+use super::load::LoadOptions;
+use super::rights::Need;
+
+/// What every run is given.
+#[derive(Clone, Copy, Debug)]
+pub struct Environment<'a> {
+    /// The binary `ringraft`.
+    pub executable: &'a Path,
+    /// Raised by ^C.
+    pub stop: &'a AtomicBool,
+    /// The clients.
+    pub load: LoadOptions,
+}
+
+/// The cluster that a scenario wants, and what its machine must have.
+#[derive(Clone, Copy, Debug)]
+pub struct Setup {
+    /// Nodes of the cluster.
+    pub nodes: u64,
+    /// Its Raft groups.
+    pub groups: u32,
+    /// Executors of each node.
+    pub shards: u16,
+    /// What the machine must have.
+    pub needs: &'static [Need],
+    /// Further arguments of all nodes.
+    pub arguments: &'static [&'static str],
+    /// Further arguments of each node.
+    pub node_arguments: &'static [&'static [&'static str]],
+}

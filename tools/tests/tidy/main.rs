@@ -5,7 +5,9 @@
 
 mod client;
 mod imports;
+mod items;
 mod links;
+mod measures;
 mod names;
 mod planted_bugs;
 mod rules;

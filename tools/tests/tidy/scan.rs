@@ -5,6 +5,16 @@
 
 /// What a source says once comments, strings and characters are blanked out; line breaks stay.
 pub(crate) fn code(source: &str) -> String {
+    blank(source, |_| true)
+}
+
+/// The source with its strings and characters blanked out. Comments and line breaks stay.
+pub(crate) fn without_literals(source: &str) -> String {
+    blank(source, |token| !token.starts_with(b"/"))
+}
+
+/// Replaces the comments and literals that `is_blanked` selects with spaces.
+fn blank(source: &str, is_blanked: impl Fn(&[u8]) -> bool) -> String {
     let bytes = source.as_bytes();
     let mut kept = Vec::with_capacity(bytes.len());
     let mut at = 0;
@@ -13,6 +23,9 @@ pub(crate) fn code(source: &str) -> String {
         if end == at {
             kept.push(bytes[at]);
             at += 1;
+        } else if !is_blanked(&bytes[at..end]) {
+            kept.extend(&bytes[at..end]);
+            at = end;
         } else {
             kept.extend(bytes[at..end].iter().map(|byte| if *byte == b'\n' { b'\n' } else { b' ' }));
             at = end;
@@ -120,6 +133,9 @@ pub(crate) struct Place {
 
 /// Every place where `word` stands as a whole word in blanked `code`.
 pub(crate) fn word(code: &str, word: &str) -> Vec<Place> {
+    if !code.contains(word) {
+        return Vec::new();
+    }
     let mut places = Vec::new();
     for (number, line) in code.lines().enumerate() {
         for (start, _) in line.match_indices(word) {
@@ -186,6 +202,7 @@ pub(crate) struct Function {
 pub(crate) fn functions(code: &str) -> Vec<Function> {
     let bytes = code.as_bytes();
     let mut found = Vec::new();
+    let (mut line, mut counted_to) = (1, 0);
     for (start, _) in code.match_indices("fn ") {
         if start > 0 && is_word(bytes[start - 1]) {
             continue;
@@ -197,7 +214,8 @@ pub(crate) fn functions(code: &str) -> Vec<Function> {
             continue;
         }
         let close = body_close(bytes, open);
-        let line = 1 + newlines(&bytes[..start]);
+        line += newlines(&bytes[counted_to..start]);
+        counted_to = start;
         found.push(Function { name, line, lines: 1 + newlines(&bytes[start..close]) });
     }
     found
@@ -208,7 +226,7 @@ fn newlines(bytes: &[u8]) -> usize {
 }
 
 /// The brace that opens the body; none if a `;` outside of brackets comes first.
-fn body_open(bytes: &[u8], start: usize) -> Option<usize> {
+pub(crate) fn body_open(bytes: &[u8], start: usize) -> Option<usize> {
     let mut depth = 0_i32;
     for (at, byte) in bytes.iter().enumerate().skip(start) {
         match byte {
@@ -222,7 +240,7 @@ fn body_open(bytes: &[u8], start: usize) -> Option<usize> {
     None
 }
 
-fn body_close(bytes: &[u8], open: usize) -> usize {
+pub(crate) fn body_close(bytes: &[u8], open: usize) -> usize {
     let mut depth = 0_i32;
     for (at, byte) in bytes.iter().enumerate().skip(open) {
         match byte {

@@ -2,6 +2,8 @@
 //!
 //! What it does not do: ask other hosts, or look at code blocks.
 
+use std::collections::BTreeSet;
+
 use crate::rules::SourceFile;
 
 /// Every relative link of every document; `exists` says whether a path from the root does.
@@ -18,6 +20,30 @@ pub(crate) fn links_lead_somewhere(files: &[SourceFile], exists: impl Fn(&str) -
         }
     }
     broken
+}
+
+/// Each folder in `runs` has a README, and a document outside that folder links into it.
+pub(crate) fn recorded_runs_are_used(files: &[SourceFile], runs: &BTreeSet<String>) -> Vec<String> {
+    let mut broken = Vec::new();
+    for run in runs {
+        if !files.iter().any(|file| file.path == format!("{run}/README.md")) {
+            broken.push(format!("{run}: add a README.md with the command, the machine and the reason"));
+        }
+        let others = files.iter().filter(|file| file.path.ends_with(".md") && !file.path.starts_with(run));
+        let mut targets =
+            others.flat_map(|file| links(&file.text).into_iter().filter_map(|(_, link)| resolved(&file.path, &link)));
+        if !targets.any(|target| target.starts_with(run)) {
+            broken.push(format!("{run}: no document links to this run; cite it or delete it"));
+        }
+    }
+    broken
+}
+
+/// The paths in backticks that begin with a top-level folder of the repository and do not exist.
+pub(crate) fn missing_paths(text: &str, exists: impl Fn(&str) -> bool) -> Vec<&str> {
+    let quoted = prose(text).flat_map(|(_, line)| line.split('`').skip(1).step_by(2));
+    let is_path = |word: &str| ["bench/", "engine/", "net/", "tools/", "wal/"].iter().any(|top| word.starts_with(top));
+    quoted.filter(|word| is_path(word) && !exists(word)).collect()
 }
 
 fn problem(files: &[SourceFile], from: &str, link: &str, exists: impl Fn(&str) -> bool) -> Option<&'static str> {
@@ -86,6 +112,19 @@ fn anchor(heading: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_run_without_a_readme_or_a_link_is_found() {
+        let files = [SourceFile::new("b/run/README.md", "[own](a.json)"), SourceFile::new("b/A.md", "[a](run)")];
+        let runs = BTreeSet::from([String::from("b/run")]);
+        let counts = [&files[..], &files[..1], &files[1..]].map(|files| recorded_runs_are_used(files, &runs).len());
+        assert_eq!(counts, [0, 1, 1]);
+    }
+
+    #[test]
+    fn a_missing_path_is_found() {
+        assert_eq!(missing_paths("`net/a.rs`, `net/b.rs` and `c.rs`", |path| path == "net/a.rs"), ["net/b.rs"]);
+    }
 
     #[test]
     fn links_that_lead_nowhere_are_found() {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use ringraft_engine::limits::Limits;
 use ringraft_engine::payload;
-use ringraft_engine::snapshot::{Chunk, ChunkBytes, ChunkReader, ChunkWriter, Expected, FileHead, Members};
+use ringraft_engine::snapshot::{Chunk, ChunkBytes, ChunkReader, ChunkWriter, Expected, FileHead, SnapshotMembers};
 use ringraft_engine::state_machine::{StateLoader, StateMachine};
 use ringraft_net::wire::{self, Operation, OperationResultRef, OutcomeRef, Request};
 use ringraft_raft::{GroupId, NodeId};
@@ -278,7 +278,7 @@ fn snapshots(criterion: &mut Criterion) {
     group.sample_size(10);
     let (mut machine, _) = filled(300_000);
     let (identity, limits) = (7, Limits::default());
-    let members = Members::new(vec![NodeId(1)], Vec::new(), Vec::new()).expect("a member");
+    let members = SnapshotMembers::new(vec![NodeId(1)], Vec::new(), Vec::new()).expect("a member");
     let (chunk_bytes, state) = (ChunkBytes::default(), machine.snapshot_head());
     let head = FileHead { identity, limits_digest: limits.digest(), source: NodeId(1), chunk_bytes, state, members };
     let (mut slice, mut chunks, mut stream_bytes) = (Vec::new(), Vec::new(), 0);

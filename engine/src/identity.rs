@@ -58,7 +58,7 @@ const FORMAT: u32 = 2;
 /// What the file says. Values are kept one by one, so that a mismatch can name both sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Stored {
+struct IdentityFile {
     format: u32,
     node: u64,
     /// A random number that tells this directory from any other that was made for the same id.
@@ -78,7 +78,7 @@ struct Stored {
     digest: String,
 }
 
-impl Stored {
+impl IdentityFile {
     fn of(config: &ValidNodeConfig) -> Self {
         let shared: BTreeMap<_, _> =
             config.shared_values().into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
@@ -122,19 +122,19 @@ impl Stored {
 
 /// A directory that is this node's, locked until this is dropped.
 #[derive(Debug)]
-pub struct Identity {
-    stored: Stored,
+pub struct NodeIdentity {
+    stored: IdentityFile,
     _lock: File,
 }
 
-impl Identity {
+impl NodeIdentity {
     /// Opens the data directory. If it is empty and the configuration says `init`, the node is created in it. A creation that
     /// was interrupted goes on, with `init` or without.
     ///
     /// # Errors
     /// [`IdentityError`]; nothing was changed unless it is `Io`.
     pub fn open(config: &ValidNodeConfig) -> Result<Self, IdentityError> {
-        if config.init { Self::format(config) } else { Self::reopen(config, &Stored::of(config)) }
+        if config.init { Self::format(config) } else { Self::reopen(config, &IdentityFile::of(config)) }
     }
 
     /// Creates a founder of a new cluster, or opens it if it is there.
@@ -142,7 +142,7 @@ impl Identity {
     /// # Errors
     /// [`IdentityError`]; nothing was changed unless it is `Io`.
     pub fn format(config: &ValidNodeConfig) -> Result<Self, IdentityError> {
-        let (expected, is_there) = (Stored::of(config), config.data_dir.join(RESTORING).exists());
+        let (expected, is_there) = (IdentityFile::of(config), config.data_dir.join(RESTORING).exists());
         if is_there || read(&config.data_dir)?.is_some() {
             Self::reopen(config, &expected)
         } else {
@@ -155,7 +155,7 @@ impl Identity {
     /// # Errors
     /// [`IdentityError`]
     pub(crate) fn restore(config: &ValidNodeConfig) -> Result<Self, IdentityError> {
-        Self::create(config, Stored::of(config), None)
+        Self::create(config, IdentityFile::of(config), None)
     }
 
     /// Opens the data directory of a node that is not to run again, whatever its configuration was; `None`: there is none.
@@ -174,7 +174,7 @@ impl Identity {
         Ok(Some(Self { stored, _lock: lock }))
     }
 
-    fn reopen(config: &ValidNodeConfig, expected: &Stored) -> Result<Self, IdentityError> {
+    fn reopen(config: &ValidNodeConfig, expected: &IdentityFile) -> Result<Self, IdentityError> {
         let data_directory = config.data_dir.as_path();
         may_start(data_directory)?;
         let stored = check(data_directory, expected)?;
@@ -193,10 +193,14 @@ impl Identity {
         may_start(data_directory)?; // whoever had the lock before may have given the data away
         sync_directory(data_directory)?; // what was read may have been renamed a moment before a crash
         let being_made = creation_goes_on(stored.being_made);
-        Ok(Self { stored: Stored { being_made, ..stored }, _lock: lock })
+        Ok(Self { stored: IdentityFile { being_made, ..stored }, _lock: lock })
     }
 
-    fn create(config: &ValidNodeConfig, stored: Stored, topology: Option<&Topology>) -> Result<Self, IdentityError> {
+    fn create(
+        config: &ValidNodeConfig,
+        stored: IdentityFile,
+        topology: Option<&Topology>,
+    ) -> Result<Self, IdentityError> {
         if let Some(node) = config.peers.0.keys().copied().find(|node| *node > NODE_ID_MAX) {
             return Err(IdentityError::IdTooHigh { node });
         }
@@ -228,7 +232,7 @@ impl Identity {
         let kept = Kept { knows_all: true, ..Kept::default() };
         instances::write(data_directory, &kept)
             .map_err(io_error("write who the other nodes are, in", data_directory))?;
-        let stored = Stored { being_made: true, newcomer: !stored.joined, ..stored }.signed();
+        let stored = IdentityFile { being_made: true, newcomer: !stored.joined, ..stored }.signed();
         write(data_directory, &stored)?;
         Ok(Self { stored, _lock: lock })
     }
@@ -270,7 +274,7 @@ impl Identity {
         self.stored.shared.iter().map(|(key, value)| (key.clone(), value.clone())).collect()
     }
 
-    /// Digest of [`Identity::shared`]: compared in the handshake of peers.
+    /// Digest of [`NodeIdentity::shared`]: compared in the handshake of peers.
     #[must_use]
     pub fn cluster_digest(&self) -> u64 {
         digest_of(self.stored.shared.iter().map(|(key, value)| (key.as_str(), value.as_str())))
@@ -301,7 +305,7 @@ pub(crate) fn give_away(data_directory: &Path) -> Result<(), IdentityError> {
 /// # Errors
 /// [`IdentityError`]; the node is still being made then.
 pub fn finish_creation(data_directory: &Path) -> Result<(), IdentityError> {
-    change(data_directory, |stored| Stored { being_made: false, ..stored })
+    change(data_directory, |stored| IdentityFile { being_made: false, ..stored })
 }
 
 /// Enough of the other founders know this data directory: from now on the node takes part.
@@ -309,10 +313,10 @@ pub fn finish_creation(data_directory: &Path) -> Result<(), IdentityError> {
 /// # Errors
 /// [`IdentityError`]; the node takes no part then.
 pub fn finish_introduction(data_directory: &Path) -> Result<(), IdentityError> {
-    change(data_directory, |stored| Stored { newcomer: false, ..stored })
+    change(data_directory, |stored| IdentityFile { newcomer: false, ..stored })
 }
 
-fn change(data_directory: &Path, change: impl FnOnce(Stored) -> Stored) -> Result<(), IdentityError> {
+fn change(data_directory: &Path, change: impl FnOnce(IdentityFile) -> IdentityFile) -> Result<(), IdentityError> {
     let stored = read(data_directory)?;
     let stored = stored.ok_or_else(|| IdentityError::NotInitialised { path: data_directory.to_owned() })?;
     write(data_directory, &change(stored).signed())
@@ -325,7 +329,7 @@ fn random_instance() -> u64 {
 
 /// The first setting that differs: its key, what the first says, what the second says. Which nodes a cluster was made of
 /// is not the matter of a node that joined.
-fn difference(stored: &Stored, expected: &Stored) -> Option<(String, String, String)> {
+fn difference(stored: &IdentityFile, expected: &IdentityFile) -> Option<(String, String, String)> {
     // The cluster first: of another cluster, everything else differs too.
     let keys = ["cluster_id"].into_iter().chain(stored.shared.keys().chain(expected.shared.keys()).map(String::as_str));
     for key in keys.filter(|key| *key != "nodes" || !stored.joined) {
@@ -356,7 +360,7 @@ fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Iden
 }
 
 /// What the directory says it is; `None` when there is no directory or no file.
-fn read(directory: &Path) -> Result<Option<Stored>, IdentityError> {
+fn read(directory: &Path) -> Result<Option<IdentityFile>, IdentityError> {
     let path = directory.join(FILE);
     let text = match std::fs::read_to_string(&path) {
         Ok(text) => text,
@@ -367,20 +371,20 @@ fn read(directory: &Path) -> Result<Option<Stored>, IdentityError> {
         Err(error) => return Err(io_error("read", &path)(error)),
     };
     let damaged = |problem: String| IdentityError::Damaged { path: path.clone(), problem };
-    let stored: Stored = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
+    let stored: IdentityFile = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
     if stored.digest != stored.own_digest() {
         return Err(damaged(format!("its digest is {}, but its values give {}", stored.digest, stored.own_digest())));
     }
     Ok(Some(stored))
 }
 
-fn check(directory: &Path, expected: &Stored) -> Result<Stored, IdentityError> {
+fn check(directory: &Path, expected: &IdentityFile) -> Result<IdentityFile, IdentityError> {
     let stored = read(directory)?.ok_or_else(|| IdentityError::NotInitialised { path: directory.to_owned() })?;
     compare(directory, &stored, expected)?;
     Ok(stored)
 }
 
-fn compare(directory: &Path, stored: &Stored, expected: &Stored) -> Result<(), IdentityError> {
+fn compare(directory: &Path, stored: &IdentityFile, expected: &IdentityFile) -> Result<(), IdentityError> {
     let mismatch = |key: &str, stored: String, configured: String| {
         Err(IdentityError::Mismatch { path: directory.to_owned(), key: key.to_owned(), stored, configured })
     };
@@ -398,7 +402,7 @@ fn compare(directory: &Path, stored: &Stored, expected: &Stored) -> Result<(), I
 
 /// Checks that a node can be created there. A log directory with this very identity and nothing else is what a creation
 /// that was interrupted leaves.
-fn check_empty(directory: &Path, interrupted: Option<&Stored>) -> Result<(), IdentityError> {
+fn check_empty(directory: &Path, interrupted: Option<&IdentityFile>) -> Result<(), IdentityError> {
     let stored = read(directory)?;
     let of_another = |node: u64| IdentityError::AlreadyInitialised { path: directory.to_owned(), node };
     if let Some(stored) = &stored
@@ -455,7 +459,7 @@ fn locked(file: File, directory: &Path) -> Result<File, IdentityError> {
     }
 }
 
-fn write(directory: &Path, stored: &Stored) -> Result<(), IdentityError> {
+fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
     let text = serde_json::to_string_pretty(stored).expect("plain maps and numbers");
     durable::replace(directory, FILE, text.as_bytes()).map_err(io_error("write", &directory.join(FILE)))
 }

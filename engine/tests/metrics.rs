@@ -5,7 +5,7 @@ mod cluster;
 use std::sync::Arc;
 
 use cluster::{Cluster, group_of, put};
-use ringraft_engine::metrics::record::{Rejection, State, Transition};
+use ringraft_engine::metrics::record::{Rejection, ReplicaState, Transition};
 use ringraft_engine::metrics::sample::GroupSample;
 use ringraft_engine::metrics::{NodeSample, ProcessSample, ShardSample, render};
 use ringraft_engine::shard::board::NodeBoard;
@@ -44,7 +44,7 @@ fn entries_commits_and_applied_entries_are_those_that_were_written() {
         assert_eq!(now.tally.entries - before.tally.entries, expected, "node {node}");
         assert_eq!(now.tally.commits - before.tally.commits, expected, "node {node}");
         assert_eq!(now.tally.applied - before.tally.applied, expected, "node {node}");
-        assert_eq!((now.state == State::Leader, now.leader), (node == leader, leader));
+        assert_eq!((now.state == ReplicaState::Leader, now.leader), (node == leader, leader));
         assert_eq!((now.keys, now.apply_lag()), (1, 0));
         assert!(shard.tally.entries >= now.tally.entries && shard.latencies.flush.count() > 0);
     }
@@ -147,9 +147,12 @@ fn what_replicas_become_is_told_once_and_in_order() {
         }
         let knew = |one: &&Transition| one.leader == leader && one.term == term;
         let known = told.iter().find(knew).expect("the leader became known");
-        let expected =
-            if id == leader { (State::Candidate, State::Leader) } else { (State::Follower, State::Follower) };
+        let expected = if id == leader {
+            (ReplicaState::Candidate, ReplicaState::Leader)
+        } else {
+            (ReplicaState::Follower, ReplicaState::Follower)
+        };
         assert_eq!((known.before, known.state), expected, "{told:?}");
-        assert!(known.at_us > 0 && told[0].since_us == 0 && told[0].before == State::Follower);
+        assert!(known.at_us > 0 && told[0].since_us == 0 && told[0].before == ReplicaState::Follower);
     }
 }

@@ -54,7 +54,7 @@ fn heartbeats_of_all_groups_travel_in_one_frame() {
     let mut cluster = idle();
     for node in 1..=3 {
         let peers: Vec<u64> = (1..=3).filter(|peer| *peer != node).collect();
-        let mut heard: BTreeMap<u64, Vec<u32>> = BTreeMap::new();
+        let mut received: BTreeMap<u64, Vec<u32>> = BTreeMap::new();
         for _ in 0..2 {
             cluster.nodes[node as usize - 1].shard.tick();
             cluster.nodes[node as usize - 1].shard.turn();
@@ -63,12 +63,12 @@ fn heartbeats_of_all_groups_travel_in_one_frame() {
                 let heartbeats = frames.remove(&(FrameKind::Heartbeats as u8)).unwrap_or_default();
                 assert!(heartbeats.len() <= 1, "one frame for each tick: {heartbeats:?}");
                 assert!(frames.is_empty(), "idle groups say nothing else: {frames:?}");
-                heard.entry(*peer).or_default().extend(heartbeats.into_iter().flatten());
+                received.entry(*peer).or_default().extend(heartbeats.into_iter().flatten());
             }
         }
         let expected = led(&cluster, node);
         assert!(!expected.is_empty(), "first leaders are spread");
-        for (peer, mut groups) in heard {
+        for (peer, mut groups) in received {
             groups.sort_unstable();
             assert_eq!(groups, expected, "each group once in two ticks, to node {peer}");
         }

@@ -160,11 +160,11 @@ fn a_wish_for_a_leader_whose_disk_stands_still_is_not_followed() {
     cluster.ask(leader, &put("a", "2")).expect("acknowledged by the others");
     cluster.tick(100);
     let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
-    let mut wish = Vec::new();
-    TransferWish { group, to: still }.append_frame(&mut wish);
+    let mut request = Vec::new();
+    TransferWish { group, to: still }.append_frame(&mut request);
     for round in 0..40 {
         let shard = &mut cluster.nodes[place].shard;
-        shard.peer_bytes(NodeId(still), &wish).expect("a good frame");
+        shard.peer_bytes(NodeId(still), &request).expect("a good frame");
         (0..2).for_each(|_| shard.exchange(&mut board));
         let told = cluster.ask(leader, &put("a", &round.to_string()));
         assert!(matches!(told, Some(Outcome::Done(_))), "round {round}: {told:?}");

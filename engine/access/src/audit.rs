@@ -147,17 +147,17 @@ impl Refusals {
     /// Somebody is refused something; `None`: it gets no line of its own, else how many more there were since the line before.
     pub fn note(&mut self, user: &str, kind: &'static str, now_us: u64) -> Option<u64> {
         if self.0.len() >= REFUSED_MAX {
-            self.0.retain(|_, (told_us, _)| now_us < *told_us + SECOND_US);
+            self.0.retain(|_, (logged_us, _)| now_us < *logged_us + SECOND_US);
         }
         let is_full = self.0.len() >= REFUSED_MAX;
         let key = (user.to_owned(), kind);
         match self.0.get_mut(&key) {
-            Some((told_us, more)) if now_us < *told_us + SECOND_US => {
+            Some((logged_us, more)) if now_us < *logged_us + SECOND_US => {
                 *more += 1;
                 None
             }
-            Some((told_us, more)) => {
-                *told_us = now_us;
+            Some((logged_us, more)) => {
+                *logged_us = now_us;
                 Some(std::mem::take(more))
             }
             None if is_full => None,

@@ -10,7 +10,7 @@ use ringraft_net::keys::{key_behind, prefix_end};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::OperationRef;
 
-use crate::document::{ClusterRight, KeyRight, Limits};
+use crate::document::{ClusterRight, KeyRight, UserLimits};
 
 /// So much of a key is repeated to the one who asked for it.
 const SHOWN_BYTES: usize = 64;
@@ -28,7 +28,7 @@ pub(crate) struct Allowed {
 pub(crate) struct Rights {
     pub(crate) user: String,
     pub(crate) roles: Vec<Arc<Allowed>>,
-    pub(crate) limits: Limits,
+    pub(crate) limits: UserLimits,
     /// The node does not know whether they still hold: they count for the cluster, not for keys.
     pub(crate) are_old: bool,
 }
@@ -132,13 +132,13 @@ impl Caller {
     /// His name and limits, if he has any.
     #[inline]
     #[must_use]
-    pub fn limits(&self) -> Option<(&str, &Limits)> {
+    pub fn limits(&self) -> Option<(&str, &UserLimits)> {
         let rights = self.0.as_ref().filter(|rights| !rights.limits.are_none())?;
         Some((rights.user.as_str(), &rights.limits))
     }
 
     #[cfg(test)]
-    pub(crate) fn limited(user: &str, limits: Limits) -> Self {
+    pub(crate) fn limited(user: &str, limits: UserLimits) -> Self {
         Self::user(Arc::new(Rights { user: user.to_owned(), limits, ..Rights::default() }))
     }
 

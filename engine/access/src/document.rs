@@ -101,7 +101,7 @@ impl ClusterRight {
 /// What a user may use of one shard, and of HTTP and gRPC of one node; `None`: as much as there is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Limits {
+pub struct UserLimits {
     /// Operations in a second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<u32>,
@@ -113,7 +113,7 @@ pub struct Limits {
     pub connections: Option<u32>,
 }
 
-impl Limits {
+impl UserLimits {
     /// Whether there is none.
     #[must_use]
     pub fn are_none(&self) -> bool {
@@ -143,15 +143,15 @@ pub struct User {
     /// His tokens, by their names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tokens: BTreeMap<String, KnownToken>,
-    /// See [`Limits`].
-    #[serde(default, skip_serializing_if = "Limits::are_none")]
-    pub limits: Limits,
+    /// See [`UserLimits`].
+    #[serde(default, skip_serializing_if = "UserLimits::are_none")]
+    pub limits: UserLimits,
 }
 
 /// A role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Role {
+pub struct AccessRole {
     /// What it allows with the keys that begin so; an empty prefix: with all keys.
     #[serde(default)]
     pub keys: BTreeMap<String, BTreeSet<KeyRight>>,
@@ -173,7 +173,7 @@ pub struct Document {
     /// By name.
     pub users: BTreeMap<String, User>,
     /// By name; [`ADMIN`] is not among them.
-    pub roles: BTreeMap<String, Role>,
+    pub roles: BTreeMap<String, AccessRole>,
 }
 
 impl Default for Document {
@@ -284,7 +284,7 @@ impl Document {
                 "user {name} has the role {unknown}, which does not exist: create it with `ringraft access role`"
             ));
         }
-        let Limits { operations, bytes, connections } = user.limits;
+        let UserLimits { operations, bytes, connections } = user.limits;
         if operations == Some(0) || bytes == Some(0) || connections == Some(0) {
             return content(format!("user {name} has a limit of 0: remove the user, or the limit"));
         }
@@ -316,7 +316,7 @@ fn check_tokens(user: &str, tokens: &BTreeMap<String, KnownToken>) -> Result<(),
     Ok(())
 }
 
-fn check_role(name: &str, role: &Role) -> Result<(), DocumentError> {
+fn check_role(name: &str, role: &AccessRole) -> Result<(), DocumentError> {
     check_name("role", name)?;
     if name == ADMIN {
         return content(format!("the role {ADMIN} exists in every cluster and allows everything: choose another name"));
@@ -380,7 +380,7 @@ mod tests {
         assert!(document.check().unwrap_err().to_string().contains("1025 users: at most 1024"));
         document.users.pop_first();
         assert_eq!(document.check(), Ok(()));
-        document.roles = (0..=ROLES_MAX).map(|number| (format!("r{number}"), Role::default())).collect();
+        document.roles = (0..=ROLES_MAX).map(|number| (format!("r{number}"), AccessRole::default())).collect();
         assert!(document.check().is_err());
         document.roles.pop_first();
         let long = |number: usize| (format!("{number:04}").repeat(1_000), BTreeSet::new());

@@ -18,7 +18,8 @@ mod usage;
 pub use audit::{AuditEvent, Refusals, change, changes, identity};
 pub use caller::{Caller, Denied};
 pub use document::{
-    ADMIN, ClusterRight, Document, DocumentError, KeyRight, KnownToken, Limits, NAME_RULE, Role, User, is_name,
+    ADMIN, AccessRole, ClusterRight, Document, DocumentError, KeyRight, KnownToken, NAME_RULE, User, UserLimits,
+    is_name,
 };
 pub use rules::{Access, Refusal};
 pub use time::rfc3339;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ringraft_net::tls;
 
 use crate::caller::{Allowed, Caller, Rights};
-use crate::document::{ADMIN, ClusterRight, Document, KeyRight, Role, User};
+use crate::document::{ADMIN, AccessRole, ClusterRight, Document, KeyRight, User};
 
 /// What is known of who may do what.
 #[derive(Clone, Debug)]
@@ -106,7 +106,7 @@ impl Access {
         if let Rule::Open { old, .. } = &mut self.rule
             && self.epoch > 0
         {
-            let everything = Role { cluster: ClusterRight::ALL.into(), ..Role::default() };
+            let everything = AccessRole { cluster: ClusterRight::ALL.into(), ..AccessRole::default() };
             let (user, roles) = (String::from("(not known yet)"), vec![allowed(&everything)]);
             *old = Some(Arc::new(Rights { user, roles, are_old: true, ..Rights::default() }));
         }
@@ -186,7 +186,7 @@ fn tokens(user: &User) -> impl Iterator<Item = String> + '_ {
     user.tokens.values().map(|token| tls::name_of_token(&token.hash))
 }
 
-fn allowed(role: &Role) -> Arc<Allowed> {
+fn allowed(role: &AccessRole) -> Arc<Allowed> {
     let keys = role.keys.iter().map(|(prefix, rights)| (prefix.as_bytes().into(), rights.iter().copied().collect()));
     let all = role.cluster.contains(&ClusterRight::Backup).then(|| (Box::default(), vec![KeyRight::Read]));
     Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: role.cluster.iter().copied().collect() })
@@ -194,7 +194,8 @@ fn allowed(role: &Role) -> Arc<Allowed> {
 
 /// What each role allows, [`ADMIN`] among them.
 fn roles(document: &Document) -> BTreeMap<&str, Arc<Allowed>> {
-    let everything = Role { keys: [(String::new(), KeyRight::ALL.into())].into(), cluster: ClusterRight::ALL.into() };
+    let everything =
+        AccessRole { keys: [(String::new(), KeyRight::ALL.into())].into(), cluster: ClusterRight::ALL.into() };
     let roles = document.roles.iter().map(|(name, role)| (name.as_str(), allowed(role)));
     roles.chain([(ADMIN, allowed(&everything))]).collect()
 }
@@ -209,7 +210,7 @@ mod tests {
     const CLUSTER: [u8; 16] = [0xab; 16];
 
     fn document(enforced: bool) -> Document {
-        let role = |prefix: &str, rights: &[KeyRight]| Role {
+        let role = |prefix: &str, rights: &[KeyRight]| AccessRole {
             keys: [(String::from(prefix), rights.iter().copied().collect())].into(),
             cluster: [ClusterRight::Status].into(),
         };

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use crate::caller::Caller;
-use crate::document::Limits;
+use crate::document::UserLimits;
 
 const SECOND_US: u64 = 1_000_000;
 /// Nobody is told to wait for a shorter time: asking again costs too.
@@ -20,7 +20,7 @@ struct Usage {
     operations_us: u64,
     bytes_us: u64,
     /// By which that was counted: with others it counts anew.
-    limits: Limits,
+    limits: UserLimits,
 }
 
 /// What users with limits have used.
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     /// Operations that are taken in so many seconds of somebody who asks for `at_once` every millisecond.
-    fn taken(limits: Limits, at_once: usize, bytes: usize, seconds: u64) -> usize {
+    fn taken(limits: UserLimits, at_once: usize, bytes: usize, seconds: u64) -> usize {
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
         let asked = (0..seconds * 1_000).map(|millisecond| 5_000_000 + millisecond * 1_000);
         asked.filter(|now_us| usages.take(&caller, (at_once, bytes), *now_us).is_ok()).count() * at_once
@@ -97,19 +97,19 @@ mod tests {
 
     #[test]
     fn a_limit_holds_over_time_and_a_second_may_come_at_once() {
-        let limits = Limits { operations: Some(100), ..Limits::default() };
+        let limits = UserLimits { operations: Some(100), ..UserLimits::default() };
         for (at_once, seconds, most) in [(1, 1, 201), (1, 10, 1_101), (50, 10, 1_150), (500, 10, 1_500)] {
             let taken = taken(limits, at_once, 0, seconds);
             assert!((most * 8 / 10..=most).contains(&taken), "{at_once} {seconds}: {taken}");
         }
-        let limits = Limits { bytes: Some(1_000), ..limits };
+        let limits = UserLimits { bytes: Some(1_000), ..limits };
         assert!((80..=111).contains(&taken(limits, 1, 100, 10)), "what is used up first counts");
-        assert_eq!(taken(Limits::default(), 1, 1 << 30, 1), 1_000);
+        assert_eq!(taken(UserLimits::default(), 1, 1 << 30, 1), 1_000);
     }
 
     #[test]
     fn who_has_to_wait_is_told_for_how_long() {
-        let limits = Limits { bytes: Some(1_000), ..Limits::default() };
+        let limits = UserLimits { bytes: Some(1_000), ..UserLimits::default() };
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
         assert_eq!(usages.take(&caller, (1, 3_000), 0), Ok(()));
         let wait_us = usages.take(&caller, (1, 1), 0).unwrap_err();
@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(usages.take(&caller, (1, 0), wait_us), Err(500_000));
         assert!(usages.has_to_wait(&caller, wait_us) && !usages.has_to_wait(&caller, wait_us + 500_000));
         assert_eq!(usages.take(&Caller::UNBOUND, (9, 9), 0), Ok(()));
-        let more = Caller::limited("shop", Limits { bytes: Some(2_000), ..Limits::default() });
+        let more = Caller::limited("shop", UserLimits { bytes: Some(2_000), ..UserLimits::default() });
         assert_eq!(usages.clone().take(&more, (1, 0), wait_us), Ok(()), "other limits begin anew");
         usages.forget(3_000_000);
         assert_eq!(usages.of.len(), 1);

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use libfuzzer_sys::arbitrary::{Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
-use ringraft_access::{Document, KeyRight, Role, User};
-use ringraft_engine::node::{Greeting, Guest, Local, Proof, ShardServer, Taken};
+use ringraft_access::{AccessRole, Document, KeyRight, User};
+use ringraft_engine::node::{AfterReceive, Greeting, Guest, Local, Proof, ShardServer};
 use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::{SecuritySettings, Shard, ShardSettings};
@@ -106,9 +106,9 @@ impl World {
         let board = NodeBoard::new(Arc::clone(server.shard().topology())).with_users(CLUSTER, None);
         let mut world = Self { server, board, talks: BTreeMap::new(), next: 0, now_us: 0 };
         world.pass(60);
-        let role = Role {
+        let role = AccessRole {
             keys: BTreeMap::from([(String::from("shop/"), BTreeSet::from([KeyRight::Read, KeyRight::Write]))]),
-            ..Role::default()
+            ..AccessRole::default()
         };
         let user = User { roles: BTreeSet::from([String::from("shop")]), ..User::default() };
         let document = Document {
@@ -121,10 +121,10 @@ impl World {
         let node = world.meet(Proof::Given(Proven::named([tls::name(CLUSTER, None)])));
         let mut bytes = Vec::new();
         hello().append_frame(&mut bytes);
-        world.hear(node, &bytes);
+        world.receive(node, &bytes);
         bytes.clear();
         AdminRequest::SetAccess { text: document.encode() }.append_frame(&mut bytes, 1);
-        world.hear(node, &bytes);
+        world.receive(node, &bytes);
         world.pass(20);
         assert!(world.server.shard().access().is_enforced(), "the users are in force");
         world.leave(node);
@@ -180,7 +180,7 @@ impl World {
         }
     }
 
-    fn hear(&mut self, id: usize, bytes: &[u8]) {
+    fn receive(&mut self, id: usize, bytes: &[u8]) {
         let now = self.now();
         let Some(talk) = self.talks.get_mut(&id) else { return };
         talk.received.extend(bytes);
@@ -195,7 +195,7 @@ impl World {
             }
         }
         let taken = self.server.received(&mut talk.guest, &mut talk.received, bytes.len(), now);
-        if taken == Taken::Over {
+        if taken == AfterReceive::Over {
             self.leave(id);
         }
     }
@@ -214,7 +214,7 @@ impl World {
                 if input.ratio(3, 4)? {
                     let mut bytes = Vec::new();
                     hello().append_frame(&mut bytes);
-                    self.hear(id, &bytes);
+                    self.receive(id, &bytes);
                 }
             }
             1 if !known.is_empty() => self.leave(*input.choose(&known)?),
@@ -222,8 +222,8 @@ impl World {
             _ if !known.is_empty() => {
                 let (id, bytes) = (*input.choose(&known)?, frame(input)?);
                 let at = input.int_in_range(0..=bytes.len())?;
-                self.hear(id, &bytes[..at]);
-                self.hear(id, &bytes[at..]);
+                self.receive(id, &bytes[..at]);
+                self.receive(id, &bytes[at..]);
             }
             _ => {}
         }

@@ -8,7 +8,7 @@ use libfuzzer_sys::arbitrary::{Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
 use ringraft_engine::limits::Limits;
 use ringraft_engine::payload;
-use ringraft_engine::snapshot::{Chunk, ChunkBytes, ChunkReader, ChunkWriter, Expected, FileHead, Members};
+use ringraft_engine::snapshot::{Chunk, ChunkBytes, ChunkReader, ChunkWriter, Expected, FileHead, SnapshotMembers};
 use ringraft_engine::state_machine::{SnapshotHead, StateLoader, StateMachine};
 use ringraft_net::wire::{Operation, Request};
 use ringraft_raft::{EntryId, GroupId, NodeId};
@@ -66,7 +66,7 @@ fn written(input: &mut Unstructured<'_>) -> Result<(Vec<Vec<u8>>, u64)> {
         source: NodeId(1),
         chunk_bytes: ChunkBytes::new(4096).expect("a block"),
         state,
-        members: Members::new(vec![NodeId(1), NodeId(2)], vec![NodeId(3)], vec![NodeId(4)]).expect("members"),
+        members: SnapshotMembers::new(vec![NodeId(1), NodeId(2)], vec![NodeId(3)], vec![NodeId(4)]).expect("members"),
     };
     let mut chunks: Vec<Vec<u8>> = Vec::new();
     let mut emit = |chunk: &[u8]| chunks.push(chunk.to_vec());

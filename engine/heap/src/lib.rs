@@ -44,7 +44,7 @@ pub struct Allocations {
     pub bytes: i64,
 }
 
-struct Sample {
+struct SampledAllocation {
     bytes: AtomicUsize,
     /// Return addresses, the innermost first; zeros behind the last one.
     frames: [AtomicUsize; FRAMES_MAX],
@@ -54,8 +54,9 @@ static IS_SAMPLING: AtomicBool = AtomicBool::new(false);
 static DRAWS: AtomicU64 = AtomicU64::new(0);
 // Both tables are zeros, which take no memory until they are written.
 static ADDRESSES: [AtomicUsize; PLACES] = [const { AtomicUsize::new(FREE) }; PLACES];
-static SAMPLES: [Sample; PLACES] =
-    [const { Sample { bytes: AtomicUsize::new(0), frames: [const { AtomicUsize::new(0) }; FRAMES_MAX] } }; PLACES];
+static SAMPLES: [SampledAllocation; PLACES] =
+    [const { SampledAllocation { bytes: AtomicUsize::new(0), frames: [const { AtomicUsize::new(0) }; FRAMES_MAX] } };
+        PLACES];
 
 thread_local! {
     /// Bytes that this thread allocates before its next sample.

@@ -67,7 +67,7 @@ impl RaftCore {
         let RoleState::Leader(leader) = &self.role else { return false };
         let Some(peer) = leader.peers.iter().find(|peer| peer.id == node) else { return false };
         let streams = peer.match_index >= self.log.base().index && peer.match_index > 0;
-        let answers = self.now - peer.heard_tick < u64::from(self.config.election_ticks_max);
+        let answers = self.now - peer.contact_tick < u64::from(self.config.election_ticks_max);
         streams && answers && self.log.bytes_between(peer.match_index, self.commit_index) <= bytes_max
     }
 

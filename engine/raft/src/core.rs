@@ -21,7 +21,7 @@ use crate::{
     membership::{Membership, Memberships},
     message::{AppendResult, EntryMeta, HardState, IncomingEntries, Message, VoteRequest},
     prng::Prng,
-    progress::{Heard, Progress},
+    progress::{HeartbeatAck, Progress},
     ready::{AppendOutcome, Loss, ProgressState, ProposeError, ReadReady, Ready, Role},
     role::{Follower, RoleState},
 };
@@ -49,7 +49,7 @@ pub struct RaftCore {
     /// The host's clock when it was told last.
     pub(crate) observed_us: u64,
     /// When a leader was heard last, of whatever term, or when this replica was restarted.
-    pub(crate) heard_tick: Option<u64>,
+    pub(crate) contact_tick: Option<u64>,
     /// Ticks since a leader was heard, a vote was given or an election began.
     pub(crate) election_elapsed: u32,
     /// Somebody asked for its vote since it last followed a leader: in that configuration it is a voter.
@@ -79,16 +79,16 @@ pub(crate) struct Outbox {
     pub(crate) votes_from: Option<EntryId>,
     pub(crate) losses: Vec<Loss>,
     /// What the host was told last.
-    told_hard_state: HardState,
-    told_commit_index: Index,
-    told_role: Option<(Role, Option<NodeId>, Term)>,
+    reported_hard_state: HardState,
+    reported_commit_index: Index,
+    reported_role: Option<(Role, Option<NodeId>, Term)>,
 }
 
 impl Outbox {
     /// The log begins anew behind `index`, which the host knows to be committed and applied.
     pub(crate) fn begin_at(&mut self, index: Index) {
         self.noop = None;
-        self.told_commit_index = index;
+        self.reported_commit_index = index;
     }
 }
 
@@ -120,8 +120,8 @@ impl RaftCore {
         } else {
             recovered
         };
-        let told_commit_index = log.base().index;
-        let commit_index = memberships.committed_index().max(told_commit_index);
+        let reported_commit_index = log.base().index;
+        let commit_index = memberships.committed_index().max(reported_commit_index);
         let mut core = Self {
             prng: Prng::new(config.seed, config.id),
             config,
@@ -134,14 +134,14 @@ impl RaftCore {
             role: RoleState::Follower(Follower::default()),
             now: 0,
             observed_us: 0,
-            heard_tick: None,
+            contact_tick: None,
             election_elapsed: 0,
             asked_for_vote: false,
             election_timeout: 0,
             outbox: Outbox {
-                told_hard_state: recovered,
-                told_commit_index,
-                told_role: Some((Role::Follower, None, hard_state.current_term)),
+                reported_hard_state: recovered,
+                reported_commit_index,
+                reported_role: Some((Role::Follower, None, hard_state.current_term)),
                 ..Outbox::default()
             },
             refused_conflicts: 0,
@@ -201,7 +201,7 @@ impl RaftCore {
                 self.step_heartbeat(from, term, leader_commit, read_sequence, sent_us);
             }
             Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us } => {
-                self.step_heartbeat_response(from, term, read_sequence, Heard { sent_us, shield_us });
+                self.step_heartbeat_response(from, term, read_sequence, HeartbeatAck { sent_us, shield_us });
             }
             Message::TimeoutNow { term } => self.step_timeout_now(from, term),
         }
@@ -280,16 +280,16 @@ impl RaftCore {
         ready.after_flush.extend(outbox.append_response.take());
         ready.noop = outbox.noop.take();
         ready.reads_failed = mem::take(&mut outbox.reads_failed);
-        if outbox.told_hard_state != self.hard_state {
-            outbox.told_hard_state = self.hard_state;
+        if outbox.reported_hard_state != self.hard_state {
+            outbox.reported_hard_state = self.hard_state;
             ready.hard_state = Some(self.hard_state);
         }
-        if outbox.told_commit_index != self.commit_index {
-            outbox.told_commit_index = self.commit_index;
+        if outbox.reported_commit_index != self.commit_index {
+            outbox.reported_commit_index = self.commit_index;
             ready.commit_index = Some(self.commit_index);
         }
-        if outbox.told_role != Some(role) {
-            outbox.told_role = Some(role);
+        if outbox.reported_role != Some(role) {
+            outbox.reported_role = Some(role);
             ready.role = Some(role);
         }
         self.check();

@@ -156,16 +156,16 @@ impl RaftCore {
             }
             _ => self.become_follower(term, Some(from)),
         }
-        self.heard_tick = Some(self.now);
+        self.contact_tick = Some(self.now);
         self.asked_for_vote = false;
         true
     }
 
     pub(crate) fn step_pre_vote(&mut self, from: NodeId, term: Term, last: EntryId) {
         let current_term = self.hard_state.current_term;
-        self.asked_for_vote |= !self.hears_leader();
+        self.asked_for_vote |= !self.has_live_leader();
         let up_to_date = rules::log_is_up_to_date(last, self.log.last());
-        let granted = term > current_term && up_to_date && rules::keeps_promises(self, last) && !self.hears_leader();
+        let granted = term > current_term && up_to_date && rules::keeps_promises(self, last) && !self.has_live_leader();
         let term = if granted { term } else { current_term };
         self.send_once_term_is_durable(from, Message::PreVoteResponse { term, granted });
     }
@@ -187,7 +187,7 @@ impl RaftCore {
     pub(crate) fn step_request_vote(&mut self, request: VoteRequest) {
         let VoteRequest { candidate, term, last, forced } = request;
         if term > self.hard_state.current_term {
-            if self.hears_leader() && !forced {
+            if self.has_live_leader() && !forced {
                 return; // not even the term is taken over (thesis 4.2.3)
             }
             self.become_follower(term, None);
@@ -226,7 +226,7 @@ impl RaftCore {
         let won = rules::election_is_won(self.membership(), |node| voted(node, true));
         let lost = !self.membership().has_quorum(|node| !voted(node, false));
         let is_candidate = matches!(self.role, RoleState::Candidate(_));
-        if lost || (won && !is_candidate && self.hears_leader()) {
+        if lost || (won && !is_candidate && self.has_live_leader()) {
             self.become_follower(self.hard_state.current_term, None);
         } else if won && !is_candidate {
             self.become_candidate(false);

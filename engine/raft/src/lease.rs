@@ -30,7 +30,7 @@ impl RaftCore {
     /// This replica ran before and has forgotten whether it heard a leader: it counts as having heard one now. To be
     /// called after [`RaftCore::new`] unless the node never took part in this group.
     pub fn restarted(&mut self) {
-        self.heard_tick = Some(self.now);
+        self.contact_tick = Some(self.now);
     }
 
     /// Whether nobody else can lead at the observed time, so that everything committed until then is known here.
@@ -54,8 +54,8 @@ impl RaftCore {
         }
         let end_us = |node: NodeId| match leader.peers.iter().find(|peer| peer.id == node) {
             _ if node == id => u64::MAX,
-            Some(peer) if peer.heard.sent_us > 0 => {
-                peer.heard.sent_us.saturating_add(rules::lease_duration_us(peer.heard.shield_us, drift_percent))
+            Some(peer) if peer.ack.sent_us > 0 => {
+                peer.ack.sent_us.saturating_add(rules::lease_duration_us(peer.ack.shield_us, drift_percent))
             }
             _ => 0,
         };
@@ -68,7 +68,7 @@ impl RaftCore {
     pub fn led_until_us(&self) -> Option<u64> {
         let RoleState::Leader(leader) = &self.role else { return None };
         let sent_us = |node: NodeId| match leader.peers.iter().find(|peer| peer.id == node) {
-            Some(peer) => peer.heard.sent_us,
+            Some(peer) => peer.ack.sent_us,
             None if node == self.config.id => self.observed_us,
             None => 0,
         };
@@ -83,9 +83,9 @@ impl RaftCore {
 
     /// Whether a leader is alive as far as this node can tell (thesis 4.2.3). A leader itself is: check-quorum ends it.
     #[must_use]
-    pub fn hears_leader(&self) -> bool {
+    pub fn has_live_leader(&self) -> bool {
         let shield_ticks = u64::from(self.config.election_ticks_min);
-        let heard = self.heard_tick.is_some_and(|tick| self.now - tick < shield_ticks);
-        heard || matches!(self.role, RoleState::Leader(_))
+        let in_contact = self.contact_tick.is_some_and(|tick| self.now - tick < shield_ticks);
+        in_contact || matches!(self.role, RoleState::Leader(_))
     }
 }

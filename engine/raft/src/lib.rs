@@ -168,7 +168,6 @@ mod append;
 mod change;
 mod config;
 mod core;
-mod doze;
 mod election;
 mod ids;
 mod invariants;
@@ -181,7 +180,9 @@ pub mod mutants;
 mod pace;
 mod prng;
 mod progress;
+mod quiesce;
 mod quorum;
+mod quorum_first;
 mod read_index;
 mod ready;
 mod replication;
@@ -189,17 +190,16 @@ mod role;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod snapshot;
-mod thrift;
 mod transfer;
 
 pub use crate::{
     config::{Config, ConfigError, ValidConfig},
     core::{NOOP_LENGTH, RaftCore},
-    doze::{DOZE_PEERS_MAX, Doze, Dozed},
     ids::{EntryId, GroupId, Index, NodeId, Term},
     log::LogTerms,
     membership::{Membership, Memberships},
     message::{AppendResult, EntryMeta, HardState, IncomingEntries, Message},
+    quiesce::{QUIESCED_PEERS_MAX, Quiesced, QuiescedStep},
     ready::{
         AppendOutcome, ChangeError, InstallOutcome, Loss, ProgressState, ProposeError, ReadContext, ReadError,
         ReadReady, Ready, Role, TransferError,

@@ -40,9 +40,9 @@ pub(crate) struct Progress {
     /// Highest read round answered.
     pub(crate) read_sequence: u64,
     /// The latest heartbeat it answered.
-    pub(crate) heard: Heard,
+    pub(crate) ack: HeartbeatAck,
     /// When it was last heard.
-    pub(crate) heard_tick: u64,
+    pub(crate) contact_tick: u64,
     /// It refused what follows `match_index`, as if it had lost what it acknowledged. A late answer looks the same.
     doubt: Option<Doubt>,
     /// It said so since the link to it last broke: before that its process may have been another one, with more in its log.
@@ -65,12 +65,12 @@ struct Doubt {
     /// The first round of heartbeats that tells it.
     round: u64,
     /// How much of the log they say it acknowledged, at least.
-    told: Index,
+    announced: Index,
 }
 
 /// What a leader makes of a refusal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Refused {
+pub(crate) enum RefusalMeaning {
     /// It shows where the logs may meet, or is late.
     Expected,
     /// The member may have lost entries: a round of heartbeats has to tell it what it acknowledged.
@@ -80,7 +80,7 @@ pub(crate) enum Refused {
 }
 
 /// What `Progress::next_append` needs of the leader.
-pub(crate) struct Outlook<'core> {
+pub(crate) struct SendContext<'core> {
     pub(crate) config: &'core Config,
     pub(crate) log: &'core LogTerms,
     pub(crate) term: Term,
@@ -92,7 +92,7 @@ pub(crate) struct Outlook<'core> {
 
 /// What a member's last answer says about time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Heard {
+pub(crate) struct HeartbeatAck {
     /// When the heartbeat was sent that it answered; 0: none that told a time.
     pub(crate) sent_us: u64,
     /// So long it gives no vote from when it heard it.
@@ -108,8 +108,8 @@ impl Progress {
             next_index,
             state: ProgressState::Probe,
             read_sequence: 0,
-            heard: Heard::default(),
-            heard_tick: now,
+            ack: HeartbeatAck::default(),
+            contact_tick: now,
             doubt: None,
             confirmed: true,
             waiting: false,
@@ -164,8 +164,8 @@ impl Progress {
     }
 
     /// The next `AppendEntries` for this member, if it may have one now.
-    pub(crate) fn next_append(&mut self, outlook: &Outlook<'_>) -> Option<Message> {
-        let log = outlook.log;
+    pub(crate) fn next_append(&mut self, context: &SendContext<'_>) -> Option<Message> {
+        let log = context.log;
         // A probe asks whether the logs meet also when there is nothing to send: a member that was restarted may have lost
         // what it acknowledged, and nobody would notice before the next write.
         let has_all = self.next_index > log.last().index;
@@ -174,25 +174,25 @@ impl Progress {
             return None;
         }
         let after = self.next_index - 1;
-        let lags = outlook.paced && self.lags(outlook);
-        let room = self.room(outlook, lags)?;
+        let lags = context.paced && self.lags(context);
+        let room = self.room(context, lags)?;
         let prev = crate::EntryId { term: log.term_at(after)?, index: after };
         let count = log.count_within(after, room).clamp(u64::from(!has_all), u64::from(u32::MAX));
-        self.sent(count, outlook);
+        self.sent(count, context);
         if lags {
             self.allowance = self.allowance.saturating_sub_unsigned(log.bytes_between(after, after + count));
         }
         Some(Message::AppendEntries {
-            term: outlook.term,
+            term: context.term,
             prev,
-            leader_commit: outlook.leader_commit,
+            leader_commit: context.leader_commit,
             count: count as u32,
         })
     }
 
     /// Whether it lacks more committed entries than one message takes: they were committed without it.
-    fn lags(&self, outlook: &Outlook<'_>) -> bool {
-        outlook.log.bytes_between(self.match_index, outlook.leader_commit) > u64::from(outlook.config.append_bytes_max)
+    fn lags(&self, context: &SendContext<'_>) -> bool {
+        context.log.bytes_between(self.match_index, context.leader_commit) > u64::from(context.config.append_bytes_max)
     }
 
     /// Called once a tick, with what those who lag may get in it.
@@ -204,8 +204,8 @@ impl Progress {
     }
 
     /// Bytes the next message may name; at least one entry always may.
-    fn room(&self, outlook: &Outlook<'_>, lags: bool) -> Option<u64> {
-        let mut append_bytes_max = u64::from(outlook.config.append_bytes_max);
+    fn room(&self, context: &SendContext<'_>, lags: bool) -> Option<u64> {
+        let mut append_bytes_max = u64::from(context.config.append_bytes_max);
         if lags {
             let allowed = u64::try_from(self.allowance).ok().filter(|allowed| *allowed > 0)?;
             append_bytes_max = append_bytes_max.min(allowed);
@@ -217,21 +217,21 @@ impl Progress {
         if after == self.match_index {
             return Some(append_bytes_max);
         }
-        let in_flight = outlook.log.bytes_between(self.match_index, after);
-        let room = append_bytes_max.min(outlook.config.inflight_bytes_max.saturating_sub(in_flight));
-        (outlook.log.count_within(after, room) > 0).then_some(room)
+        let in_flight = context.log.bytes_between(self.match_index, after);
+        let room = append_bytes_max.min(context.config.inflight_bytes_max.saturating_sub(in_flight));
+        (context.log.count_within(after, room) > 0).then_some(room)
     }
 
-    fn sent(&mut self, count: u64, outlook: &Outlook<'_>) {
+    fn sent(&mut self, count: u64, context: &SendContext<'_>) {
         match self.state {
             ProgressState::Probe => {
                 self.waiting = true;
-                self.retry_tick = outlook.now + u64::from(outlook.config.heartbeat_ticks);
+                self.retry_tick = context.now + u64::from(context.config.heartbeat_ticks);
             }
             ProgressState::Snapshot => {}
             ProgressState::Replicate => {
                 if self.next_index == self.match_index + 1 {
-                    self.moved_tick = outlook.now;
+                    self.moved_tick = context.now;
                 }
                 self.next_index += count;
             }
@@ -271,9 +271,9 @@ impl Progress {
         now: u64,
         leader_commit: Index,
         next_round: u64,
-    ) -> Refused {
+    ) -> RefusalMeaning {
         let AppendResult::Rejected { prev_index, conflict_term, conflict_first_index, last_index } = result else {
-            return Refused::Expected;
+            return RefusalMeaning::Expected;
         };
         debug_assert!(prev_index >= self.match_index, "the caller drops stale refusals");
         let is_late = match self.state {
@@ -282,23 +282,23 @@ impl Progress {
             ProgressState::Snapshot => true,
         };
         if is_late || prev_index == 0 {
-            return Refused::Expected;
+            return RefusalMeaning::Expected;
         }
-        let mut refused = Refused::Expected;
+        let mut refused = RefusalMeaning::Expected;
         if prev_index == self.match_index {
-            let told = leader_commit.min(self.match_index);
+            let announced = leader_commit.min(self.match_index);
             let knows = |doubt: Doubt| self.read_sequence >= doubt.round;
             match self.doubt {
                 Some(doubt) if !knows(doubt) => return refused, // asked again when it answers heartbeats
-                Some(doubt) if doubt.told == told => {}
+                Some(doubt) if doubt.announced == announced => {}
                 _ => {
                     self.probe_from(prev_index + 1, now);
                     self.waiting = true; // for its answer to that round
-                    self.doubt = Some(Doubt { round: next_round, told });
-                    return Refused::Doubted;
+                    self.doubt = Some(Doubt { round: next_round, announced });
+                    return RefusalMeaning::Doubted;
                 }
             }
-            refused = Refused::Lost(self.match_index);
+            refused = RefusalMeaning::Lost(self.match_index);
             (self.match_index, self.doubt) = (0, None);
         }
         let lowest = self.match_index + 1;

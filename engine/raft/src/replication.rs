@@ -12,7 +12,7 @@ use crate::{
     core::RaftCore,
     ids::{NodeId, Term},
     message::{AppendResult, Message},
-    progress::{Heard, Outlook, Refused},
+    progress::{HeartbeatAck, RefusalMeaning, SendContext},
     ready::Loss,
     role::RoleState,
     rules,
@@ -41,11 +41,11 @@ impl RaftCore {
         for peer in &mut leader.peers {
             peer.tick(now, patience);
         }
-        let heard = |node| {
+        let in_contact = |node| {
             let peer = leader.peers.iter().find(|peer| peer.id == node);
-            node == id || peer.is_some_and(|peer| now - peer.heard_tick < u64::from(patience))
+            node == id || peer.is_some_and(|peer| now - peer.contact_tick < u64::from(patience))
         };
-        if !self.memberships.current().has_quorum(heard) {
+        if !self.memberships.current().has_quorum(in_contact) {
             return self.become_follower(self.hard_state.current_term, None);
         }
         self.tick_left_out();
@@ -74,12 +74,12 @@ impl RaftCore {
         }
         let (config, log) = (&*self.config, &self.log);
         let paced = leader.pace.bytes_per_tick().is_some();
-        let outlook = Outlook { config, log, term, leader_commit: self.commit_index, now: self.now, paced };
+        let context = SendContext { config, log, term, leader_commit: self.commit_index, now: self.now, paced };
         for peer in &mut leader.peers {
             if peer.needs_snapshot(log) {
                 self.outbox.snapshots.push(peer.id);
             }
-            while let Some(message) = peer.next_append(&outlook) {
+            while let Some(message) = peer.next_append(&context) {
                 messages.push((peer.id, message));
             }
         }
@@ -96,7 +96,7 @@ impl RaftCore {
         if term < self.hard_state.current_term {
             return;
         }
-        peer.heard_tick = now;
+        peer.contact_tick = now;
         match result {
             AppendResult::Accepted { match_index } if match_index <= last_index => {
                 if peer.accepted(match_index, &self.log, now) {
@@ -112,9 +112,9 @@ impl RaftCore {
             AppendResult::Rejected { last_index, .. } => {
                 let next_round = leader.reads.closed_sequence + 1;
                 match peer.rejected(result, &self.log, now, self.commit_index, next_round) {
-                    Refused::Expected => {}
-                    Refused::Doubted => leader.reads.open = true,
-                    Refused::Lost(last) => {
+                    RefusalMeaning::Expected => {}
+                    RefusalMeaning::Doubted => leader.reads.open = true,
+                    RefusalMeaning::Lost(last) => {
                         self.outbox.losses.push(Loss { node: from, first: last_index.saturating_add(1), last });
                     }
                 }
@@ -122,7 +122,7 @@ impl RaftCore {
         }
     }
 
-    pub(crate) fn step_heartbeat_response(&mut self, from: NodeId, term: Term, read_sequence: u64, heard: Heard) {
+    pub(crate) fn step_heartbeat_response(&mut self, from: NodeId, term: Term, read_sequence: u64, ack: HeartbeatAck) {
         if term > self.hard_state.current_term {
             return self.become_follower(term, None);
         }
@@ -132,10 +132,10 @@ impl RaftCore {
         if term < self.hard_state.current_term {
             return;
         }
-        peer.heard_tick = now;
+        peer.contact_tick = now;
         peer.answered_heartbeat(now);
-        if heard.sent_us > peer.heard.sent_us && heard.sent_us <= clock_us {
-            peer.heard = heard;
+        if ack.sent_us > peer.ack.sent_us && ack.sent_us <= clock_us {
+            peer.ack = ack;
         }
         if let Some(round) = rules::answered_read_round(read_sequence, leader.reads.closed_sequence)
             && round > peer.read_sequence

@@ -57,7 +57,7 @@ impl RaftCore {
     ) -> Index {
         let RoleState::Leader(leader) = &self.role else { return index };
         let (base, last) = (self.log.base().index, self.log.last().index);
-        let answers = leader.peers.iter().filter(|peer| self.now - peer.heard_tick < u64::from(patience));
+        let answers = leader.peers.iter().filter(|peer| self.now - peer.contact_tick < u64::from(patience));
         let goes_on = answers.filter_map(|peer| peer.goes_on_behind(&ends));
         let is_worth_it = |from: &Index| *from >= base && self.log.bytes_between(*from, last) <= bytes_max;
         goes_on.filter(is_worth_it).fold(index, Index::min)

@@ -51,7 +51,7 @@ fn beat(solo: &mut Solo, now_us: u64) -> u64 {
     sent.expect("a heartbeat is due after two ticks")
 }
 
-fn hear(solo: &mut Solo, from: u64, sent_us: u64) {
+fn receive(solo: &mut Solo, from: u64, sent_us: u64) {
     let term = solo.core.term();
     solo.step(from, Message::HeartbeatResponse { term, read_sequence: 0, sent_us, shield_us: SHIELD_US });
 }
@@ -63,7 +63,7 @@ fn a_lease_counts_from_when_the_heartbeat_was_sent_not_from_its_answer() {
     let sent_us = beat(&mut solo, 20_000);
     assert_eq!(sent_us, 20_000);
     solo.core.observe_time(70_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     assert!(solo.core.holds_lease());
     solo.core.observe_time(sent_us + LEASE_US - 1);
     assert!(solo.core.holds_lease());
@@ -75,7 +75,7 @@ fn a_lease_counts_from_when_the_heartbeat_was_sent_not_from_its_answer() {
 fn a_lease_ends_in_a_pause_in_which_no_tick_comes() {
     let mut solo = leader(3, 10);
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     assert!(solo.core.holds_lease());
     solo.core.observe_time(sent_us + 10 * LEASE_US);
     assert!(!solo.core.holds_lease());
@@ -87,10 +87,10 @@ fn a_lease_ends_in_a_pause_in_which_no_tick_comes() {
 fn a_lease_needs_a_quorum() {
     let mut solo = leader(5, 10);
     let first = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, first);
+    receive(&mut solo, 2, first);
     assert!(!solo.core.holds_lease(), "two of five");
     let second = beat(&mut solo, 40_000);
-    hear(&mut solo, 3, second);
+    receive(&mut solo, 3, second);
     solo.core.observe_time(first + LEASE_US - 1);
     assert!(solo.core.holds_lease());
     solo.core.observe_time(first + LEASE_US);
@@ -102,7 +102,7 @@ fn a_lease_needs_a_quorum() {
 fn a_lease_is_cut_by_the_drift_and_by_what_the_follower_promises() {
     let mut solo = leader(3, 50);
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     solo.core.observe_time(sent_us + SHIELD_US / 2 - 1);
     assert!(solo.core.holds_lease());
     solo.core.observe_time(sent_us + SHIELD_US / 2);
@@ -113,8 +113,8 @@ fn a_lease_is_cut_by_the_drift_and_by_what_the_follower_promises() {
     assert!(!solo.core.holds_lease(), "a follower that does not know its tick promises nothing");
     let mut never = leader(3, 100);
     let sent_us = beat(&mut never, 20_000);
-    hear(&mut never, 2, sent_us);
-    hear(&mut never, 3, sent_us);
+    receive(&mut never, 2, sent_us);
+    receive(&mut never, 3, sent_us);
     assert!(!never.core.holds_lease(), "leases are off");
     assert_eq!(never.core.led_until_us(), Some(sent_us), "when it led needs no lease");
 }
@@ -125,12 +125,12 @@ fn only_answers_of_this_term_to_what_was_sent_count() {
     let sent_us = beat(&mut solo, 20_000);
     let old = Message::HeartbeatResponse { term: 4, read_sequence: 0, sent_us, shield_us: SHIELD_US };
     solo.step(2, old);
-    hear(&mut solo, 3, sent_us + 1);
-    hear(&mut solo, 3, 0);
-    hear(&mut solo, 9, sent_us);
+    receive(&mut solo, 3, sent_us + 1);
+    receive(&mut solo, 3, 0);
+    receive(&mut solo, 9, sent_us);
     assert!(!solo.core.holds_lease(), "nor one of another term, of a time to come, without one, of a stranger");
     assert_eq!(solo.core.led_until_us(), None);
-    hear(&mut solo, 3, sent_us);
+    receive(&mut solo, 3, sent_us);
     assert!(solo.core.holds_lease());
 }
 
@@ -142,7 +142,7 @@ fn a_leader_without_an_entry_of_its_term_holds_none() {
     solo.ready();
     solo.flush();
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     assert!(!solo.core.holds_lease());
     assert_eq!(solo.core.led_until_us(), None);
     solo.accepted(2, 2);
@@ -153,17 +153,17 @@ fn a_leader_without_an_entry_of_its_term_holds_none() {
 fn a_transfer_ends_the_lease_until_it_is_given_up() {
     let mut solo = leader(3, 10);
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     let entry = solo.core.propose(10).unwrap();
     solo.core.transfer_leadership(NodeId(2)).unwrap();
     assert!(!solo.core.holds_lease(), "from the moment it begins, though nothing was sent yet");
     for _ in 0..20 {
         solo.tick(1);
-        hear(&mut solo, 3, sent_us); // check-quorum
+        receive(&mut solo, 3, sent_us); // check-quorum
     }
     assert_eq!((solo.core.transfer_target(), solo.core.last()), (None, entry));
     let sent_us = beat(&mut solo, 300_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     assert!(solo.core.holds_lease(), "the target was never told");
 }
 
@@ -171,16 +171,16 @@ fn a_transfer_ends_the_lease_until_it_is_given_up() {
 fn once_the_target_was_told_there_is_no_lease_in_this_term() {
     let mut solo = leader(3, 10);
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     solo.core.transfer_leadership(NodeId(2)).unwrap();
     assert!(to(2, &solo.ready().messages).contains(&Message::TimeoutNow { term: 5 }));
     for _ in 0..20 {
         solo.tick(1);
-        hear(&mut solo, 3, sent_us);
+        receive(&mut solo, 3, sent_us);
     }
     assert_eq!(solo.core.transfer_target(), None, "it leads on");
     let sent_us = beat(&mut solo, 300_000);
-    hear(&mut solo, 3, sent_us);
+    receive(&mut solo, 3, sent_us);
     assert_eq!(solo.core.role(), Role::Leader);
     assert!(!solo.core.holds_lease(), "the message may still arrive");
     assert_eq!(solo.core.led_until_us(), Some(sent_us));
@@ -190,7 +190,7 @@ fn once_the_target_was_told_there_is_no_lease_in_this_term() {
 fn who_steps_down_holds_no_lease() {
     let mut solo = leader(3, 10);
     let sent_us = beat(&mut solo, 20_000);
-    hear(&mut solo, 2, sent_us);
+    receive(&mut solo, 2, sent_us);
     solo.core.step_down();
     assert!(!solo.core.holds_lease());
     assert_eq!(solo.core.led_until_us(), None);

@@ -32,7 +32,7 @@ pub(super) struct Search<'a> {
     depth: usize,
 }
 
-type Found<T> = mlua::Result<Option<T>>;
+type MatchResult<T> = mlua::Result<Option<T>>;
 
 fn malformed<T>(what: &str) -> mlua::Result<T> {
     Err(mlua::Error::runtime(format!("malformed pattern ({what})")))
@@ -50,7 +50,7 @@ impl<'a> Search<'a> {
     }
 
     /// The first match from a place on: where it begins and ends.
-    pub(super) fn find(&mut self, start: usize) -> Found<(usize, usize)> {
+    pub(super) fn find(&mut self, start: usize) -> MatchResult<(usize, usize)> {
         for place in start..=self.text.len() {
             if let Some(end) = self.matches_at(place)? {
                 return Ok(Some((place, end)));
@@ -63,7 +63,7 @@ impl<'a> Search<'a> {
     }
 
     /// Where a match ends that begins at this very place.
-    pub(super) fn matches_at(&mut self, place: usize) -> Found<usize> {
+    pub(super) fn matches_at(&mut self, place: usize) -> MatchResult<usize> {
         if self.pattern.len() > PATTERN_BYTES_MAX {
             return Err(mlua::Error::runtime("pattern too long"));
         }
@@ -81,7 +81,7 @@ impl<'a> Search<'a> {
         if self.steps == 0 { self.deadline.check() } else { Ok(()) }
     }
 
-    fn matches(&mut self, place: usize, at: usize) -> Found<usize> {
+    fn matches(&mut self, place: usize, at: usize) -> MatchResult<usize> {
         if self.depth == DEPTH_MAX {
             return Err(mlua::Error::runtime("pattern too complex"));
         }
@@ -91,7 +91,7 @@ impl<'a> Search<'a> {
         found
     }
 
-    fn matches_from(&mut self, mut place: usize, mut at: usize) -> Found<usize> {
+    fn matches_from(&mut self, mut place: usize, mut at: usize) -> MatchResult<usize> {
         loop {
             self.step()?;
             let Some(&first) = self.pattern.get(at) else { return Ok(Some(place)) };
@@ -148,7 +148,7 @@ impl<'a> Search<'a> {
     }
 
     /// As many as there are, then fewer.
-    fn most(&mut self, place: usize, at: usize, end: usize) -> Found<usize> {
+    fn most(&mut self, place: usize, at: usize, end: usize) -> MatchResult<usize> {
         let mut count = 0;
         while self.is_single(place + count, at, end) {
             self.step()?;
@@ -166,7 +166,7 @@ impl<'a> Search<'a> {
     }
 
     /// None, then more.
-    fn least(&mut self, mut place: usize, at: usize, end: usize) -> Found<usize> {
+    fn least(&mut self, mut place: usize, at: usize, end: usize) -> MatchResult<usize> {
         loop {
             if let Some(found) = self.matches(place, end + 1)? {
                 return Ok(Some(found));
@@ -178,7 +178,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn capture(&mut self, place: usize, at: usize, capture: Capture) -> Found<usize> {
+    fn capture(&mut self, place: usize, at: usize, capture: Capture) -> MatchResult<usize> {
         if self.captures.len() == CAPTURES_MAX {
             return Err(mlua::Error::runtime("too many captures"));
         }
@@ -191,7 +191,7 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    fn close(&mut self, place: usize, at: usize) -> Found<usize> {
+    fn close(&mut self, place: usize, at: usize) -> MatchResult<usize> {
         let open = self.captures.iter().rposition(|capture| matches!(capture, Capture::Open(_)));
         let Some(number) = open else { return Err(mlua::Error::runtime("invalid pattern capture")) };
         let Capture::Open(start) = self.captures[number] else { return Ok(None) };
@@ -204,7 +204,7 @@ impl<'a> Search<'a> {
     }
 
     /// `%bxy`
-    fn balance(&mut self, place: usize, at: usize) -> Found<usize> {
+    fn balance(&mut self, place: usize, at: usize) -> MatchResult<usize> {
         let (Some(&open), Some(&close)) = (self.pattern.get(at), self.pattern.get(at + 1)) else {
             return malformed("missing arguments to '%b'");
         };
@@ -228,7 +228,7 @@ impl<'a> Search<'a> {
     }
 
     /// `%1`
-    fn repeats(&self, place: usize, digit: u8) -> Found<usize> {
+    fn repeats(&self, place: usize, digit: u8) -> MatchResult<usize> {
         let number = usize::from(digit).wrapping_sub(usize::from(b'1'));
         let Some(Capture::Text(start, end)) = self.captures.get(number) else {
             return Err(mlua::Error::runtime(format!("invalid capture index %{}", digit as char)));

@@ -181,9 +181,9 @@ macro_rules! settings {
             }
 
             /// The first number out of its bounds: a program may have set any.
-            fn check_bounds(&self) -> Result<(), ConfigError> {
+            fn check_bounds(&self) -> Result<(), NodeConfigError> {
                 $( values::within(u64::from(self.$name), $low, $high, $unit).map_err(|problem| {
-                    ConfigError::value(stringify!($name), &self.$name.to_string(), "the program", problem)
+                    NodeConfigError::value(stringify!($name), &self.$name.to_string(), "the program", problem)
                 })?; )+
                 Ok(())
             }

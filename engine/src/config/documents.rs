@@ -15,7 +15,7 @@ use std::path::Path;
 use serde_json::{Map, Value};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::ConfigError;
+use super::NodeConfigError;
 use super::file::plain_text;
 use super::resolved::{Environment, Resolved};
 use super::values::node_number;
@@ -59,7 +59,7 @@ pub(super) fn take_environment(
     resolved: &mut Resolved,
     environment: Environment<'_>,
     id: Option<u64>,
-) -> Result<(), ConfigError> {
+) -> Result<(), NodeConfigError> {
     for (name, key, form) in ENVIRONMENT {
         let Some(value) = environment(name).filter(|value| !value.is_empty()) else { continue };
         match form {
@@ -127,19 +127,19 @@ fn with_host(address: &str, host: &str) -> String {
     if address.starts_with(':') { format!("{host}{address}") } else { address.to_owned() }
 }
 
-fn foreign(name: &str, origin: &str, problem: &str) -> ConfigError {
-    ConfigError::Foreign { name: name.to_owned(), origin: origin.to_owned(), problem: problem.to_owned() }
+fn foreign(name: &str, origin: &str, problem: &str) -> NodeConfigError {
+    NodeConfigError::Foreign { name: name.to_owned(), origin: origin.to_owned(), problem: problem.to_owned() }
 }
 
 impl Resolved {
     /// Peers that a foreign name brought.
-    fn set_founders(&mut self, peers: &str, origin: &str) -> Result<(), ConfigError> {
+    fn set_founders(&mut self, peers: &str, origin: &str) -> Result<(), NodeConfigError> {
         self.set("peers", peers, origin)?;
         self.founders = Some(origin.to_owned());
         Ok(())
     }
 
-    fn set_entries(&mut self, value: &str, origin: &str) -> Result<(), ConfigError> {
+    fn set_entries(&mut self, value: &str, origin: &str) -> Result<(), NodeConfigError> {
         if value.trim() != "0" {
             return self.set("snapshot_log_entries", value, origin);
         }
@@ -162,7 +162,7 @@ pub(super) fn take_file(
     path: &Path,
     table: &Map<String, Value>,
     id: Option<u64>,
-) -> Result<(), ConfigError> {
+) -> Result<(), NodeConfigError> {
     let file = path.display().to_string();
     let mut timing = Timing::default();
     let mut compaction = None;
@@ -190,7 +190,7 @@ pub(super) fn take_file(
                 "storage.sync_writes" => synchronous(&text).map_err(malformed)?,
                 "api.http_port" => resolved.set("http_address", &format!("0.0.0.0:{text}"), &origin)?,
                 "api.grpc_port" => resolved.set("grpc_address", &format!("0.0.0.0:{text}"), &origin)?,
-                _ => return Err(ConfigError::UnknownKey { path: path.into(), key: name, hint: String::new() }),
+                _ => return Err(NodeConfigError::UnknownKey { path: path.into(), key: name, hint: String::new() }),
             }
         }
     }
@@ -215,7 +215,7 @@ fn take_nodes(
     file: &str,
     nodes: &Map<String, Value>,
     id: Option<u64>,
-) -> Result<(), ConfigError> {
+) -> Result<(), NodeConfigError> {
     let mut peers = Vec::new();
     for (key, node) in nodes {
         let name = format!("nodes.{key}");
@@ -250,7 +250,7 @@ fn synchronous(text: &str) -> Result<(), String> {
 }
 
 /// The log keeps the entries from the second newest snapshot on, which is a bound of its own.
-fn note_compaction(resolved: &mut Resolved, text: &str, origin: &str) -> Result<(), ConfigError> {
+fn note_compaction(resolved: &mut Resolved, text: &str, origin: &str) -> Result<(), NodeConfigError> {
     let threshold: u64 =
         text.trim().parse().map_err(|_| foreign(origin, "the file", "it must be a number of entries"))?;
     let every = resolved.config.snapshot_log_entries;
@@ -275,7 +275,7 @@ const TICKS_MS: [u64; 5] = [25, 10, 5, 2, 1];
 
 impl Timing {
     /// Times in ticks; elections wait for one to two times the election timeout.
-    fn apply(self, resolved: &mut Resolved, file: &str) -> Result<(), ConfigError> {
+    fn apply(self, resolved: &mut Resolved, file: &str) -> Result<(), NodeConfigError> {
         let (election, heartbeat) = match (self.election_ms, self.heartbeat_ms) {
             (None, None) => return Ok(()),
             (election, heartbeat) => (election.unwrap_or(500), heartbeat.unwrap_or(50)),
@@ -329,7 +329,7 @@ pub struct DocumentFlags {
 
 impl DocumentFlags {
     /// Takes the flags, after those of the settings, which win.
-    pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), ConfigError> {
+    pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         if let Some(seed) = &self.join_addr {
             let problem = format!(
                 "use another command to join: ringraft join --seed {seed} --address HOST:PORT --data-dir FOLDER; the seed \
@@ -356,7 +356,7 @@ impl DocumentFlags {
 }
 
 /// Gives a cluster without an id the one that follows from its peers: programs without such a setting agree on it.
-pub(super) fn complete(resolved: &mut Resolved) -> Result<(), ConfigError> {
+pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
     if resolved.is_set("cluster_id") || !resolved.has_foreign_peers() {
         return Ok(());
     }

@@ -9,7 +9,7 @@ use std::path::{self, Path};
 
 use serde_json::{Map, Value};
 
-use super::{ConfigError, NodeConfig, Resolved, SETTINGS, SettingInfo};
+use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, SettingInfo};
 
 /// Columns of the comments in the file that `ringraft config default` prints.
 const COMMENT_WIDTH: usize = 100;
@@ -47,7 +47,7 @@ impl Format {
 }
 
 /// The table a file holds; `path` is for messages and for its format.
-pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, ConfigError> {
+pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeConfigError> {
     let format = Format::of(path);
     let value = match format {
         Format::Toml => text
@@ -63,7 +63,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, Confi
         Ok(_) => String::from("it holds no keys and values"),
         Err(problem) => problem,
     };
-    Err(ConfigError::File { path: path.into(), problem: format!("as {}: {problem}", format.name()) })
+    Err(NodeConfigError::File { path: path.into(), problem: format!("as {}: {problem}", format.name()) })
 }
 
 /// The text of a value: lists as `a,b`, tables as `key=value,...`.

@@ -7,14 +7,14 @@ use std::{fs, io};
 
 use serde_json::Value;
 
-use super::ConfigError;
+use super::NodeConfigError;
 use super::resolved::Resolved;
 
 /// The file in a data directory that has the shared settings of its cluster.
 pub(crate) const IDENTITY_FILE: &str = "identity.json";
 
 /// Fills in `groups`.
-pub(super) fn complete(resolved: &mut Resolved) -> Result<(), ConfigError> {
+pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
     if resolved.is_set("groups") {
         return Ok(());
     }

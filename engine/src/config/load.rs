@@ -9,18 +9,18 @@ use serde_json::{Map, Value};
 
 use super::file;
 use super::resolved::{Environment, Resolved};
-use super::{ConfigError, NodeArgs, NodeConfig, SETTINGS, ValidNodeConfig, documents, groups, values};
+use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, documents, groups, values};
 
 impl Resolved {
     /// Takes every key of a configuration file; `path` is for messages.
-    fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), ConfigError> {
+    fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), NodeConfigError> {
         let table = file::parse(path, text)?;
         let origin = path.display().to_string();
         let (own, foreign): (Map<String, Value>, Map<String, Value>) =
             table.into_iter().partition(|(key, _)| !documents::is_foreign(key));
         for (key, value) in &own {
             let Some(info) = SETTINGS.iter().find(|info| info.key == key) else {
-                return Err(ConfigError::UnknownKey { path: path.into(), key: key.clone(), hint: hint(key) });
+                return Err(NodeConfigError::UnknownKey { path: path.into(), key: key.clone(), hint: hint(key) });
             };
             self.set(info.key, &file::plain_text(value), &origin)?;
         }
@@ -33,8 +33,8 @@ impl NodeArgs {
     /// Reads the configuration file, if one is named, and puts environment and flags over it.
     ///
     /// # Errors
-    /// [`ConfigError`] names the key, the value, where it came from and what is allowed.
-    pub fn resolve(&self) -> Result<Resolved, ConfigError> {
+    /// [`NodeConfigError`] names the key, the value, where it came from and what is allowed.
+    pub fn resolve(&self) -> Result<Resolved, NodeConfigError> {
         self.resolve_in(&|name| std::env::var(name).ok())
     }
 
@@ -42,19 +42,19 @@ impl NodeArgs {
     ///
     /// # Errors
     /// See [`NodeArgs::resolve`].
-    pub fn resolve_file(&self) -> Result<Resolved, ConfigError> {
+    pub fn resolve_file(&self) -> Result<Resolved, NodeConfigError> {
         self.resolve_in(&|_| None)
     }
 
     /// The same in another environment, as far as clap has not read it.
-    pub(super) fn resolve_in(&self, environment: Environment<'_>) -> Result<Resolved, ConfigError> {
+    pub(super) fn resolve_in(&self, environment: Environment<'_>) -> Result<Resolved, NodeConfigError> {
         let mut resolved = Resolved::default();
         resolved.config.init = self.init;
         let id = self.given("id").map(str::to_owned).or_else(|| environment(documents::NODE_ID));
         let id = id.as_deref().and_then(values::node_number);
         if let Some(path) = &self.config {
             let text = std::fs::read_to_string(path)
-                .map_err(|error| ConfigError::File { path: path.clone(), problem: error.to_string() })?;
+                .map_err(|error| NodeConfigError::File { path: path.clone(), problem: error.to_string() })?;
             resolved.take_file(path, &text, id)?;
         }
         let id = id.or(Some(resolved.config.id).filter(|id| *id != 0));
@@ -77,7 +77,7 @@ impl NodeArgs {
     ///
     /// # Errors
     /// See there.
-    pub fn load(&self) -> Result<(ValidNodeConfig, Vec<String>), ConfigError> {
+    pub fn load(&self) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         self.load_within(u64::MAX)
     }
 
@@ -85,7 +85,7 @@ impl NodeArgs {
     ///
     /// # Errors
     /// See [`NodeArgs::load`].
-    pub fn load_within(&self, open_files: u64) -> Result<(ValidNodeConfig, Vec<String>), ConfigError> {
+    pub fn load_within(&self, open_files: u64) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         let mut resolved = self.resolve()?;
         let lowered = resolved.config.keep_within(open_files);
         resolved.warnings.extend(lowered);
@@ -98,7 +98,7 @@ impl NodeConfig {
     ///
     /// # Errors
     /// See [`NodeArgs::resolve`].
-    pub fn assign_file(&mut self, path: &Path, text: &str) -> Result<(), ConfigError> {
+    pub fn assign_file(&mut self, path: &Path, text: &str) -> Result<(), NodeConfigError> {
         let mut resolved = Resolved { config: self.clone(), ..Resolved::default() };
         resolved.take_file(path, text, None)?;
         *self = resolved.config;
@@ -111,7 +111,7 @@ impl NodeConfig {
     ///
     /// # Errors
     /// A value is none.
-    pub(crate) fn of_shared(shared: &[(String, String)]) -> Result<Self, ConfigError> {
+    pub(crate) fn of_shared(shared: &[(String, String)]) -> Result<Self, NodeConfigError> {
         let mut resolved = Resolved::default();
         for (key, value) in shared {
             if SETTINGS.iter().any(|info| info.shared && info.key == key) {

@@ -237,7 +237,7 @@ settings! {
 
 /// Why a configuration is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ConfigError {
+pub enum NodeConfigError {
     /// A value that is malformed or out of its bounds.
     #[error(
         "{key} = `{value}` (from {origin}): {problem}; allowed: {bounds}; \
@@ -307,7 +307,7 @@ pub enum ConfigError {
     Relation(String),
 }
 
-impl ConfigError {
+impl NodeConfigError {
     fn value(key: &'static str, value: &str, origin: &str, problem: String) -> Self {
         let info = info(key);
         let (value, origin) = (value.to_owned(), origin.to_owned());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ConfigError, NodeConfig, values};
+use super::{NodeConfig, NodeConfigError, values};
 
 /// What the environment says; a parameter, so that a test has one of its own.
 pub(super) type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -22,11 +22,11 @@ pub struct Resolved {
 
 impl Resolved {
     /// Sets one setting.
-    pub(super) fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), ConfigError> {
+    pub(super) fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), NodeConfigError> {
         let info = super::info(key);
         let number = (key == "id").then(|| values::node_number(value)).flatten().map(|number| number.to_string());
         let assigned = self.config.assign(info.key, number.as_deref().unwrap_or(value));
-        assigned.map_err(|problem| ConfigError::value(info.key, value, origin, problem))?;
+        assigned.map_err(|problem| NodeConfigError::value(info.key, value, origin, problem))?;
         self.origins.insert(info.key, origin.to_owned());
         Ok(())
     }
@@ -50,7 +50,7 @@ impl Resolved {
     ///
     /// # Errors
     /// See [`NodeConfig::validate`].
-    pub fn check(&self) -> Result<(), ConfigError> {
+    pub fn check(&self) -> Result<(), NodeConfigError> {
         let mut config = self.config.clone();
         let first = config.peers.0.keys().next().copied();
         for key in self.config.missing() {
@@ -63,7 +63,7 @@ impl Resolved {
             };
             config
                 .assign(key, &value)
-                .map_err(|problem| ConfigError::value(super::info(key).key, &value, "check", problem))?;
+                .map_err(|problem| NodeConfigError::value(super::info(key).key, &value, "check", problem))?;
         }
         config.validate().map(drop)
     }

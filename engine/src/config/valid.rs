@@ -11,7 +11,7 @@ use ringraft_net::tls::{self, Files, Keys, Mode};
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{ConfigError, NodeConfig, SETTINGS, Switch};
+use super::{NodeConfig, NodeConfigError, SETTINGS, Switch};
 use crate::address::Address;
 use crate::limits::Limits;
 use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
@@ -44,8 +44,8 @@ impl std::ops::Deref for ValidNodeConfig {
     }
 }
 
-fn relation(holds: bool, message: impl FnOnce() -> String) -> Result<(), ConfigError> {
-    if holds { Ok(()) } else { Err(ConfigError::Relation(message())) }
+fn relation(holds: bool, message: impl FnOnce() -> String) -> Result<(), NodeConfigError> {
+    if holds { Ok(()) } else { Err(NodeConfigError::Relation(message())) }
 }
 
 impl NodeConfig {
@@ -68,7 +68,7 @@ impl NodeConfig {
     ///
     /// # Errors
     /// The first that does not hold, with the remedy.
-    pub fn validate(self) -> Result<ValidNodeConfig, ConfigError> {
+    pub fn validate(self) -> Result<ValidNodeConfig, NodeConfigError> {
         self.check_bounds()?;
         self.check_required()?;
         self.check_addresses()?;
@@ -81,9 +81,9 @@ impl NodeConfig {
             )
         })?;
         let core = config.consensus().validate();
-        core.map_err(|error| ConfigError::Relation(error.to_string()))?;
+        core.map_err(|error| NodeConfigError::Relation(error.to_string()))?;
         let wal = config.wal_config().validate(config.wal_identity(0));
-        let wal = wal.map_err(|error| ConfigError::Relation(error.to_string()))?;
+        let wal = wal.map_err(|error| NodeConfigError::Relation(error.to_string()))?;
         let groups = config.groups.div_ceil(u32::from(config.shards));
         let bytes = wal.record_bytes_max.max(config.append_bytes_max as usize);
         relation(wal.segment_takes(bytes, groups as usize), || {
@@ -93,7 +93,7 @@ impl NodeConfig {
                 wal.segment_bytes
             )
         })?;
-        let topology = config.initial_topology().map_err(|error| ConfigError::Relation(error.to_string()))?;
+        let topology = config.initial_topology().map_err(|error| NodeConfigError::Relation(error.to_string()))?;
         let (bytes, bytes_max) = (topology.encode().len(), config.value_bytes_max as usize);
         relation(bytes <= bytes_max, || {
             format!(
@@ -103,8 +103,8 @@ impl NodeConfig {
         Ok(config)
     }
 
-    fn check_required(&self) -> Result<(), ConfigError> {
-        self.missing().first().map_or(Ok(()), |key| Err(ConfigError::missing(key)))
+    fn check_required(&self) -> Result<(), NodeConfigError> {
+        self.missing().first().map_or(Ok(()), |key| Err(NodeConfigError::missing(key)))
     }
 
     /// The settings without a default that nobody gave.
@@ -119,7 +119,7 @@ impl NodeConfig {
         required.into_iter().filter(|(_, given)| !given).map(|(key, _)| key).collect()
     }
 
-    fn check_addresses(&self) -> Result<(), ConfigError> {
+    fn check_addresses(&self) -> Result<(), NodeConfigError> {
         let peers = &self.peers.0;
         relation(peers.contains_key(&self.id), || {
             format!(
@@ -159,7 +159,7 @@ impl NodeConfig {
     }
 
     /// HTTP, gRPC, metrics and profiles have ports of their own, away from each other's and from the shards' on this host.
-    fn check_services(&self) -> Result<(), ConfigError> {
+    fn check_services(&self) -> Result<(), NodeConfigError> {
         let own = self.listen.as_ref().unwrap_or(&self.peers.0[&self.id]).port;
         let given = [
             ("http_address", &self.http_address),
@@ -181,7 +181,7 @@ impl NodeConfig {
         Ok(())
     }
 
-    fn check_relations(&self) -> Result<(), ConfigError> {
+    fn check_relations(&self) -> Result<(), NodeConfigError> {
         let room = self.key_bytes_max + self.value_bytes_max + REQUEST_OVERHEAD_BYTES;
         relation(self.request_bytes_max >= room, || {
             format!(
@@ -428,7 +428,7 @@ impl ValidNodeConfig {
     ///
     /// # Errors
     /// The new values do not go together with those that stay.
-    pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), ConfigError> {
+    pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), NodeConfigError> {
         let mut next = self.0.clone();
         let mut reloaded = Reloaded::default();
         for (info, ((key, before), (_, after))) in SETTINGS.iter().zip(self.values().into_iter().zip(new.values())) {
@@ -440,7 +440,7 @@ impl ValidNodeConfig {
                 continue;
             }
             next.assign(key, &after)
-                .map_err(|problem| ConfigError::value(key, &after, "the configuration", problem))?;
+                .map_err(|problem| NodeConfigError::value(key, &after, "the configuration", problem))?;
             reloaded.changed.push((key.to_owned(), after));
         }
         Ok((next.validate()?, reloaded))

@@ -8,7 +8,7 @@ use ringraft_raft::{Index, NodeId, ProgressState, Role, Term};
 use ringraft_wal::Disk;
 
 use super::Group;
-use crate::metrics::record::{Rejection, State, Tally, Transition};
+use crate::metrics::record::{Rejection, ReplicaState, Tally, Transition};
 use crate::metrics::sample::{FollowerSample, GroupSample, GroupSums};
 use crate::ports::io::Io;
 
@@ -23,7 +23,7 @@ pub(super) struct Seen {
     /// The last term in which this replica stood for election.
     election_term: Term,
     /// The part it played at the last change...
-    state: State,
+    state: ReplicaState,
     /// ... which was then; 0: there was none, or no clock.
     changed_us: u64,
 }
@@ -155,14 +155,18 @@ impl Group {
         self.core.leader().map(|_| self.seen.led_us)
     }
 
-    fn state(&self) -> State {
+    fn state(&self) -> ReplicaState {
         match self.core.role() {
-            Role::Leader => State::Leader,
-            Role::Candidate => State::Candidate,
-            Role::PreCandidate => State::PreCandidate,
+            Role::Leader => ReplicaState::Leader,
+            Role::Candidate => ReplicaState::Candidate,
+            Role::PreCandidate => ReplicaState::PreCandidate,
             Role::Follower => {
                 let (members, me) = (self.core.membership(), self.core.config().id);
-                if members.contains(me) && !members.is_voter(me) { State::Learner } else { State::Follower }
+                if members.contains(me) && !members.is_voter(me) {
+                    ReplicaState::Learner
+                } else {
+                    ReplicaState::Follower
+                }
             }
         }
     }

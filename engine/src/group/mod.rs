@@ -28,8 +28,8 @@ use std::collections::VecDeque;
 use ringraft_net::wire;
 use ringraft_raft::mutants::{Mutant, is_active};
 use ringraft_raft::{
-    AppendOutcome, Doze, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, Membership, Message,
-    NOOP_LENGTH, NodeId, RaftCore, ReadContext, ReadError, Ready, Role, Term,
+    AppendOutcome, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, Membership, Message, NOOP_LENGTH,
+    NodeId, Quiesced, RaftCore, ReadContext, ReadError, Ready, Role, Term,
 };
 use ringraft_wal::{Disk, Durable, ReadTicket, record};
 
@@ -231,7 +231,7 @@ impl Group {
 
     /// Whether this replica leads, or a leader speaks to it.
     pub(crate) fn is_in_use(&self) -> bool {
-        self.core.hears_leader()
+        self.core.has_live_leader()
     }
 
     /// The writes that wait to become entries, and those in entries not applied yet.
@@ -299,13 +299,13 @@ impl Group {
     }
 
     /// What may stand in for this replica while it sleeps.
-    pub(crate) fn doze(&self) -> Option<Doze> {
-        self.settled.then(|| self.core.doze()).flatten()
+    pub(crate) fn quiesce(&self) -> Option<Quiesced> {
+        self.settled.then(|| self.core.quiesce()).flatten()
     }
 
     /// It slept for so many ticks.
-    pub(crate) fn wake(&mut self, doze: &Doze, ticks: u64) {
-        self.core.wake(doze, ticks);
+    pub(crate) fn wake(&mut self, quiesced: &Quiesced, ticks: u64) {
+        self.core.wake(quiesced, ticks);
     }
 
     /// A replica that was just made: so many ticks pass.

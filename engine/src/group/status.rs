@@ -1,6 +1,6 @@
 //! What a group says about itself, and the exchange of state digests.
 
-use ringraft_raft::{Doze, EntryId, Index, Membership, Memberships, NodeId, Role, Term};
+use ringraft_raft::{EntryId, Index, Membership, Memberships, NodeId, Quiesced, Role, Term};
 use ringraft_wal::Disk;
 
 use super::Group;
@@ -184,10 +184,10 @@ impl Group {
     }
 
     /// Whether it holds a lease when its node's clock shows `now_us`; `slept`: its doze, and for how many ticks.
-    pub(crate) fn holds_lease(&self, slept: Option<(Doze, u64)>, now_us: u64) -> bool {
+    pub(crate) fn holds_lease(&self, slept: Option<(Quiesced, u64)>, now_us: u64) -> bool {
         let mut core = self.core.clone();
-        if let Some((doze, ticks)) = slept {
-            core.wake(&doze, ticks);
+        if let Some((quiesced, ticks)) = slept {
+            core.wake(&quiesced, ticks);
         }
         core.holds_lease_at(now_us)
     }

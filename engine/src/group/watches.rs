@@ -22,7 +22,7 @@ use ringraft_wal::Disk;
 use super::Group;
 use crate::ports::clients::{Clients, Requester};
 use crate::ports::io::Io;
-use crate::state_machine::{Cursor, PortionBounds, Recent};
+use crate::state_machine::{ChangeCursor, PortionBounds, Recent};
 
 /// Unsent bytes of a connection above which it is told nothing more.
 const WATCH_QUEUE_BYTES: usize = 512 << 10;
@@ -38,7 +38,7 @@ const VISIT_BYTES_MAX: usize = 32 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place {
     /// Before a change, or behind all of them.
-    At(Cursor),
+    At(ChangeCursor),
     /// It begins with an entry that is not applied here.
     Ahead(Index),
 }
@@ -187,7 +187,7 @@ impl Group {
         let group = self.id.0;
         let clients = &mut io.clients;
         self.watches.watchers.retain(|watcher| clients.takes_more(watcher.requester.connection, 1).is_some());
-        let Some(recent) = self.machine.recent().filter(|_| self.serving && self.core.hears_leader()) else {
+        let Some(recent) = self.machine.recent().filter(|_| self.serving && self.core.has_live_leader()) else {
             let message = "this replica cannot tell how current it is; ask another node, or try again";
             return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
         };
@@ -276,7 +276,7 @@ impl Group {
         if self.watches.watchers.is_empty() {
             return;
         }
-        if !self.core.hears_leader() {
+        if !self.core.has_live_leader() {
             return self.end_watches("this replica has no contact with a leader; ask another node", io);
         }
         self.watches.unfinished |= self.watches.behind;

@@ -24,11 +24,11 @@ const LINES_MAX: usize = 16_384;
 pub(super) struct AuditLog {
     file: Option<PathBuf>,
     node: u64,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<AuditQueue>,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct AuditQueue {
     lines: VecDeque<String>,
     left_out: u64,
     failed: bool,
@@ -47,7 +47,7 @@ impl AuditLog {
         Ok(Self { file: config.audit_file.clone(), node: config.id, waiting: Mutex::default() })
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Waiting> {
+    fn waiting(&self) -> MutexGuard<'_, AuditQueue> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -24,7 +24,7 @@ pub(super) use self::accept::accept_forever;
 use super::NodeContext;
 use super::clock::now;
 use super::signal::{Alarm, Signal, between_slices};
-use crate::node::{Command, Notice, Parcel, ShardServer, To};
+use crate::node::{HostCommand, Notice, Parcel, ShardServer, To};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::shard::changes::GroupChange;
@@ -32,9 +32,9 @@ use crate::shard::life::End;
 
 /// One connection and the signals between its tasks.
 #[derive(Clone)]
-pub(super) struct Link(Rc<Ends>);
+pub(super) struct ConnectionHandle(Rc<ConnectionEnds>);
 
-struct Ends {
+struct ConnectionEnds {
     stream: Connection,
     /// Its writer has something to send.
     writable: Signal,
@@ -45,10 +45,10 @@ struct Ends {
     ended: Cell<bool>,
 }
 
-impl Link {
+impl ConnectionHandle {
     pub(super) fn new(stream: Connection) -> Self {
         let (writable, relieved, looked_at) = (Signal::default(), Signal::default(), Signal::default());
-        Self(Rc::new(Ends { stream, writable, relieved, looked_at, ended: Cell::new(false) }))
+        Self(Rc::new(ConnectionEnds { stream, writable, relieved, looked_at, ended: Cell::new(false) }))
     }
 
     pub(super) fn stream(&self) -> &Connection {
@@ -80,8 +80,8 @@ impl Link {
 }
 
 /// What the tasks of one executor share.
-pub(super) struct Host {
-    pub(super) server: RefCell<ShardServer<GlommioDisk, Link>>,
+pub(super) struct ShardHost {
+    pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
     completions: DiskCompletions,
     pub(super) failed: RefCell<Option<Fatal>>,
@@ -92,9 +92,9 @@ pub(super) struct Host {
     pub(super) node: Arc<NodeContext>,
 }
 
-impl Host {
+impl ShardHost {
     pub(super) fn new(
-        server: ShardServer<GlommioDisk, Link>,
+        server: ShardServer<GlommioDisk, ConnectionHandle>,
         (work, completions): (Signal, DiskCompletions),
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
@@ -133,13 +133,13 @@ impl Host {
         loop {
             let next = self.server.borrow_mut().next_command();
             match next {
-                Some(Command::Close(link)) => link.hang_up(),
-                Some(Command::LookAgain(link)) => link.0.relieved.raise(),
-                Some(Command::Link(sender)) => {
+                Some(HostCommand::Close(link)) => link.hang_up(),
+                Some(HostCommand::LookAgain(link)) => link.0.relieved.raise(),
+                Some(HostCommand::Link(sender)) => {
                     glommio::spawn_local(peer::link_forever(Rc::clone(self), sender)).detach();
                 }
-                Some(Command::Tell(Notice::Audited(event))) => self.node.audit.note(&event),
-                Some(Command::Tell(notice)) => tell(notice),
+                Some(HostCommand::Tell(Notice::Audited(event))) => self.node.audit.note(&event),
+                Some(HostCommand::Tell(notice)) => tell(notice),
                 None => return,
             }
         }
@@ -210,13 +210,13 @@ impl Host {
         }
     }
 
-    fn not_sent(&self, parcel: Parcel<Link>) {
+    fn not_sent(&self, parcel: Parcel<ConnectionHandle>) {
         parcel.link.hang_up();
         self.server.borrow_mut().not_sent(parcel);
     }
 
     /// Writes what a connection's socket does not take at once, until it is closed.
-    pub(super) async fn write_forever(self: Rc<Self>, link: Link, to: To) {
+    pub(super) async fn write_forever(self: Rc<Self>, link: ConnectionHandle, to: To) {
         loop {
             link.0.writable.wait().await;
             if link.has_ended() {

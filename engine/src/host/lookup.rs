@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use glommio::timer::sleep;
 
-type Found = Result<Vec<SocketAddr>, String>;
+type LookupResult = Result<Vec<SocketAddr>, String>;
 
 /// Between two looks.
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// One question to the system's resolver.
-pub(super) struct Lookup(Arc<OnceLock<Found>>);
+pub(super) struct Lookup(Arc<OnceLock<LookupResult>>);
 
 impl Lookup {
     /// Asks for the addresses of `name`, which is `host:port`.
@@ -34,7 +34,7 @@ impl Lookup {
     }
 
     /// The answer, when it comes within `patience`. The question stays, and may be waited for again.
-    pub(super) async fn answer(&self, patience: Duration) -> Option<Found> {
+    pub(super) async fn answer(&self, patience: Duration) -> Option<LookupResult> {
         let deadline = Instant::now() + patience;
         while self.0.get().is_none() && Instant::now() < deadline {
             sleep(PAUSE).await;
@@ -43,7 +43,7 @@ impl Lookup {
     }
 }
 
-fn resolve(name: &str) -> Found {
+fn resolve(name: &str) -> LookupResult {
     let found = name.to_socket_addrs().map_err(|error| format!("cannot resolve {name}: {error}"))?;
     let found: Vec<SocketAddr> = found.collect();
     if found.is_empty() { Err(format!("{name} resolves to no address")) } else { Ok(found) }
@@ -53,7 +53,7 @@ fn resolve(name: &str) -> Found {
 mod tests {
     use super::*;
 
-    fn answer(name: &'static str) -> Found {
+    fn answer(name: &'static str) -> LookupResult {
         let executor = super::super::executor_builder("lookup-test", None, Duration::ZERO).make().expect("io_uring");
         executor.run(async move { Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer") })
     }

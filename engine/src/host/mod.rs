@@ -17,7 +17,6 @@ mod keeper;
 mod load;
 mod lookup;
 mod observer;
-mod pulse;
 pub mod reload;
 mod repeats;
 pub mod restore;
@@ -26,6 +25,7 @@ mod signal;
 pub mod standard_error;
 mod start;
 mod users;
+mod wake_timer;
 pub mod watchdog;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -48,7 +48,7 @@ use self::reload::{Reload, Reloader};
 use self::service::Service;
 use crate::config::{Switch, ValidNodeConfig};
 use crate::exit;
-use crate::identity::{Identity, instances};
+use crate::identity::{NodeIdentity, instances};
 use crate::ports::fatal::Fatal;
 use crate::shard::board::{Board, NodeBoard};
 use crate::shard::introductions::Introductions;
@@ -57,7 +57,7 @@ use crate::topology::Topology;
 use crate::topology::file::FileError;
 
 pub use self::environment::try_io_uring;
-pub use self::observer::{Change, Observer};
+pub use self::observer::{Observer, RoleChange};
 
 /// Why a node ended other than by a graceful stop.
 #[derive(Debug, thiserror::Error)]
@@ -200,7 +200,7 @@ pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Durati
 /// # Errors
 /// Whatever keeps the node from starting or going on; [`HostError::exit_code`] is meant for the process.
 pub fn run(config: ValidNodeConfig, tls: Tls, reload: Reload, observer: &Observer) -> Result<(), HostError> {
-    let identity = Identity::open(&config)?;
+    let identity = NodeIdentity::open(&config)?;
     if config.init && !identity.is_being_made() {
         warn!(
             "--init is only for the first start of a node: leave it out, or a node that loses its disk may come back empty"
@@ -209,13 +209,13 @@ pub fn run(config: ValidNodeConfig, tls: Tls, reload: Reload, observer: &Observe
     run_as(config, identity, tls, reload, observer)
 }
 
-/// The same over a data directory that is open already, as [`Identity::join`] leaves it.
+/// Runs a node on a data directory that is already open, as [`NodeIdentity::join`] leaves it.
 ///
 /// # Errors
 /// See [`run`].
 pub fn run_as(
     config: ValidNodeConfig,
-    identity: Identity,
+    identity: NodeIdentity,
     tls: Tls,
     reload: Reload,
     observer: &Observer,
@@ -276,11 +276,11 @@ struct NodeContext {
     data_directory: PathBuf,
     /// The members that every group began with; none if this node joined later.
     initial: Vec<Membership>,
-    /// See [`Identity::shared`].
+    /// See [`NodeIdentity::shared`].
     shared: Arc<Vec<(String, String)>>,
-    /// See [`Identity::cluster_digest`].
+    /// See [`NodeIdentity::cluster_digest`].
     config_digest: u64,
-    /// See [`Identity::instance`].
+    /// See [`NodeIdentity::instance`].
     instance: u64,
     /// See [`ValidNodeConfig::moved_addresses`].
     moved: BTreeMap<String, String>,
@@ -304,7 +304,12 @@ impl Board for &NodeContext {
 }
 
 impl NodeContext {
-    fn new(config: &ValidNodeConfig, identity: &Identity, tls: Tls, stop: Arc<AtomicBool>) -> Result<Self, HostError> {
+    fn new(
+        config: &ValidNodeConfig,
+        identity: &NodeIdentity,
+        tls: Tls,
+        stop: Arc<AtomicBool>,
+    ) -> Result<Self, HostError> {
         let data_directory = config.data_dir.clone();
         let unusable = |reason: String| HostError::Topology { directory: config.data_dir.clone(), reason };
         let founded = config.initial_topology().map_err(|error| unusable(error.to_string()))?;

@@ -66,16 +66,16 @@ impl Observer {
     /// What replicas have become since the last call, the last thousand changes at most; each is told once, within a
     /// second or two.
     #[must_use]
-    pub fn changes(&self) -> Vec<Change> {
+    pub fn changes(&self) -> Vec<RoleChange> {
         let transitions = self.node.get().map(|node| node.board().take_transitions()).unwrap_or_default();
         let (now, now_us) = (SystemTime::now(), now_us());
-        transitions.into_iter().map(|transition| Change::new(transition, now, now_us)).collect()
+        transitions.into_iter().map(|transition| RoleChange::new(transition, now, now_us)).collect()
     }
 }
 
 /// Role, leader or term of a replica became others, told in the time of day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Change {
+pub struct RoleChange {
     /// What it became.
     pub transition: Transition,
     /// When the change before this one was; this one's time if there was none.
@@ -84,7 +84,7 @@ pub struct Change {
     pub at: SystemTime,
 }
 
-impl Change {
+impl RoleChange {
     /// The host's clock shows `now_us` at `now`.
     fn new(transition: Transition, now: SystemTime, now_us: u64) -> Self {
         let time_of = |us: u64| now.checked_sub(Duration::from_micros(now_us.saturating_sub(us))).unwrap_or(now);
@@ -130,7 +130,7 @@ fn of_stat(stat: &str, ticks_per_second: u64, page_bytes: u64) -> Option<(u64, u
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::record::State;
+    use crate::metrics::record::ReplicaState;
 
     #[test]
     fn the_line_of_a_process_is_read() {
@@ -167,17 +167,17 @@ mod tests {
         let transition = |since_us, at_us| Transition {
             group: 1,
             term: 2,
-            state: State::Leader,
-            before: State::Candidate,
+            state: ReplicaState::Leader,
+            before: ReplicaState::Candidate,
             leader: 3,
             since_us,
             at_us,
         };
-        let change = Change::new(transition(4_000, 5_000), now, 7_000);
+        let change = RoleChange::new(transition(4_000, 5_000), now, 7_000);
         assert_eq!((change.since, change.at), (now - Duration::from_micros(3_000), now - Duration::from_micros(2_000)));
-        let first = Change::new(transition(0, 5_000), now, 7_000);
+        let first = RoleChange::new(transition(0, 5_000), now, 7_000);
         assert_eq!((first.since, first.at), (change.at, change.at), "nothing was before");
-        let read_later = Change::new(transition(0, 9_000), now, 7_000);
+        let read_later = RoleChange::new(transition(0, 9_000), now, 7_000);
         assert_eq!(read_later.at, now);
         assert!(Observer::default().changes().is_empty());
     }

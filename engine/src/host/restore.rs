@@ -24,7 +24,7 @@ use crate::config::ValidNodeConfig;
 use crate::durable;
 use crate::exit;
 use crate::group::membership::encode::members_of;
-use crate::identity::{Identity, IdentityError, RESTORING, finish_creation, is_of_one_node};
+use crate::identity::{IdentityError, NodeIdentity, RESTORING, finish_creation, is_of_one_node};
 use crate::snapshot::{
     BLOCK_BYTES, BackupError, BackupGroup, BackupHead, BackupReader, ChunkBytes, ChunkWriter, FileHead,
 };
@@ -249,12 +249,12 @@ fn copy(
             return Err(RestoreError::NoFile { path: path.clone() });
         }
     }
-    let (plan, head) = Plan::read(config, backups, tell)?;
+    let (plan, head) = RestorePlan::read(config, backups, tell)?;
     let own: String = config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect();
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
     }
-    let identity = Identity::restore(config)?;
+    let identity = NodeIdentity::restore(config)?;
     let marks = plan.copy(config, backups, tell)?;
     for shard in 0..config.shards {
         let own = marks.iter().filter(|(group, _)| slots::shard_of_group(*group, config.shards) == shard);
@@ -359,13 +359,13 @@ fn read_one(
 }
 
 /// What the new groups are to hold.
-struct Plan {
+struct RestorePlan {
     groups: Vec<KeysDigest>,
     /// What all of them begin with.
     last: EntryId,
 }
 
-impl Plan {
+impl RestorePlan {
     fn read(
         config: &ValidNodeConfig,
         backups: &[PathBuf],

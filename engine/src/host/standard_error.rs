@@ -81,9 +81,9 @@ pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
 
 /// For whoever wants an [`io::Write`]: each write is a line.
 #[derive(Clone, Copy, Debug)]
-pub struct Line;
+pub struct LineWriter;
 
-impl io::Write for Line {
+impl io::Write for LineWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         if say(line) { Ok(line.len()) } else { io::stderr().write(line) }
     }
@@ -100,7 +100,7 @@ enum Message {
 }
 
 #[derive(Default)]
-struct Counts {
+struct QueueCounts {
     waiting_bytes: AtomicUsize,
     left_out: AtomicU64,
     writes: AtomicU64,
@@ -109,13 +109,13 @@ struct Counts {
 /// The speaking side.
 struct Lines {
     queue: Sender<Message>,
-    counts: Arc<Counts>,
+    counts: Arc<QueueCounts>,
 }
 
 impl Lines {
     fn to(output: impl AsFd + Send + 'static) -> io::Result<Self> {
         let (queue, messages) = mpsc::channel();
-        let counts = Arc::new(Counts::default());
+        let counts = Arc::new(QueueCounts::default());
         let writer = Writer { output, counts: Arc::clone(&counts), told: 0, repeats: Repeats::default() };
         thread::Builder::new().name(String::from("standard-error")).spawn(move || writer.run(&messages))?;
         Ok(Self { queue, counts })
@@ -147,7 +147,7 @@ impl Lines {
 /// The writing side.
 struct Writer<W> {
     output: W,
-    counts: Arc<Counts>,
+    counts: Arc<QueueCounts>,
     /// So many lines left out were told.
     told: u64,
     repeats: Repeats,

@@ -20,11 +20,11 @@ use ringraft_wal::opening::OpenProgress;
 use tracing::{error, info, warn};
 
 use super::clock;
-use super::executor::{Host, accept_forever};
+use super::executor::{ShardHost, accept_forever};
 use super::load;
 use super::lookup::Lookup;
-use super::pulse::Pulse;
 use super::signal::Signal;
+use super::wake_timer::WakeTimer;
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, executor_builder};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
@@ -85,7 +85,7 @@ async fn run_shard(
     let work = Signal::default();
     let notify = work.clone();
     let completions = DiskCompletions::new(move || notify.raise());
-    let pulse = Pulse::begin();
+    let wake_timer = WakeTimer::begin();
     let Some(opened) = unless_stopped(&node, open_wal(shard, &node, config, completions.clone(), &counter)).await
     else {
         return Ok(());
@@ -94,7 +94,7 @@ async fn run_shard(
     if !all_logs_are_made(&node, &counter).await? {
         return Ok(());
     }
-    drop(pulse);
+    drop(wake_timer);
     let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
     let loaded = load::load_snapshots(shard, config, &opened.recovered, &counter, &node.stop);
     if node.stop.load(Ordering::Relaxed) {
@@ -112,7 +112,7 @@ async fn run_shard(
         connections_per_address_max: config.connections_per_address_max as usize,
         stop_ticks_max: config.ticks(STOP_MS),
     };
-    let host = Host::new(ShardServer::new(machine, local), (work, completions), counter, node);
+    let host = ShardHost::new(ShardServer::new(machine, local), (work, completions), counter, node);
     host.exchange(); // the links
     let acceptor = glommio::spawn_local(accept_forever(Rc::clone(&host), listener)).detach();
     let tick = Duration::from_millis(config.tick_ms);

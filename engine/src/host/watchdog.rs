@@ -16,12 +16,12 @@ pub type TurnCounter = Arc<AtomicU64>;
 
 /// Decides from successive readings of a counter whether its shard hangs.
 #[derive(Clone, Copy, Debug)]
-struct Watch {
+struct HangDetector {
     last: u64,
     rounds_still: u32,
 }
 
-impl Watch {
+impl HangDetector {
     /// Takes a reading; `true` when the counter stood still for `rounds_max` rounds.
     fn read(&mut self, count: u64, rounds_max: u32) -> bool {
         if count == self.last {
@@ -47,7 +47,8 @@ pub fn start(
 ) -> std::io::Result<()> {
     let rounds_max = (limit.as_millis() / ROUND.as_millis()).max(2) as u32;
     std::thread::Builder::new().name(String::from("watchdog")).spawn(move || {
-        let mut watches: Vec<Watch> = counters.iter().map(|_| Watch { last: u64::MAX, rounds_still: 0 }).collect();
+        let mut watches: Vec<HangDetector> =
+            counters.iter().map(|_| HangDetector { last: u64::MAX, rounds_still: 0 }).collect();
         while !done.load(Ordering::Relaxed) {
             std::thread::sleep(ROUND);
             for (shard, (watch, counter)) in watches.iter_mut().zip(&counters).enumerate() {
@@ -67,7 +68,7 @@ mod tests {
 
     #[test]
     fn only_a_counter_that_stands_still_is_a_hang() {
-        let mut watch = Watch { last: u64::MAX, rounds_still: 0 };
+        let mut watch = HangDetector { last: u64::MAX, rounds_still: 0 };
         assert!(!watch.read(0, 2), "a first reading says nothing");
         assert!(!watch.read(0, 2));
         assert!(watch.read(0, 2));

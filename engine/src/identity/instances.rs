@@ -20,7 +20,7 @@ const FORMAT: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Stored {
+struct InstancesFile {
     format: u32,
     /// See [`Kept::knows_all`].
     knows_all: bool,
@@ -32,7 +32,7 @@ struct Stored {
     digest: String,
 }
 
-impl Stored {
+impl InstancesFile {
     fn own_digest(&self) -> String {
         let nodes: Vec<String> = self.instances.keys().map(u64::to_string).collect();
         let instances = nodes.iter().map(String::as_str).zip(self.instances.values().map(String::as_str));
@@ -54,7 +54,7 @@ pub fn read(directory: &Path) -> Result<Kept, IdentityError> {
         Err(error) => return Err(super::io_error("read", &path)(error)),
     };
     let damaged = |problem: String| IdentityError::Damaged { path: path.clone(), problem };
-    let stored: Stored = serde_json::from_slice(&bytes).map_err(|error| damaged(error.to_string()))?;
+    let stored: InstancesFile = serde_json::from_slice(&bytes).map_err(|error| damaged(error.to_string()))?;
     if stored.format != FORMAT {
         return Err(damaged(format!("its format is {}, this program knows {FORMAT}", stored.format)));
     }
@@ -74,7 +74,7 @@ pub fn read(directory: &Path) -> Result<Kept, IdentityError> {
 pub fn write(directory: &Path, kept: &Kept) -> io::Result<()> {
     let instances = kept.instances.iter().map(|(node, number)| (*node, number.to_string())).collect();
     let (knows_all, let_in_by) = (kept.knows_all, kept.let_in_by.clone());
-    let mut stored = Stored { format: FORMAT, knows_all, instances, let_in_by, digest: String::new() };
+    let mut stored = InstancesFile { format: FORMAT, knows_all, instances, let_in_by, digest: String::new() };
     stored.digest = stored.own_digest();
     durable::replace(directory, FILE, &serde_json::to_vec_pretty(&stored).expect("plain maps and numbers"))
 }

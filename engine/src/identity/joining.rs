@@ -5,11 +5,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::{FILE, Identity, IdentityError, OWN_FILES, Stored, difference, io_error, read, sync_directory};
+use super::{FILE, IdentityError, IdentityFile, NodeIdentity, OWN_FILES, difference, io_error, read, sync_directory};
 use crate::config::ValidNodeConfig;
 use crate::topology::Topology;
 
-impl Identity {
+impl NodeIdentity {
     /// Creates the data directory of a node that joins a cluster: `shared` and `topology` are what a member says. When it
     /// was created before, it is opened.
     ///
@@ -20,7 +20,7 @@ impl Identity {
         shared: &[(String, String)],
         topology: &Topology,
     ) -> Result<Self, IdentityError> {
-        let own = Stored::of(config);
+        let own = IdentityFile::of(config);
         if read(&config.data_dir)?.is_some() {
             return Self::reopen(config, &own);
         }
@@ -28,7 +28,7 @@ impl Identity {
             return Err(IdentityError::IdRemoved { node: config.id });
         }
         let cluster: BTreeMap<String, String> = shared.iter().cloned().collect();
-        let joined = Stored::with(config.id, cluster, true, 0);
+        let joined = IdentityFile::with(config.id, cluster, true, 0);
         if let Some((key, cluster, configured)) = difference(&joined, &own) {
             return Err(IdentityError::OtherCluster { key, cluster, configured });
         }

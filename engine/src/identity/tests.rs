@@ -18,7 +18,7 @@ fn init(config: &mut NodeConfig) {
     config.init = true;
 }
 
-fn code(result: Result<Identity, IdentityError>) -> i32 {
+fn code(result: Result<NodeIdentity, IdentityError>) -> i32 {
     result.unwrap_err().exit_code()
 }
 
@@ -26,28 +26,28 @@ fn code(result: Result<Identity, IdentityError>) -> i32 {
 fn a_node_is_created_once_and_found_again() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("node");
-    let error = Identity::open(&config(&path, |_| {})).unwrap_err();
+    let error = NodeIdentity::open(&config(&path, |_| {})).unwrap_err();
     assert!(matches!(error, IdentityError::NotInitialised { .. }), "{error}");
     assert!(!path.exists(), "a refused start changes nothing");
-    let made = Identity::open(&config(&path, init)).unwrap();
+    let made = NodeIdentity::open(&config(&path, init)).unwrap();
     assert!(made.is_being_made() && path.join("wal").is_dir());
     let instance = made.instance();
     drop(made);
     std::fs::write(path.join("wal").join("half"), "a log that a crash left").unwrap();
     for again in [init, |_: &mut NodeConfig| {}] {
-        let resumed = Identity::open(&config(&path, again)).unwrap();
+        let resumed = NodeIdentity::open(&config(&path, again)).unwrap();
         assert!(resumed.is_being_made(), "a creation goes on until the logs are there");
         assert_eq!(resumed.instance(), instance);
     }
     finish_creation(&path).unwrap();
-    let made = Identity::open(&config(&path, |_| {})).unwrap();
+    let made = NodeIdentity::open(&config(&path, |_| {})).unwrap();
     assert!(!made.is_being_made() && made.is_newcomer(), "the other founders come next");
     drop(made);
     finish_introduction(&path).unwrap();
     let text = std::fs::read_to_string(path.join(FILE)).unwrap();
     assert!(!text.contains("being_made") && !text.contains("newcomer"), "as earlier releases write it: {text}");
-    assert!(!Identity::open(&config(&path, |_| {})).unwrap().is_newcomer());
-    assert_eq!(Identity::open(&config(&path, init)).unwrap().instance(), instance, "`init` changes nothing then");
+    assert!(!NodeIdentity::open(&config(&path, |_| {})).unwrap().is_newcomer());
+    assert_eq!(NodeIdentity::open(&config(&path, init)).unwrap().instance(), instance, "`init` changes nothing then");
 }
 
 #[test]
@@ -61,10 +61,10 @@ fn a_new_node_has_an_id_that_every_reader_of_json_holds() {
             config.assign_file(Path::new("test"), &format!("peers = \"{id}=a:1\"")).unwrap();
         })
     };
-    let error = Identity::open(&founding(NODE_ID_MAX + 1)).unwrap_err();
+    let error = NodeIdentity::open(&founding(NODE_ID_MAX + 1)).unwrap_err();
     assert!(matches!(error, IdentityError::IdTooHigh { .. }), "{error}");
     assert!(!path.exists(), "a refused start changes nothing");
-    Identity::open(&founding(NODE_ID_MAX)).unwrap();
+    NodeIdentity::open(&founding(NODE_ID_MAX)).unwrap();
 }
 
 #[test]
@@ -83,30 +83,30 @@ fn a_new_node_is_open_to_a_network_only_if_it_is_told_to() {
         ("listen = \"127.0.0.1:7\"\nhttp_address = \"[::]:8\"", "[::]:8"),
         ("listen = \"127.0.0.1:7\"\ngrpc_address = \"10.0.0.1:8\"", "10.0.0.1:8"),
     ] {
-        let error = Identity::open(&with(settings)).unwrap_err();
+        let error = NodeIdentity::open(&with(settings)).unwrap_err();
         assert!(matches!(&error, IdentityError::OpenNetwork { address } if address == open), "{settings}: {error}");
         assert!(!path.exists(), "a refused start changes nothing");
     }
     let secured = "tls = \"require\"\ntls_certificate = \"a\"\ntls_key = \"b\"\ntls_authorities = \"c\"";
     assert_eq!(with(secured).open_address(), None);
-    drop(Identity::open(&with("listen = \"127.0.0.1:7\"")).unwrap());
-    Identity::open(&with("")).unwrap(); // it exists, so it starts, with a warning
+    drop(NodeIdentity::open(&with("listen = \"127.0.0.1:7\"")).unwrap());
+    NodeIdentity::open(&with("")).unwrap(); // it exists, so it starts, with a warning
 }
 
 #[test]
 fn the_directory_is_locked_while_the_node_runs() {
     let directory = tempfile::tempdir().unwrap();
-    let running = Identity::open(&config(directory.path(), init)).unwrap();
-    assert_eq!(code(Identity::open(&config(directory.path(), |_| {}))), exit::LOCKED);
+    let running = NodeIdentity::open(&config(directory.path(), init)).unwrap();
+    assert_eq!(code(NodeIdentity::open(&config(directory.path(), |_| {}))), exit::LOCKED);
     drop(running);
-    Identity::open(&config(directory.path(), |_| {})).unwrap();
+    NodeIdentity::open(&config(directory.path(), |_| {})).unwrap();
 }
 
 #[test]
 fn a_difference_is_named_with_both_values() {
     let directory = tempfile::tempdir().unwrap();
-    drop(Identity::open(&config(directory.path(), init)).unwrap());
-    let open = |change: fn(&mut NodeConfig)| Identity::open(&config(directory.path(), change));
+    drop(NodeIdentity::open(&config(directory.path(), init)).unwrap());
+    let open = |change: fn(&mut NodeConfig)| NodeIdentity::open(&config(directory.path(), change));
     let error = open(|config| config.groups = 4).unwrap_err();
     assert!(error.to_string().contains("was made with groups = `1` but the configuration says `4`"), "{error}");
     assert_eq!(error.exit_code(), exit::IDENTITY_MISMATCH);
@@ -121,7 +121,7 @@ fn a_difference_is_named_with_both_values() {
 #[test]
 fn a_node_joins_with_what_a_member_says_and_comes_back_as_itself() {
     let directory = tempfile::tempdir().unwrap();
-    let founder = Identity::open(&config(&directory.path().join("founder"), init)).unwrap();
+    let founder = NodeIdentity::open(&config(&directory.path().join("founder"), init)).unwrap();
     let founded = config(&directory.path().join("founder"), |_| {});
     let topology = founded.initial_topology().unwrap();
     let own = |change: fn(&mut NodeConfig)| {
@@ -131,9 +131,9 @@ fn a_node_joins_with_what_a_member_says_and_comes_back_as_itself() {
             change(config);
         })
     };
-    let error = Identity::join(&own(|config| config.groups = 7), &founder.shared(), &topology).unwrap_err();
+    let error = NodeIdentity::join(&own(|config| config.groups = 7), &founder.shared(), &topology).unwrap_err();
     assert!(error.to_string().contains("cluster has groups = `1` but the configuration says `7`"), "{error}");
-    let joined = Identity::join(&own(|_| {}), &founder.shared(), &topology).unwrap();
+    let joined = NodeIdentity::join(&own(|_| {}), &founder.shared(), &topology).unwrap();
     assert!(joined.is_being_made() && joined.joined() && !founder.joined());
     assert!(founder.is_newcomer() && !joined.is_newcomer(), "the cluster let in who joins");
     assert_eq!((joined.shared(), joined.cluster_digest()), (founder.shared(), founder.cluster_digest()));
@@ -142,30 +142,30 @@ fn a_node_joins_with_what_a_member_says_and_comes_back_as_itself() {
     drop(joined);
     finish_creation(&directory.path().join("new")).unwrap();
     assert_eq!(Topology::read_file(&directory.path().join("new")).unwrap().as_ref(), Some(&topology));
-    let reopen: [&dyn Fn() -> Result<Identity, IdentityError>; 2] =
-        [&|| Identity::open(&own(|_| {})), &|| Identity::join(&own(|_| {}), &founder.shared(), &topology)];
+    let reopen: [&dyn Fn() -> Result<NodeIdentity, IdentityError>; 2] =
+        [&|| NodeIdentity::open(&own(|_| {})), &|| NodeIdentity::join(&own(|_| {}), &founder.shared(), &topology)];
     for open in reopen {
         let again = open().unwrap();
         assert!(!again.is_being_made() && again.joined());
         assert_eq!(again.instance(), instance);
     }
-    assert_eq!(code(Identity::open(&own(|config| config.groups = 7))), exit::IDENTITY_MISMATCH);
+    assert_eq!(code(NodeIdentity::open(&own(|config| config.groups = 7))), exit::IDENTITY_MISMATCH);
 }
 
 #[test]
 fn other_data_and_damage_are_refused() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("photo.jpg"), "x").unwrap();
-    let error = Identity::open(&config(directory.path(), init)).unwrap_err();
+    let error = NodeIdentity::open(&config(directory.path(), init)).unwrap_err();
     assert!(error.to_string().contains("photo.jpg"), "{error}");
     std::fs::remove_file(directory.path().join("photo.jpg")).unwrap();
-    drop(Identity::open(&config(directory.path(), init)).unwrap());
+    drop(NodeIdentity::open(&config(directory.path(), init)).unwrap());
     let file = directory.path().join(FILE);
     let text = std::fs::read_to_string(&file).unwrap();
     for damaged in [text.replace("\"groups\": \"1\"", "\"groups\": \"2\""), text[..text.len() / 2].to_owned()] {
         std::fs::write(&file, damaged).unwrap();
-        assert_eq!(code(Identity::open(&config(directory.path(), |_| {}))), exit::DATA_CORRUPT);
-        assert_eq!(code(Identity::open(&config(directory.path(), init))), exit::DATA_CORRUPT);
+        assert_eq!(code(NodeIdentity::open(&config(directory.path(), |_| {}))), exit::DATA_CORRUPT);
+        assert_eq!(code(NodeIdentity::open(&config(directory.path(), init))), exit::DATA_CORRUPT);
     }
 }
 
@@ -180,7 +180,7 @@ proptest! {
         anything in prop::option::of(prop::collection::vec(any::<u8>(), 0..300)),
     ) {
         let directory = tempfile::tempdir().unwrap();
-        drop(Identity::open(&config(directory.path(), init)).unwrap());
+        drop(NodeIdentity::open(&config(directory.path(), init)).unwrap());
         let file = directory.path().join(FILE);
         let written = read(directory.path()).unwrap().unwrap();
         let mut bytes = std::fs::read(&file).unwrap();
@@ -192,7 +192,7 @@ proptest! {
             bytes.truncate(cut.index(bytes.len()));
         }
         std::fs::write(&file, anything.unwrap_or(bytes)).unwrap();
-        match Identity::open(&config(directory.path(), |_| {})) {
+        match NodeIdentity::open(&config(directory.path(), |_| {})) {
             Ok(_) => prop_assert_eq!(read(directory.path()).unwrap().unwrap(), written),
             Err(error) => {
                 let code = error.exit_code();
@@ -212,15 +212,15 @@ fn a_log_directory_elsewhere_belongs_to_the_same_node() {
             change(config);
         })
     };
-    drop(Identity::open(&with_wal(init)).unwrap());
-    drop(Identity::open(&with_wal(|_| {})).unwrap());
+    drop(NodeIdentity::open(&with_wal(init)).unwrap());
+    drop(NodeIdentity::open(&with_wal(|_| {})).unwrap());
     std::fs::remove_file(wal.join(FILE)).unwrap();
-    let error = Identity::open(&with_wal(|_| {})).unwrap_err();
+    let error = NodeIdentity::open(&with_wal(|_| {})).unwrap_err();
     assert!(error.to_string().contains("wal-disk"), "{error}");
     // A creation that was interrupted before the data directory had its file may be repeated.
     std::fs::remove_file(data.join(FILE)).unwrap();
-    drop(Identity::open(&with_wal(init)).unwrap());
-    drop(Identity::open(&with_wal(|_| {})).unwrap());
+    drop(NodeIdentity::open(&with_wal(init)).unwrap());
+    drop(NodeIdentity::open(&with_wal(|_| {})).unwrap());
 }
 
 #[test]
@@ -235,20 +235,20 @@ fn a_node_that_never_ran_gives_its_id_up_and_no_other_does() {
             config.assign_file(Path::new("test"), &format!("peers = \"{id}=d:1\"")).unwrap();
         });
         let shared: Vec<_> = config.shared_values().into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
-        (Identity::join(&config, &shared, &topology), config)
+        (NodeIdentity::join(&config, &shared, &topology), config)
     };
-    assert_eq!(Identity::node_in(&path).unwrap(), None);
+    assert_eq!(NodeIdentity::node_in(&path).unwrap(), None);
     let (identity, config) = joining(4);
-    assert_eq!(Identity::node_in(&path).unwrap(), Some(4));
+    assert_eq!(NodeIdentity::node_in(&path).unwrap(), Some(4));
     assert!(identity.unwrap().give_up(&config).unwrap());
-    assert_eq!(Identity::node_in(&path).unwrap(), None);
+    assert_eq!(NodeIdentity::node_in(&path).unwrap(), None);
     let (identity, config) = joining(5);
     std::fs::create_dir(wal.join("shard-0")).unwrap();
     assert!(!identity.unwrap().give_up(&config).unwrap(), "it has begun its log");
     std::fs::remove_dir(wal.join("shard-0")).unwrap();
     finish_creation(&path).unwrap();
     assert!(!joining(5).0.unwrap().give_up(&config).unwrap(), "it may have voted");
-    assert_eq!(Identity::node_in(&path).unwrap(), Some(5));
+    assert_eq!(NodeIdentity::node_in(&path).unwrap(), Some(5));
 }
 
 #[test]
@@ -261,6 +261,6 @@ fn without_a_setting_a_node_keeps_its_groups_and_a_new_one_gets_six_for_each_sha
         arguments.resolve_file().unwrap().config.groups
     };
     assert_eq!(["", "shards = 4", "shards = 4\ngroups = 5"].map(groups), [6, 24, 5]);
-    drop(Identity::open(&config(&path, init)).unwrap());
+    drop(NodeIdentity::open(&config(&path, init)).unwrap());
     assert_eq!(["", "groups = 5"].map(groups), [1, 5]);
 }

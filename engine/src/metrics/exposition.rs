@@ -12,8 +12,8 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::histogram::Histogram;
-use super::list::{Kind, METRICS, Metric, Values};
-use super::record::State;
+use super::list::{METRICS, Metric, MetricKind, Values};
+use super::record::ReplicaState;
 use super::sample::{NodeSample, by_reason};
 
 /// What `Content-Type` says of the text.
@@ -49,9 +49,9 @@ fn encode(metric: &Metric, node: &NodeSample, encoder: &mut DescriptorEncoder<'_
     let name = metric.name.trim_end_matches("_total"); // the encoder adds both endings
     let name = if unit.is_some() { name.trim_end_matches(metric.unit()).trim_end_matches('_') } else { name };
     let kind = match metric.kind() {
-        Kind::Counter => MetricType::Counter,
-        Kind::Gauge => MetricType::Gauge,
-        Kind::Histogram => MetricType::Histogram,
+        MetricKind::Counter => MetricType::Counter,
+        MetricKind::Gauge => MetricType::Gauge,
+        MetricKind::Histogram => MetricType::Histogram,
     };
     let family = encoder.encode_descriptor(name, metric.help, unit.as_ref(), kind)?;
     Family { metric, encoder: family }.write(node)
@@ -94,7 +94,7 @@ impl Family<'_, '_> {
                     self.labelled(&[("group", group.group.to_string()), ("reason", reason.to_owned())], count)
                 })
             }),
-            Values::States => State::ALL
+            Values::States => ReplicaState::ALL
                 .into_iter()
                 .try_for_each(|state| self.labelled(&[("state", state.name())], node.sums.states[state as usize])),
             Values::Info => {
@@ -133,8 +133,8 @@ fn number(metric: &Metric, encoder: &mut MetricEncoder<'_>, value: u64) -> Resul
     let is_time = metric.unit() == "seconds";
     let (whole, seconds) = (i64::try_from(value).unwrap_or(i64::MAX), value as f64 / 1e6);
     match (metric.kind(), is_time) {
-        (Kind::Counter, true) => encoder.encode_counter::<NoLabelSet, f64, f64>(&seconds, None),
-        (Kind::Counter, false) => encoder.encode_counter::<NoLabelSet, u64, f64>(&value, None),
+        (MetricKind::Counter, true) => encoder.encode_counter::<NoLabelSet, f64, f64>(&seconds, None),
+        (MetricKind::Counter, false) => encoder.encode_counter::<NoLabelSet, u64, f64>(&value, None),
         (_, true) => encoder.encode_gauge(&seconds),
         (_, false) => encoder.encode_gauge(&whole),
     }

@@ -51,7 +51,7 @@ pub struct Metric {
 
 /// What a metric is to Prometheus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum MetricKind {
     /// It only grows, and begins at 0 with the process.
     Counter,
     /// A value as it is now.
@@ -63,11 +63,11 @@ pub enum Kind {
 impl Metric {
     /// What it is.
     #[must_use]
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> MetricKind {
         match self.values {
-            Values::Histogram(..) => Kind::Histogram,
-            _ if self.name.ends_with("_total") => Kind::Counter,
-            _ => Kind::Gauge,
+            Values::Histogram(..) => MetricKind::Histogram,
+            _ if self.name.ends_with("_total") => MetricKind::Counter,
+            _ => MetricKind::Gauge,
         }
     }
 

@@ -22,7 +22,7 @@ pub mod sample;
 pub(crate) mod timeline;
 
 pub use self::exposition::{CONTENT_TYPE, render};
-pub use self::list::{Kind, METRICS, Metric};
+pub use self::list::{METRICS, Metric, MetricKind};
 pub use self::sample::{GROUPS_MAX, NodeSample, ProcessSample, ShardSample};
 
 #[cfg(test)]

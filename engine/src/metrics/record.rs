@@ -160,7 +160,7 @@ pub(crate) const TRANSITIONS_MAX: usize = 256;
 
 /// The part that a replica plays, as `raft_state` shows it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum State {
+pub enum ReplicaState {
     /// Follows a leader, or waits for one.
     #[default]
     Follower = 0,
@@ -174,7 +174,7 @@ pub enum State {
     Learner = 4,
 }
 
-impl State {
+impl ReplicaState {
     /// All of them, by their number.
     pub const ALL: [Self; 5] = [Self::Follower, Self::Candidate, Self::Leader, Self::PreCandidate, Self::Learner];
 
@@ -199,9 +199,9 @@ pub struct Transition {
     /// The term from here on.
     pub term: u64,
     /// The part it plays from here on.
-    pub state: State,
+    pub state: ReplicaState,
     /// The part it played before.
-    pub before: State,
+    pub before: ReplicaState,
     /// The leader's node from here on, 0: none is known.
     pub leader: u64,
     /// When the transition before this one was, by the host's clock; 0: there was none.
@@ -301,7 +301,7 @@ mod tests {
     #[test]
     fn of_too_many_transitions_the_oldest_are_forgotten() {
         let mut recorder = Recorder::default();
-        let (before, state) = (State::Follower, State::Candidate);
+        let (before, state) = (ReplicaState::Follower, ReplicaState::Candidate);
         for term in 1..=TRANSITIONS_MAX as u64 + 3 {
             recorder.changed(Transition { group: 1, term, state, before, leader: 0, since_us: 0, at_us: term });
         }

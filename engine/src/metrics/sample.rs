@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::counters::{Counters, WalStatus};
 use super::histogram::Maximum;
-use super::record::{Latencies, Rejection, State, Tally};
+use super::record::{Latencies, Rejection, ReplicaState, Tally};
 
 /// Groups of a node that are shown one by one.
 pub const GROUPS_MAX: usize = 64;
@@ -30,7 +30,7 @@ pub struct GroupSample {
     /// The group.
     pub group: u32,
     /// The part it plays.
-    pub state: State,
+    pub state: ReplicaState,
     /// Current term.
     pub term: u64,
     /// The leader's node, 0: none is known.
@@ -72,8 +72,8 @@ impl GroupSample {
 /// Sums over replicas, and the worst of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GroupSums {
-    /// Replicas by [`State`].
-    pub states: [u64; State::ALL.len()],
+    /// The number of replicas in each [`ReplicaState`].
+    pub states: [u64; ReplicaState::ALL.len()],
     /// Replicas that know no leader.
     pub without_leader: u64,
     /// Replicas that have not applied what was committed before they were started.

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::counters::{Counters, LatencyStatus, WalStatus};
-use super::list::{Kind, METRICS};
-use super::record::{Recorder, Rejection, State, Tally};
+use super::list::{METRICS, MetricKind};
+use super::record::{Recorder, Rejection, ReplicaState, Tally};
 use super::sample::{FollowerSample, GROUPS_MAX, GroupSample, GroupSums, NodeSample, ProcessSample, ShardSample};
 use super::{Metric, render};
 
@@ -53,7 +53,7 @@ fn shard(number: u16, groups: &[GroupSample], recorder: &Recorder) -> Arc<ShardS
     })
 }
 
-fn group(group: u32, state: State, commits: u64) -> GroupSample {
+fn group(group: u32, state: ReplicaState, commits: u64) -> GroupSample {
     let tally = Tally { commits, ..Tally::default() };
     GroupSample { group, state, term: 4, commit_index: 12, applied_index: 10, tally, ..GroupSample::default() }
 }
@@ -65,12 +65,12 @@ fn node() -> NodeSample {
     recorder.tally.reject(Rejection::Overloaded);
     recorder.latencies.commit.record(900);
     recorder.latencies.commit.record(2_500_000);
-    let mut led = group(1, State::Leader, 5);
+    let mut led = group(1, ReplicaState::Leader, 5);
     led.leader = 3;
     led.tally.reject(Rejection::Overloaded);
     led.followers = vec![FollowerSample { node: 1, lag: 0, state: 1 }, FollowerSample { node: 2, lag: 40, state: 2 }];
     let shards = vec![
-        shard(0, &[group(0, State::Follower, 4)], &recorder),
+        shard(0, &[group(0, ReplicaState::Follower, 4)], &recorder),
         shard(1, std::slice::from_ref(&led), &Recorder::default()),
     ];
     NodeSample::new(shards, ProcessSample { cpu_us: 1_500_000, ..ProcessSample::default() })
@@ -136,7 +136,7 @@ fn the_text_has_the_node_and_each_group() {
 
 #[test]
 fn every_metric_is_there_before_anything_happened() {
-    let groups = [GroupSample { followers: vec![FollowerSample::default()], ..group(0, State::Leader, 0) }];
+    let groups = [GroupSample { followers: vec![FollowerSample::default()], ..group(0, ReplicaState::Leader, 0) }];
     let text = render(NodeSample::new(vec![shard(0, &groups, &Recorder::default())], ProcessSample::default()));
     for metric in METRICS {
         let is_its_own = |line: &&str| line.starts_with(metric.name) && !line.contains("NaN");
@@ -146,7 +146,7 @@ fn every_metric_is_there_before_anything_happened() {
 
 #[test]
 fn too_many_groups_are_shown_as_sums_and_the_worst() {
-    let groups: Vec<_> = (0..GROUPS_MAX as u32 + 1).map(|number| group(number, State::Leader, 1)).collect();
+    let groups: Vec<_> = (0..GROUPS_MAX as u32 + 1).map(|number| group(number, ReplicaState::Leader, 1)).collect();
     let text = render(NodeSample::new(vec![shard(0, &groups, &Recorder::default())], ProcessSample::default()));
     has(&text, "ringraft_groups{state=\"leader\"} 65");
     has(&text, "ringraft_apply_lag_max_entries 2");
@@ -158,9 +158,9 @@ fn too_many_groups_are_shown_as_sums_and_the_worst() {
 
 fn row(metric: &Metric) -> String {
     let kind = match metric.kind() {
-        Kind::Counter => "counter",
-        Kind::Gauge => "gauge",
-        Kind::Histogram => "histogram",
+        MetricKind::Counter => "counter",
+        MetricKind::Gauge => "gauge",
+        MetricKind::Histogram => "histogram",
     };
     format!("| `{}` | {kind} | {} | {} | {} |\n", metric.name, metric.unit(), metric.labels(), metric.help)
 }

@@ -24,9 +24,9 @@ use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::guests::{HANDSHAKES_MAX, Part};
-use super::parcels::{Client, To};
-use super::{Command, Notice, ShardServer, known_otherwise};
+use super::guests::{HANDSHAKES_MAX, UnfinishedShare};
+use super::parcels::{ClientSender, To};
+use super::{HostCommand, Notice, ShardServer, known_otherwise};
 use crate::ports::clients::ConnectionId;
 use crate::ports::io::Now;
 use crate::shard::board::{Board, NodeBoard};
@@ -40,7 +40,7 @@ const USERS_TICKS: u64 = 50;
 /// A client that sends at least so often has sent something by the next look.
 const OFTEN_US: u64 = 5_000;
 /// So many more connections of an address may say what they are: other nodes are not refused because of clients beside them.
-const UNHEARD_PER_ADDRESS_MAX: usize = 64;
+const UNGREETED_PER_ADDRESS_MAX: usize = 64;
 
 /// A connection that somebody made.
 #[derive(Debug)]
@@ -49,10 +49,10 @@ pub struct Guest<L> {
     from: IpAddr,
     /// It comes from this machine.
     is_here: bool,
-    role: Role,
+    role: RemoteRole,
     speaks_redis: bool,
     proof: Proof,
-    unfinished: Part,
+    unfinished: UnfinishedShare,
 }
 
 /// Whether whoever is at the other end has shown who it is.
@@ -71,7 +71,7 @@ pub enum Proof {
 
 /// Who is at the other end.
 #[derive(Clone, Copy, Debug)]
-enum Role {
+enum RemoteRole {
     Unknown,
     Peer { node: NodeId, number: u64, told: bool },
     Client { id: ConnectionId, habit: Habit },
@@ -81,7 +81,7 @@ impl<L> Guest<L> {
     /// The client at the other end.
     #[must_use]
     pub fn client(&self) -> Option<To> {
-        if let Role::Client { id, .. } = self.role { Some(To::Client(id)) } else { None }
+        if let RemoteRole::Client { id, .. } = self.role { Some(To::Client(id)) } else { None }
     }
 
     /// Its first bytes have told whether it shows who it is.
@@ -122,7 +122,7 @@ pub enum Greeting {
 
 /// What is to be done with a connection of which something was taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Taken {
+pub enum AfterReceive {
     /// Read more of it.
     Read,
     /// Leave what comes in its socket until it is among [`ShardServer::clients_to_read`].
@@ -155,10 +155,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             link,
             from,
             is_here: to.to_canonical() == from,
-            role: Role::Unknown,
+            role: RemoteRole::Unknown,
             speaks_redis: false,
             proof: Proof::NotAsked,
-            unfinished: Part::default(),
+            unfinished: UnfinishedShare::default(),
         }
     }
 
@@ -276,7 +276,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return Some((RefusalCode::Credentials, error.to_string()));
         }
         let max = self.local.connections_per_address_max;
-        let are_many = self.guests.places.of(guest.from) > max + UNHEARD_PER_ADDRESS_MAX;
+        let are_many = self.guests.places.of(guest.from) > max + UNGREETED_PER_ADDRESS_MAX;
         (are_many && !self.is_of_cluster(guest)).then(|| (RefusalCode::TooManyConnections, too_many_of_address(max)))
     }
 
@@ -317,56 +317,62 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if self.clients.len() <= place {
             self.clients.resize_with(place + 1, || None);
         }
-        self.clients[place] = Some(Client::new(id, guest.link.clone(), guest.from));
+        self.clients[place] = Some(ClientSender::new(id, guest.link.clone(), guest.from));
         if guest.speaks_redis {
             self.shard.clients().speak_redis(id);
         }
         self.shard.clients().came_from(id, guest.from);
-        guest.role = Role::Client { id, habit: Habit::default() };
+        guest.role = RemoteRole::Client { id, habit: Habit::default() };
     }
 
     fn open_link(&mut self, guest: &mut Guest<L>, node: NodeId, now_us: u64) {
         let (number, silent) = self.guests.links.accept(node.0, guest.link.clone(), guest.from, now_us);
-        guest.role = Role::Peer { node, number, told: false };
+        guest.role = RemoteRole::Peer { node, number, told: false };
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
-            self.command(Command::Close(link));
+            self.command(HostCommand::Close(link));
         }
     }
 
     /// Takes what came on a connection, of which the last read brought `count` bytes.
     #[inline]
-    pub fn received(&mut self, guest: &mut Guest<L>, received: &mut ReceiveBuffer, count: usize, now: Now) -> Taken {
+    pub fn received(
+        &mut self,
+        guest: &mut Guest<L>,
+        received: &mut ReceiveBuffer,
+        count: usize,
+        now: Now,
+    ) -> AfterReceive {
         self.shard.observe_time(now);
         let taken = match guest.role {
-            Role::Unknown => return Taken::Over,
-            Role::Peer { .. } => self.received_of_peer(guest, received, now.clock_us),
-            Role::Client { id, .. } => self.shard.client_bytes(id, received),
+            RemoteRole::Unknown => return AfterReceive::Over,
+            RemoteRole::Peer { .. } => self.received_of_peer(guest, received, now.clock_us),
+            RemoteRole::Client { id, .. } => self.shard.client_bytes(id, received),
         };
         if let Err(reason) = taken {
             match guest.role {
-                Role::Peer { node, .. } => self.tell_refused(guest.from, format!("as node {node}: {reason}")),
+                RemoteRole::Peer { node, .. } => self.tell_refused(guest.from, format!("as node {node}: {reason}")),
                 _ => self.tell_closed(guest.from, reason),
             }
-            return Taken::Over;
+            return AfterReceive::Over;
         }
         let waiting = received.filled().len();
         let longest = self.guests.unfinished.note(&mut guest.unfinished, waiting, (&guest.link, guest.from));
         if let Some((link, from)) = longest {
             let reason = "too many bytes wait for the ends of their frames, and its frame was the longest";
             self.tell_refused(from, String::from(reason));
-            self.command(Command::Close(link));
+            self.command(HostCommand::Close(link));
         }
-        let Role::Client { id, habit } = &mut guest.role else { return Taken::Read };
+        let RemoteRole::Client { id, habit } = &mut guest.role else { return AfterReceive::Read };
         if self.shard.clients().is_full(*id) {
-            return Taken::Full;
+            return AfterReceive::Full;
         }
         let may_rest = habit.came((count, READ_BYTES_MIN), waiting, now.clock_us);
         if may_rest && self.shard.next_look_us().is_some() {
             self.resting.push(guest.link.clone());
-            return Taken::Rest;
+            return AfterReceive::Rest;
         }
-        Taken::Read
+        AfterReceive::Read
     }
 
     fn received_of_peer(
@@ -375,14 +381,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         received: &mut ReceiveBuffer,
         now_us: u64,
     ) -> Result<(), String> {
-        let Role::Peer { node, number, told } = &mut guest.role else { return Ok(()) };
+        let RemoteRole::Peer { node, number, told } = &mut guest.role else { return Ok(()) };
         if received.filled().is_empty() {
             return Ok(());
         }
-        if self.guests.links.hear(node.0, *number, now_us) {
+        if self.guests.links.note_activity(node.0, *number, now_us) {
             self.shard.peers().note_double(*node, now_us);
             if !std::mem::replace(told, true) {
-                self.command(Command::Tell(Notice::Double { node: *node }));
+                self.command(HostCommand::Tell(Notice::Double { node: *node }));
             }
         }
         let taken = self.shard.peer_bytes(*node, received.filled())?;
@@ -399,9 +405,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub fn left(&mut self, mut guest: Guest<L>) {
         self.guests.unfinished.note(&mut guest.unfinished, 0, (&guest.link, guest.from));
         match guest.role {
-            Role::Unknown => {}
-            Role::Peer { node, number, .. } => self.guests.links.end(node.0, number),
-            Role::Client { id, .. } => {
+            RemoteRole::Unknown => {}
+            RemoteRole::Peer { node, number, .. } => self.guests.links.end(node.0, number),
+            RemoteRole::Client { id, .. } => {
                 self.shard.clients().close(id);
                 self.clients[id.slot as usize] = None;
             }

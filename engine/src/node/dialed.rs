@@ -22,7 +22,7 @@ use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode}
 use ringraft_wal::Disk;
 
 use super::parcels::Unsent;
-use super::{Command, Notice, SenderId, ShardServer, known_otherwise};
+use super::{HostCommand, Notice, SenderId, ShardServer, known_otherwise};
 use crate::shard::board::NodeBoard;
 use crate::shard::control::Contact;
 
@@ -31,7 +31,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// What a sender does next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum SenderStep {
     /// Look up the addresses of this `host:port`, then say what was found.
     Resolve(String),
     /// Connect to this address, then say what came of it.
@@ -44,7 +44,7 @@ pub enum Step {
 
 /// What is to be done with a connection on which a peer said something first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Answered {
+pub enum AfterGreeting {
     /// Read more of it.
     Read,
     /// The link stands. Peers never send on it: whatever comes ends it.
@@ -97,7 +97,7 @@ pub(super) struct Sender<L> {
     attempts: usize,
     /// Its machine, as far as it was looked up at its address of the topology.
     found: Vec<IpAddr>,
-    stage: Stage<L>,
+    stage: DialStage<L>,
     /// It pauses before the next step.
     pauses: bool,
     backoff: Backoff,
@@ -106,7 +106,7 @@ pub(super) struct Sender<L> {
 }
 
 #[derive(Debug)]
-enum Stage<L> {
+enum DialStage<L> {
     /// Nothing is under way.
     Away,
     /// This name is looked up.
@@ -137,7 +137,7 @@ impl<L: Clone> Sender<L> {
             elsewhere: contact.addresses[1..].to_vec(),
             attempts: 0,
             found: Vec::new(),
-            stage: Stage::Away,
+            stage: DialStage::Away,
             pauses: false,
             backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX, seed),
             last_reason: String::new(),
@@ -166,7 +166,7 @@ impl<L: Clone> Sender<L> {
 
     /// Its link, if that stands.
     pub(super) fn link(&self) -> Option<L> {
-        if let Stage::Up(link, _) = &self.stage { Some(link.clone()) } else { None }
+        if let DialStage::Up(link, _) = &self.stage { Some(link.clone()) } else { None }
     }
 
     /// The next of all its names.
@@ -191,18 +191,18 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         gone.into_iter().for_each(|sender| self.end_sender(sender));
         let astray = |sender: &Sender<L>| match &sender.stage {
-            Stage::Up(link, name) if sender.is_astray(name) => Some(link.clone()),
+            DialStage::Up(link, name) if sender.is_astray(name) => Some(link.clone()),
             _ => None,
         };
         let astray: Vec<L> = self.senders.iter().filter_map(astray).collect();
-        astray.into_iter().for_each(|link| self.command(Command::Close(link)));
+        astray.into_iter().for_each(|link| self.command(HostCommand::Close(link)));
         for contact in contacts {
             if self.senders.iter().all(|sender| sender.id.node != contact.node) {
                 self.senders_made += 1;
                 let id = SenderId { node: contact.node, number: self.senders_made };
                 let seed = (self.local.node << 16 | u64::from(self.local.shard)) ^ contact.node.0;
                 self.senders.push(Sender::new(id, contact, seed));
-                self.command(Command::Link(id));
+                self.command(HostCommand::Link(id));
             }
         }
     }
@@ -213,27 +213,27 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         self.shard.peer_disconnected(sender.id.node);
         match sender.stage {
-            Stage::Up(link, _) | Stage::Trying(Attempt { greeting: Some((link, _)), .. }) => {
-                self.command(Command::Close(link));
+            DialStage::Up(link, _) | DialStage::Trying(Attempt { greeting: Some((link, _)), .. }) => {
+                self.command(HostCommand::Close(link));
             }
             _ => {}
         }
     }
 
     /// What a sender whose link does not stand does next. A node that is stopping dials nobody.
-    pub fn next_step(&mut self, id: SenderId) -> Step {
+    pub fn next_step(&mut self, id: SenderId) -> SenderStep {
         let is_stopping = self.is_stopping();
-        let Some(sender) = self.sender(id).filter(|_| !is_stopping) else { return Step::End };
+        let Some(sender) = self.sender(id).filter(|_| !is_stopping) else { return SenderStep::End };
         if std::mem::take(&mut sender.pauses) {
-            return Step::Pause(sender.backoff.next_pause());
+            return SenderStep::Pause(sender.backoff.next_pause());
         }
         match &sender.stage {
-            Stage::Trying(attempt) => Step::Connect(attempt.addresses[0]),
-            Stage::Resolving(name) => Step::Resolve(name.clone()),
-            Stage::Away | Stage::Up(..) => {
+            DialStage::Trying(attempt) => SenderStep::Connect(attempt.addresses[0]),
+            DialStage::Resolving(name) => SenderStep::Resolve(name.clone()),
+            DialStage::Away | DialStage::Up(..) => {
                 let name = sender.next_name();
-                sender.stage = Stage::Resolving(name.clone());
-                Step::Resolve(name)
+                sender.stage = DialStage::Resolving(name.clone());
+                SenderStep::Resolve(name)
             }
         }
     }
@@ -241,7 +241,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// The addresses of a name; `None`: nobody has told them yet, and the question stays.
     pub fn found(&mut self, id: SenderId, found: Option<Result<Vec<SocketAddr>, String>>, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
-        let Stage::Resolving(name) = &sender.stage else { return };
+        let DialStage::Resolving(name) = &sender.stage else { return };
         let name = name.clone();
         let (reason, stays) = match found {
             Some(Ok(addresses)) if !addresses.is_empty() => {
@@ -249,7 +249,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                     sender.found = addresses.iter().map(|address| address.ip().to_canonical()).collect();
                 }
                 let (addresses, protocol) = (addresses.into(), PROTOCOL_VERSION);
-                sender.stage = Stage::Trying(Attempt { name, addresses, protocol, greeting: None, told: None });
+                sender.stage = DialStage::Trying(Attempt { name, addresses, protocol, greeting: None, told: None });
                 return;
             }
             Some(Ok(_)) => (format!("{name} has no address"), false),
@@ -258,7 +258,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         };
         self.give_up(id, &name, reason.into(), board);
         if stays && let Some(sender) = self.sender(id) {
-            sender.stage = Stage::Resolving(name);
+            sender.stage = DialStage::Resolving(name);
         }
     }
 
@@ -267,7 +267,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub fn connected(&mut self, id: SenderId, link: L, board: &NodeBoard, hello: &mut Vec<u8>) -> bool {
         let identity = self.identity(board);
         let Some(sender) = self.sender(id) else { return false };
-        let Stage::Trying(attempt) = &mut sender.stage else { return false };
+        let DialStage::Trying(attempt) = &mut sender.stage else { return false };
         let dialer = Dialer::peer(&identity, id.node.0, attempt.protocol);
         dialer.start(hello);
         attempt.greeting = Some((link, dialer));
@@ -275,12 +275,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Looks at everything that a peer said on a connection that was dialed.
-    pub fn answered(&mut self, id: SenderId, received: &[u8], board: &mut NodeBoard) -> Answered {
-        let Some(sender) = self.sender(id) else { return Answered::Over };
-        let Stage::Trying(attempt) = &mut sender.stage else { return Answered::Over };
-        let Some((link, dialer)) = &attempt.greeting else { return Answered::Over };
+    pub fn answered(&mut self, id: SenderId, received: &[u8], board: &mut NodeBoard) -> AfterGreeting {
+        let Some(sender) = self.sender(id) else { return AfterGreeting::Over };
+        let DialStage::Trying(attempt) = &mut sender.stage else { return AfterGreeting::Over };
+        let Some((link, dialer)) = &attempt.greeting else { return AfterGreeting::Over };
         match dialer.receive(received) {
-            Ok(None) => Answered::Read,
+            Ok(None) => AfterGreeting::Read,
             Ok(Some(_)) => {
                 board.introductions_mut().let_in_by(id.node.0);
                 let protocol = attempt.protocol;
@@ -288,17 +288,17 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 sender.backoff.reset();
                 sender.last_reason.clear();
                 if sender.is_astray(&name) {
-                    (sender.stage, sender.pauses) = (Stage::Away, true);
-                    return Answered::Over;
+                    (sender.stage, sender.pauses) = (DialStage::Away, true);
+                    return AfterGreeting::Over;
                 }
-                sender.stage = Stage::Up(link, name.clone());
+                sender.stage = DialStage::Up(link, name.clone());
                 self.shard.peer_connected(id.node, protocol);
                 self.tell(Notice::Linked { node: id.node, address: name });
-                Answered::Up
+                AfterGreeting::Up
             }
             Err(error) => {
                 self.failed(id, error, board);
-                Answered::Over
+                AfterGreeting::Over
             }
         }
     }
@@ -307,7 +307,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub fn failed(&mut self, id: SenderId, why: impl Into<NotLinked>, board: &mut NodeBoard) {
         let why = why.into();
         let Some(sender) = self.sender(id) else { return };
-        let Stage::Trying(attempt) = &mut sender.stage else { return };
+        let DialStage::Trying(attempt) = &mut sender.stage else { return };
         attempt.greeting = None;
         if why.code == Some(RefusalCode::Protocol) && attempt.protocol == PROTOCOL_VERSION {
             attempt.protocol = PROTOCOL_VERSION_BEFORE; // the same address again
@@ -329,7 +329,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// An attempt led nowhere.
     fn give_up(&mut self, id: SenderId, name: &str, why: NotLinked, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
-        (sender.stage, sender.pauses) = (Stage::Away, true);
+        (sender.stage, sender.pauses) = (DialStage::Away, true);
         let is_known = name == sender.address;
         let is_news = why.reason != sender.last_reason;
         if is_news {
@@ -351,7 +351,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if sender.link().is_none() {
             return;
         }
-        (sender.stage, sender.pauses) = (Stage::Away, true);
+        (sender.stage, sender.pauses) = (DialStage::Away, true);
         let rest = std::mem::take(&mut sender.unsent).rest;
         if let Some(rest) = rest {
             self.shard.peers().give_back(id.node, rest.bytes);

@@ -25,9 +25,9 @@ pub const HANDSHAKES_MAX: usize = 32;
 /// What a shard counts of its connections; `L` is what closes one.
 #[derive(Debug)]
 pub(super) struct Guests<L> {
-    pub(super) places: Places,
+    pub(super) places: ConnectionsByAddress,
     pub(super) turns: Turns,
-    pub(super) links: Links<L>,
+    pub(super) links: AcceptedLinks<L>,
     pub(super) unfinished: Unfinished<L>,
     pub(super) refused: LineLimit,
     pub(super) closed: LineLimit,
@@ -36,19 +36,19 @@ pub(super) struct Guests<L> {
 impl<L> Default for Guests<L> {
     fn default() -> Self {
         let (refused, closed) = (LineLimit::default(), LineLimit::default());
-        let (places, turns) = (Places::default(), Turns::default());
-        Self { places, turns, links: Links::default(), unfinished: Unfinished::default(), refused, closed }
+        let (places, turns) = (ConnectionsByAddress::default(), Turns::default());
+        Self { places, turns, links: AcceptedLinks::default(), unfinished: Unfinished::default(), refused, closed }
     }
 }
 
 /// Accepted connections by where they come from.
 #[derive(Debug, Default)]
-pub(super) struct Places {
+pub(super) struct ConnectionsByAddress {
     of: BTreeMap<IpAddr, usize>,
     taken: usize,
 }
 
-impl Places {
+impl ConnectionsByAddress {
     /// All connections.
     pub(super) fn taken(&self) -> usize {
         self.taken
@@ -119,7 +119,7 @@ const LASTS_US: u64 = 5_000_000;
 /// an older one goes on, two processes speak as that node: somebody started a copy of its data directory. Which of the two is
 /// the right one nobody here can know, so that is only told.
 #[derive(Debug)]
-pub(super) struct Links<L> {
+pub(super) struct AcceptedLinks<L> {
     of: BTreeMap<u64, OfNode<L>>,
     made: u64,
 }
@@ -129,11 +129,11 @@ struct OfNode<L> {
     newest: u64,
     /// When that was accepted.
     newest_us: u64,
-    links: Vec<Heard<L>>,
+    links: Vec<AcceptedLink<L>>,
 }
 
 #[derive(Debug)]
-struct Heard<L> {
+struct AcceptedLink<L> {
     number: u64,
     link: L,
     from: IpAddr,
@@ -143,13 +143,13 @@ struct Heard<L> {
     beside_us: Option<u64>,
 }
 
-impl<L> Default for Links<L> {
+impl<L> Default for AcceptedLinks<L> {
     fn default() -> Self {
         Self { of: BTreeMap::new(), made: 0 }
     }
 }
 
-impl<L> Links<L> {
+impl<L> AcceptedLinks<L> {
     /// A node made a link: its number, and the link that is to be closed for that, with where it came from.
     pub(super) fn accept(&mut self, node: u64, link: L, from: IpAddr, now_us: u64) -> (u64, Option<(L, IpAddr)>) {
         self.made += 1;
@@ -158,25 +158,25 @@ impl<L> Links<L> {
         (of_node.newest, of_node.newest_us) = (number, now_us);
         let silent = (0..of_node.links.len()).min_by_key(|place| of_node.links[*place].at_us);
         let gone = silent.filter(|_| of_node.links.len() >= LINKS_MAX).map(|place| of_node.links.remove(place));
-        of_node.links.push(Heard { number, link, from, at_us: 0, beside_us: None });
+        of_node.links.push(AcceptedLink { number, link, from, at_us: 0, beside_us: None });
         (number, gone.map(|gone| (gone.link, gone.from)))
     }
 
     /// A link said something. Whether that shows that another process made the newest one.
-    pub(super) fn hear(&mut self, node: u64, number: u64, now_us: u64) -> bool {
+    pub(super) fn note_activity(&mut self, node: u64, number: u64, now_us: u64) -> bool {
         let Some(of_node) = self.of.get_mut(&node) else { return false };
-        let Some(heard) = of_node.links.iter_mut().find(|heard| heard.number == number) else { return false };
-        heard.at_us = now_us;
+        let Some(accepted) = of_node.links.iter_mut().find(|accepted| accepted.number == number) else { return false };
+        accepted.at_us = now_us;
         if of_node.newest == number || now_us < of_node.newest_us + UNDER_WAY_US {
             return false;
         }
-        now_us >= *heard.beside_us.get_or_insert(now_us) + LASTS_US
+        now_us >= *accepted.beside_us.get_or_insert(now_us) + LASTS_US
     }
 
     /// A link is over.
     pub(super) fn end(&mut self, node: u64, number: u64) {
         if let Some(of_node) = self.of.get_mut(&node) {
-            of_node.links.retain(|heard| heard.number != number);
+            of_node.links.retain(|accepted| accepted.number != number);
             if of_node.links.is_empty() {
                 self.of.remove(&node);
             }
@@ -193,13 +193,13 @@ const SHORT_BYTES: usize = 32 << 10;
 /// Long frames that are on their way in, by connection; `L` is what closes one.
 #[derive(Debug)]
 pub(super) struct Unfinished<L> {
-    frames: BTreeMap<u64, Frame<L>>,
+    frames: BTreeMap<u64, UnfinishedFrame<L>>,
     bytes: usize,
     noted: u64,
 }
 
 #[derive(Debug)]
-struct Frame<L> {
+struct UnfinishedFrame<L> {
     bytes: usize,
     link: L,
     from: IpAddr,
@@ -213,17 +213,22 @@ impl<L> Default for Unfinished<L> {
 
 /// What one connection has in [`Unfinished`].
 #[derive(Debug, Default)]
-pub(super) struct Part(Option<u64>);
+pub(super) struct UnfinishedShare(Option<u64>);
 
 impl<L: Clone> Unfinished<L> {
     /// So many bytes of a connection wait for more; with it the connection that is to be closed for that, and where it came
     /// from.
     #[inline]
-    pub(super) fn note(&mut self, part: &mut Part, bytes: usize, (link, from): (&L, IpAddr)) -> Option<(L, IpAddr)> {
+    pub(super) fn note(
+        &mut self,
+        part: &mut UnfinishedShare,
+        bytes: usize,
+        (link, from): (&L, IpAddr),
+    ) -> Option<(L, IpAddr)> {
         if bytes <= SHORT_BYTES && part.0.is_none() { None } else { self.change(part, bytes, (link, from)) }
     }
 
-    fn change(&mut self, part: &mut Part, bytes: usize, (link, from): (&L, IpAddr)) -> Option<(L, IpAddr)> {
+    fn change(&mut self, part: &mut UnfinishedShare, bytes: usize, (link, from): (&L, IpAddr)) -> Option<(L, IpAddr)> {
         if let Some(before) = part.0.take().and_then(|number| self.frames.remove(&number)) {
             self.bytes -= before.bytes;
         }
@@ -232,7 +237,7 @@ impl<L: Clone> Unfinished<L> {
         }
         self.noted += 1;
         part.0 = Some(self.noted);
-        self.frames.insert(self.noted, Frame { bytes, link: link.clone(), from });
+        self.frames.insert(self.noted, UnfinishedFrame { bytes, link: link.clone(), from });
         self.bytes += bytes;
         if self.bytes <= UNFINISHED_BYTES_MAX {
             return None;
@@ -301,7 +306,7 @@ mod tests {
 
     #[test]
     fn connections_are_counted_by_address() {
-        let mut places = Places::default();
+        let mut places = ConnectionsByAddress::default();
         let addresses = ["10.0.0.1", "::ffff:10.0.0.1", "2001:db8::1", "10.0.0.1", "2001:db8::2:3", "2001:db8:1::1"]
             .map(|address| address.parse().unwrap());
         addresses.iter().for_each(|address| places.take(*address));
@@ -312,20 +317,20 @@ mod tests {
 
     #[test]
     fn of_a_members_links_the_one_that_was_silent_for_longest_goes() {
-        let mut links = Links::default();
-        let gone = |links: &mut Links<&'static str>, node, link| {
+        let mut links = AcceptedLinks::default();
+        let gone = |links: &mut AcceptedLinks<&'static str>, node, link| {
             let (number, gone) = links.accept(node, link, HERE, 0);
             (number, gone.map(|(link, _)| link))
         };
         let (own, none) = gone(&mut links, 2, "own");
         assert_eq!(none, None);
         assert_eq!((gone(&mut links, 3, "other").1, gone(&mut links, 2, "stranger 1").1), (None, None));
-        links.hear(2, own, 30);
+        links.note_activity(2, own, 30);
         for (stranger, expected) in [("stranger 2", "stranger 1"), ("stranger 3", "stranger 2")] {
             assert_eq!(gone(&mut links, 2, stranger).1, Some(expected), "it has said nothing");
         }
         let (newer, _) = gone(&mut links, 2, "own again");
-        links.hear(2, newer, 50);
+        links.note_activity(2, newer, 50);
         assert_eq!(gone(&mut links, 2, "stranger 4").1, Some("own"), "it broke, and nobody has noticed");
         links.end(2, newer);
         assert_eq!(gone(&mut links, 2, "again").1, None, "there is room for one more");
@@ -333,40 +338,42 @@ mod tests {
 
     #[test]
     fn two_links_of_a_node_that_both_go_on_are_two_processes() {
-        let mut links = Links::default();
+        let mut links = AcceptedLinks::default();
         let (first, other) = (links.accept(3, (), HERE, 0).0, links.accept(2, (), HERE, 0).0);
         let second = links.accept(3, (), HERE, 7 * SECOND_US).0;
         let mut seen = Vec::new();
         for now in 8..30 {
-            assert!(!links.hear(3, second, now * SECOND_US) && !links.hear(2, other, now * SECOND_US));
-            seen.extend(links.hear(3, first, now * SECOND_US).then_some(now));
+            assert!(
+                !links.note_activity(3, second, now * SECOND_US) && !links.note_activity(2, other, now * SECOND_US)
+            );
+            seen.extend(links.note_activity(3, first, now * SECOND_US).then_some(now));
         }
         assert_eq!(seen, (17..30).collect::<Vec<_>>());
     }
 
     #[test]
     fn what_was_under_way_on_a_broken_link_is_no_process() {
-        let mut links = Links::default();
+        let mut links = AcceptedLinks::default();
         let broken = links.accept(3, (), HERE, 0).0;
         links.accept(3, (), HERE, SECOND_US);
-        assert!(!links.hear(3, broken, 2 * SECOND_US));
-        assert!(!links.hear(3, broken, 90 * SECOND_US), "sent again when the network came back");
-        assert!(!links.hear(3, broken, 91 * SECOND_US));
+        assert!(!links.note_activity(3, broken, 2 * SECOND_US));
+        assert!(!links.note_activity(3, broken, 90 * SECOND_US), "sent again when the network came back");
+        assert!(!links.note_activity(3, broken, 91 * SECOND_US));
     }
 
     #[test]
     fn the_longest_unfinished_frame_goes_when_all_are_too_many() {
         let mut unfinished = Unfinished::default();
-        let mut note = |part: &mut Part, bytes, link: i32| {
+        let mut note = |part: &mut UnfinishedShare, bytes, link: i32| {
             let longest = unfinished.note(part, bytes, (&link, HERE)).map(|(link, _)| link);
             (longest, unfinished.bytes, unfinished.frames.len())
         };
-        let mut parts: Vec<Part> = (0..64).map(|_| Part::default()).collect();
+        let mut parts: Vec<UnfinishedShare> = (0..64).map(|_| UnfinishedShare::default()).collect();
         for (number, part) in parts.iter_mut().enumerate() {
             assert_eq!(note(part, 100, number as i32).0, None);
             assert_eq!(note(part, 4 << 20, number as i32), (None, (number + 1) * (4 << 20), number + 1));
         }
-        let (mut own, mut long) = (Part::default(), Part::default());
+        let (mut own, mut long) = (UnfinishedShare::default(), UnfinishedShare::default());
         assert_eq!(note(&mut long, 5 << 20, 77).0, Some(77));
         assert_eq!(note(&mut own, 64 << 10, 88).0, Some(63), "whoever has few bytes stays");
         let mut last = (None, 0, 0);

@@ -28,7 +28,7 @@ use ringraft_wal::{Disk, DiskCompletion};
 
 use self::dialed::Sender;
 use self::guests::Guests;
-use self::parcels::Client;
+use self::parcels::ClientSender;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::shard::Shard;
@@ -37,8 +37,8 @@ use crate::shard::changes::GroupChange;
 use crate::shard::control::Contact;
 use crate::shard::life::End;
 
-pub use self::accepted::{Greeting, Guest, Proof, READ_BYTES_MIN, Taken};
-pub use self::dialed::{Answered, NotLinked, Step};
+pub use self::accepted::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
+pub use self::dialed::{AfterGreeting, NotLinked, SenderStep};
 pub use self::guests::HANDSHAKES_MAX;
 pub use self::parcels::{Parcel, To};
 
@@ -52,10 +52,10 @@ pub struct SenderId {
 
 /// What a host is to do; `L` is what it knows a connection by.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Command<L> {
+pub enum HostCommand<L> {
     /// Close this connection: whoever reads it finds its end.
     Close(L),
-    /// Look again at what came on this connection, though nothing was sent on it ([`Taken::Full`]).
+    /// Process the input of this connection again, although nothing was sent on it ([`AfterReceive::Full`]).
     LookAgain(L),
     /// There is a peer to link to: take the steps of this sender until they end ([`ShardServer::next_step`]).
     Link(SenderId),
@@ -142,14 +142,14 @@ pub struct ShardServer<D: Disk, L> {
     local: Local,
     guests: Guests<L>,
     /// By their places in the shard.
-    clients: Vec<Option<Client<L>>>,
+    clients: Vec<Option<ClientSender<L>>>,
     /// Clients that are not read before the next look at them.
     resting: Vec<L>,
     senders: Vec<Sender<L>>,
     senders_made: u64,
     /// Whom the senders link to.
     followed: Arc<Vec<Contact>>,
-    commands: VecDeque<Command<L>>,
+    commands: VecDeque<HostCommand<L>>,
     /// Ticks since it began to stop.
     stopping: Option<u32>,
 }
@@ -185,16 +185,16 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// What is to be done next. To be asked after everything else that a host calls, at the latest when it has sent what a
     /// turn brought.
-    pub fn next_command(&mut self) -> Option<Command<L>> {
+    pub fn next_command(&mut self) -> Option<HostCommand<L>> {
         self.commands.pop_front()
     }
 
-    fn command(&mut self, command: Command<L>) {
+    fn command(&mut self, command: HostCommand<L>) {
         self.commands.push_back(command);
     }
 
     fn tell(&mut self, notice: Notice) {
-        self.command(Command::Tell(notice));
+        self.command(HostCommand::Tell(notice));
     }
 
     /// One tick, however late it is: see [`Shard::tick`]. [`ShardServer::exchange`] follows.
@@ -206,7 +206,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         for id in self.shard.clients().waiting_for_tick() {
             if let Some(link) = self.client(id).map(|client| client.link.clone()) {
-                self.command(Command::LookAgain(link));
+                self.command(HostCommand::LookAgain(link));
             }
         }
         self.stopping = self.stopping.map(|ticks| ticks + 1);
@@ -232,7 +232,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             if let Some(client) = self.client(id) {
                 let (link, from) = (client.link.clone(), client.from);
                 self.tell_closed(from, reason);
-                self.command(Command::Close(link));
+                self.command(HostCommand::Close(link));
             }
         }
         let contacts = Arc::clone(self.shard.contacts());

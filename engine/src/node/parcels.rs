@@ -14,7 +14,7 @@ use std::net::IpAddr;
 
 use ringraft_wal::Disk;
 
-use super::{Command, SenderId, ShardServer};
+use super::{HostCommand, SenderId, ShardServer};
 use crate::ports::clients::ConnectionId;
 
 /// Whom bytes are for.
@@ -73,7 +73,7 @@ pub(super) struct Unsent {
 
 /// The sending side of a client's connection.
 #[derive(Debug)]
-pub(super) struct Client<L> {
+pub(super) struct ClientSender<L> {
     pub(super) id: ConnectionId,
     pub(super) link: L,
     pub(super) from: IpAddr,
@@ -82,7 +82,7 @@ pub(super) struct Client<L> {
     unsent: Unsent,
 }
 
-impl<L> Client<L> {
+impl<L> ClientSender<L> {
     pub(super) fn new(id: ConnectionId, link: L, from: IpAddr) -> Self {
         Self { id, link, from, spare: Vec::new(), unsent: Unsent::default() }
     }
@@ -162,7 +162,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    pub(super) fn client(&mut self, id: ConnectionId) -> Option<&mut Client<L>> {
+    pub(super) fn client(&mut self, id: ConnectionId) -> Option<&mut ClientSender<L>> {
         self.clients.get_mut(id.slot as usize)?.as_mut().filter(|client| client.id == id)
     }
 
@@ -177,7 +177,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let (link, from, mut bytes) = (client.link.clone(), client.from, std::mem::take(&mut client.spare));
         if !self.shard.clients().take_outgoing(id, &mut bytes) {
             self.tell_closed(from, String::from("it does not read its replies: twice reply_bytes_max are waiting"));
-            self.command(Command::Close(link));
+            self.command(HostCommand::Close(link));
             return None;
         }
         if bytes.is_empty() {

@@ -28,7 +28,7 @@ use ringraft_raft::GroupId;
 
 use self::audit::Audit;
 
-pub(crate) use self::redis::{Blocked, Cursor, Path, RedisClient, Running, Then, Transaction, Whole};
+pub(crate) use self::redis::{Blocked, Path, RedisClient, Running, ScanCursor, Then, Transaction, Whole};
 
 /// So many connections are kept for the machines of the cluster, for operators and gateways there; a quarter of few.
 const KEPT_PLACES: usize = 64;
@@ -77,7 +77,7 @@ impl Requester {
 
 /// A read that may be answered, and waits until its connection takes more.
 #[derive(Debug)]
-pub(crate) struct Held {
+pub(crate) struct HeldRead {
     pub(crate) group: GroupId,
     pub(crate) requester: Requester,
     pub(crate) request: Vec<u8>,
@@ -86,7 +86,7 @@ pub(crate) struct Held {
 }
 
 #[derive(Debug, Default)]
-struct Client {
+struct ClientState {
     generation: u32,
     open: bool,
     /// The names in his certificate, and what he may do.
@@ -99,7 +99,7 @@ struct Client {
     /// It is in `relieved`.
     relieved: bool,
     outgoing: Vec<u8>,
-    held: VecDeque<Held>,
+    held: VecDeque<HeldRead>,
     held_bytes: usize,
     watches: usize,
     /// Refusals for the next tick. Until then nothing more is read from a client that used more than its limits: a
@@ -112,7 +112,7 @@ struct Client {
 /// All client connections of a shard.
 #[derive(Debug)]
 pub struct Clients {
-    slots: Vec<Client>,
+    slots: Vec<ClientState>,
     free: Vec<u32>,
     dirty: Vec<ConnectionId>,
     /// Connections whose reads that wait can be answered, in the order of their turns.
@@ -180,7 +180,7 @@ impl Clients {
             return None;
         }
         let slot = self.free.pop().unwrap_or_else(|| {
-            self.slots.push(Client::default());
+            self.slots.push(ClientState::default());
             (self.slots.len() - 1) as u32
         });
         let client = &mut self.slots[slot as usize];
@@ -334,7 +334,7 @@ impl Clients {
             return false;
         }
         client.held_bytes = bytes;
-        client.held.push_back(Held { group, requester, request: request.to_vec(), applied });
+        client.held.push_back(HeldRead { group, requester, request: request.to_vec(), applied });
         if !self.has_enough(requester.connection) {
             self.relieve(requester.connection);
         }
@@ -350,7 +350,7 @@ impl Clients {
     }
 
     /// The next read whose connection has room for its answer; none after many bytes of answers in this turn.
-    pub(crate) fn next_held(&mut self) -> Option<Held> {
+    pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
         while !self.ended_slice() {
             let id = self.relieved.pop_front()?;
             let has_enough = self.has_enough(id);
@@ -377,7 +377,7 @@ impl Clients {
         self.overflowed
     }
 
-    fn find(&mut self, id: ConnectionId) -> Option<&mut Client> {
+    fn find(&mut self, id: ConnectionId) -> Option<&mut ClientState> {
         let client = self.slots.get_mut(id.slot as usize)?;
         (client.open && client.generation == id.generation).then_some(client)
     }
@@ -401,12 +401,12 @@ impl Clients {
         let out = self.outgoing(requester.connection);
         let start = out.len();
         reply.append_frame(out, requester.correlation);
-        let is_told = start < bytes_max || out.len() - start <= SHORT_BYTES;
-        if !is_told {
+        let fits = start < bytes_max || out.len() - start <= SHORT_BYTES;
+        if !fits {
             out.truncate(start);
             ReplyRef { outcome: OutcomeRef::OutcomeUnknown, ..reply }.append_frame(out, requester.correlation);
         }
-        is_told
+        fits
     }
 
     /// Where the bytes of a reply go; bytes for a closed or overflowed connection are written and forgotten.

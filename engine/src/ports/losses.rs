@@ -38,7 +38,7 @@ impl fmt::Display for LossStatus {
 pub(crate) struct Losses {
     latest: VecDeque<LossStatus>,
     /// So many of them the host was not told.
-    untold: usize,
+    unreported: usize,
 }
 
 impl Losses {
@@ -47,13 +47,13 @@ impl Losses {
             self.latest.pop_front();
         }
         self.latest.push_back(loss);
-        self.untold = (self.untold + 1).min(self.latest.len());
+        self.unreported = (self.unreported + 1).min(self.latest.len());
     }
 
     /// Those that the host was not told, once.
-    pub(crate) fn take_untold(&mut self) -> impl Iterator<Item = LossStatus> + '_ {
-        let Self { latest, untold } = self;
-        latest.range(latest.len() - std::mem::take(untold)..).copied()
+    pub(crate) fn take_unreported(&mut self) -> impl Iterator<Item = LossStatus> + '_ {
+        let Self { latest, unreported } = self;
+        latest.range(latest.len() - std::mem::take(unreported)..).copied()
     }
 
     pub(crate) fn latest(&self) -> Vec<LossStatus> {
@@ -72,6 +72,6 @@ mod tests {
             losses.push(LossStatus { group, node: 1, first_index: 2, last_index: 3 });
         }
         let latest = losses.latest();
-        assert_eq!((latest.len(), latest[0].group, losses.untold), (KEPT_MAX, 3, KEPT_MAX));
+        assert_eq!((latest.len(), latest[0].group, losses.unreported), (KEPT_MAX, 3, KEPT_MAX));
     }
 }

@@ -26,7 +26,7 @@ struct Peer {
 }
 
 /// Two processes that speak as one node are told of for so long after they were heard last.
-const DOUBLE_TOLD_US: u64 = 10_000_000;
+const DOUBLE_REPORTED_US: u64 = 10_000_000;
 
 /// All peers of a shard.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ impl Peers {
 
     /// The nodes that more than one process speaks as.
     pub(crate) fn doubles(&self, now_us: u64) -> impl Iterator<Item = NodeId> + '_ {
-        let is_double = move |peer: &&Peer| peer.double_us > 0 && now_us < peer.double_us + DOUBLE_TOLD_US;
+        let is_double = move |peer: &&Peer| peer.double_us > 0 && now_us < peer.double_us + DOUBLE_REPORTED_US;
         self.peers.iter().filter(is_double).map(|peer| peer.node)
     }
 
@@ -207,9 +207,9 @@ impl Peers {
     }
 
     /// Queues a wish for the node that leads a group.
-    pub(crate) fn send_transfer_wish(&mut self, to: NodeId, wish: wire::TransferWish) {
+    pub(crate) fn send_transfer_request(&mut self, to: NodeId, request: wire::TransferWish) {
         self.push(to, |out| {
-            wish.append_frame(out);
+            request.append_frame(out);
         });
     }
 

@@ -14,8 +14,8 @@ mod survivor;
 use std::io;
 use std::path::{Path, PathBuf};
 
-pub use self::plan::{Plan, PlanError, Source};
-pub use self::report::{Member, Replica, Report};
+pub use self::plan::{PlanError, RecoveryPlan, Source};
+pub use self::report::{FolderReport, MemberReport, ReplicaReport};
 pub use self::survivor::Survivor;
 use crate::exit;
 use crate::identity::IdentityError;

@@ -13,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use ringraft_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::report::{Replica, Report, digest_of};
+use super::report::{FolderReport, ReplicaReport, digest_of};
 
 const FORMAT: u32 = 1;
 
 /// Which node gives each group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Plan {
+pub struct RecoveryPlan {
     format: u32,
     /// The cluster, 32 hexadecimal digits.
     pub cluster_id: String,
@@ -117,7 +117,7 @@ fn groups(numbers: &[u32]) -> String {
     format!("group{} {}", if numbers.len() == 1 { "" } else { "s" }, list(numbers).replace(',', ", "))
 }
 
-impl Plan {
+impl RecoveryPlan {
     /// Decides. `lost`: the nodes whose data is gone. `without`: the groups that may be empty afterwards.
     ///
     /// # Errors
@@ -125,7 +125,7 @@ impl Plan {
     ///
     /// # Panics
     /// When there is no report.
-    pub fn make(reports: &[Report], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
+    pub fn make(reports: &[FolderReport], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
         let mut survivors = BTreeMap::new();
         for report in reports {
             if report.cluster_id != reports[0].cluster_id {
@@ -139,7 +139,7 @@ impl Plan {
         let count = reports.iter().map(|report| report.groups).max().expect("there is a report");
         let sources: Vec<Source> = (0..count).map(|group| source(&survivors, group)).collect();
         // A node with damage gives what it has, but it does not start any more.
-        let able: BTreeMap<u64, &Report> =
+        let able: BTreeMap<u64, &FolderReport> =
             survivors.clone().into_iter().filter(|(_, report)| report.damage.is_empty()).collect();
         if !able.is_empty() && (0..count).all(|group| source(&able, group).is_complete) {
             return Err(PlanError::Alive);
@@ -195,7 +195,7 @@ impl Plan {
 }
 
 /// Every member is either surviving or lost. Members are those of the newest topology and of every group.
-fn check_members(survivors: &BTreeMap<u64, &Report>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
+fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
     let newest = survivors.values().max_by_key(|report| report.epoch).expect("there is a report");
     let replicas = survivors.values().flat_map(|report| &report.replicas);
     let in_groups = replicas.flat_map(|replica| [&replica.voters, &replica.outgoing, &replica.learners]).flatten();
@@ -213,11 +213,11 @@ fn check_members(survivors: &BTreeMap<u64, &Report>, lost: &BTreeSet<u64>) -> Re
 }
 
 /// The replica of a group with the last entry; the lowest node that has it.
-fn source(survivors: &BTreeMap<u64, &Report>, group: u32) -> Source {
-    let own = |report: &Report| report.replicas.iter().find(|replica| replica.group == group).cloned();
-    let replicas: BTreeMap<u64, Replica> =
+fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
+    let own = |report: &FolderReport| report.replicas.iter().find(|replica| replica.group == group).cloned();
+    let replicas: BTreeMap<u64, ReplicaReport> =
         survivors.iter().filter_map(|(node, report)| Some((*node, own(report)?))).collect();
-    let last = |replica: &Replica| (replica.term, replica.index);
+    let last = |replica: &ReplicaReport| (replica.term, replica.index);
     let Some((node, newest)) = replicas.iter().rev().max_by_key(|(_, replica)| last(replica)) else {
         let node = *survivors.keys().next().expect("there is a report");
         return Source { node, ..Source::default() };
@@ -232,27 +232,27 @@ fn source(survivors: &BTreeMap<u64, &Report>, group: u32) -> Source {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recover::Member;
+    use crate::recover::MemberReport;
 
-    fn members(nodes: &[u64]) -> Vec<Member> {
-        nodes.iter().map(|node| Member { node: *node, addresses: vec![format!("n{node}:1")] }).collect()
+    fn members(nodes: &[u64]) -> Vec<MemberReport> {
+        nodes.iter().map(|node| MemberReport { node: *node, addresses: vec![format!("n{node}:1")] }).collect()
     }
 
     /// A report of a node in a cluster of five; replicas are given as group, term, index and voters.
-    fn report(node: u64, groups: u32, replicas: &[(u32, u64, u64, &[u64])]) -> Report {
-        let replica = |(group, term, index, voters): &(u32, u64, u64, &[u64])| Replica {
+    fn report(node: u64, groups: u32, replicas: &[(u32, u64, u64, &[u64])]) -> FolderReport {
+        let replica = |(group, term, index, voters): &(u32, u64, u64, &[u64])| ReplicaReport {
             group: *group,
             term: *term,
             index: *index,
             voters: voters.to_vec(),
-            ..Replica::default()
+            ..ReplicaReport::default()
         };
         let replicas = replicas.iter().map(replica).collect();
-        Report { node, groups, epoch: 3, members: members(&[1, 2, 3, 4, 5]), replicas, ..Report::default() }
+        FolderReport { node, groups, epoch: 3, members: members(&[1, 2, 3, 4, 5]), replicas, ..FolderReport::default() }
     }
 
-    fn plan(reports: &[Report], lost: &[u64], without: &[u32]) -> Result<Plan, PlanError> {
-        Plan::make(reports, &lost.iter().copied().collect(), &without.iter().copied().collect())
+    fn plan(reports: &[FolderReport], lost: &[u64], without: &[u32]) -> Result<RecoveryPlan, PlanError> {
+        RecoveryPlan::make(reports, &lost.iter().copied().collect(), &without.iter().copied().collect())
     }
 
     #[test]
@@ -269,8 +269,8 @@ mod tests {
         );
         assert_eq!(plan(&[second, first], &[5, 4, 3], &[]), Ok(made.clone()), "in any order");
         let text = made.encode();
-        assert_eq!(Plan::decode(&text), Ok(made));
-        assert!(Plan::decode(&text.replace("80", "81")).unwrap_err().contains("changed after"));
+        assert_eq!(RecoveryPlan::decode(&text), Ok(made));
+        assert!(RecoveryPlan::decode(&text.replace("80", "81")).unwrap_err().contains("changed after"));
     }
 
     #[test]
@@ -316,10 +316,10 @@ mod tests {
         assert_eq!(plan(&[one.clone()], &[2, 3, 4, 5, 6], &[]), Err(PlanError::Stranger(6)));
         assert!(plan(&[one.clone()], &[2, 3, 4, 5], &[]).is_ok());
         // Who knows a newer topology decides who is a member.
-        let left = Report { epoch: 9, members: members(&[2, 3]), removed: vec![1, 4, 5, 6], ..report(2, 1, &[]) };
+        let left = FolderReport { epoch: 9, members: members(&[2, 3]), removed: vec![1, 4, 5, 6], ..report(2, 1, &[]) };
         assert_eq!(plan(&[one.clone(), left], &[3], &[]), Err(PlanError::Stranger(1)));
         assert_eq!(plan(&[one.clone(), one.clone()], &[2], &[]), Err(PlanError::Twice(1)));
-        let other = Report { cluster_id: String::from("b"), ..report(2, 1, &[]) };
+        let other = FolderReport { cluster_id: String::from("b"), ..report(2, 1, &[]) };
         assert!(matches!(plan(&[one, other], &[3], &[]), Err(PlanError::Clusters(..))));
     }
 

@@ -11,7 +11,7 @@ const FORMAT: u32 = 1;
 /// One folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Report {
+pub struct FolderReport {
     pub(super) format: u32,
     /// The cluster, 32 hexadecimal digits.
     pub cluster_id: String,
@@ -24,11 +24,11 @@ pub struct Report {
     /// How often the nodes of the cluster had changed, as far as this node knew.
     pub epoch: u64,
     /// The nodes of the cluster by then.
-    pub members: Vec<Member>,
+    pub members: Vec<MemberReport>,
     /// Those that had left it by then.
     pub removed: Vec<u64>,
     /// What is there, by group.
-    pub replicas: Vec<Replica>,
+    pub replicas: Vec<ReplicaReport>,
     /// Why other replicas cannot be read: a text for each shard or group.
     pub damage: Vec<String>,
     pub(super) digest: String,
@@ -37,7 +37,7 @@ pub struct Report {
 /// A node of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Member {
+pub struct MemberReport {
     /// Its id.
     pub node: u64,
     /// The addresses of its shards; none if they are not known.
@@ -47,7 +47,7 @@ pub struct Member {
 /// One replica, with all of its log applied, also what may never have been committed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Replica {
+pub struct ReplicaReport {
     /// Its group.
     pub group: u32,
     /// Term of its last entry.
@@ -68,7 +68,7 @@ pub struct Replica {
     pub learners: Vec<u64>,
 }
 
-impl Replica {
+impl ReplicaReport {
     /// The members of the group.
     pub(super) fn membership(&self) -> Membership {
         let list = |nodes: &[u64]| nodes.iter().copied().map(NodeId).collect();
@@ -81,7 +81,7 @@ pub(super) fn digest_of(text: &str) -> String {
     format!("{:016x}", xxh3_64(text.as_bytes()))
 }
 
-impl Report {
+impl FolderReport {
     /// Its text.
     ///
     /// # Panics
@@ -121,16 +121,17 @@ mod tests {
 
     #[test]
     fn a_report_is_read_as_it_was_written_and_changes_are_found() {
-        let replicas = vec![Replica { group: 3, term: 2, index: 17, voters: vec![1, 2], ..Replica::default() }];
-        let report = Report { node: 2, groups: 4, replicas, ..Report::default() };
+        let replicas =
+            vec![ReplicaReport { group: 3, term: 2, index: 17, voters: vec![1, 2], ..ReplicaReport::default() }];
+        let report = FolderReport { node: 2, groups: 4, replicas, ..FolderReport::default() };
         let text = report.encode();
-        assert_eq!(Report::decode(&text).as_ref(), Ok(&report));
+        assert_eq!(FolderReport::decode(&text).as_ref(), Ok(&report));
         for (changed, said) in [
             (text.replace("17", "18"), "changed after"),
             (text[..text.len() / 2].to_owned(), "no report"),
             (text.replace("\"format\": 1", "\"format\": 2"), "format 2"),
         ] {
-            let error = Report::decode(&changed).expect_err(said);
+            let error = FolderReport::decode(&changed).expect_err(said);
             assert!(error.contains(said), "{error}");
         }
     }

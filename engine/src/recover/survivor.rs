@@ -14,12 +14,14 @@ use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::inspect::{InspectError, Log};
 use ringraft_wal::{Recovered, RecoveredGroup, SnapshotName, record};
 
-use super::{Member, Plan, RecoverError, Replica, Report, io_error};
+use super::{FolderReport, MemberReport, RecoverError, RecoveryPlan, ReplicaReport, io_error};
 use crate::config::NodeConfig;
 use crate::group::membership::encode::{self, membership_of};
-use crate::identity::{Identity, give_away, is_of_one_node};
+use crate::identity::{NodeIdentity, give_away, is_of_one_node};
 use crate::shard::restore::{first_members, floor, is_held};
-use crate::snapshot::{BackupHead, BackupPart, ChunkBytes, ChunkWriter, FileHead, FileLoader, Members, load_group};
+use crate::snapshot::{
+    BackupHead, BackupPart, ChunkBytes, ChunkWriter, FileHead, FileLoader, SnapshotMembers, load_group,
+};
 use crate::state_machine::StateMachine;
 use crate::topology::Topology;
 
@@ -31,11 +33,11 @@ const SLICE_BYTES: usize = 1 << 20;
 #[derive(Debug)]
 pub struct Survivor {
     /// What is in it.
-    pub report: Report,
+    pub report: FolderReport,
     directory: PathBuf,
     config: NodeConfig,
     states: BTreeMap<u32, StateMachine>,
-    _identity: Identity,
+    _identity: NodeIdentity,
 }
 
 impl Survivor {
@@ -44,7 +46,7 @@ impl Survivor {
     /// # Errors
     /// It is no node's, or the operating system refuses. Damage of a shard's log is in the report.
     pub fn open(data_directory: &Path, wal_directory: Option<&Path>) -> Result<Self, RecoverError> {
-        let identity = Identity::of_survivor(data_directory)?;
+        let identity = NodeIdentity::of_survivor(data_directory)?;
         let identity = identity.ok_or_else(|| RecoverError::NoNode { path: data_directory.to_owned() })?;
         if let Some(path) = wal_directory
             && !is_of_one_node(data_directory, path)?
@@ -60,17 +62,18 @@ impl Survivor {
         let config = NodeConfig::of_shared(&shared).map_err(|error| damaged(error.to_string()))?;
         let founders = founders(&config, &shared).map_err(damaged)?;
         let topology = Topology::read_file(data_directory).map_err(|error| damaged(error.to_string()))?;
-        let mut report = Report {
+        let mut report = FolderReport {
             cluster_id: config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect(),
             groups: config.groups,
             node: identity.node(),
             instance: identity.instance().to_string(),
-            ..Report::default()
+            ..FolderReport::default()
         };
         let known = topology.as_ref().unwrap_or(&founders);
         let addresses = |addresses: &[String]| if topology.is_some() { addresses.to_vec() } else { Vec::new() };
         let nodes = known.nodes().iter();
-        report.members = nodes.map(|node| Member { node: node.id.0, addresses: addresses(&node.addresses) }).collect();
+        report.members =
+            nodes.map(|node| MemberReport { node: node.id.0, addresses: addresses(&node.addresses) }).collect();
         (report.epoch, report.removed) = (known.epoch(), known.removed().to_vec());
         let mut states = BTreeMap::new();
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
@@ -97,7 +100,7 @@ impl Survivor {
     /// The plan is for other folders; whatever `write` says.
     pub fn give(
         mut self,
-        plan: &Plan,
+        plan: &RecoveryPlan,
         begun_s: u64,
         mut write: impl FnMut(&[u8]) -> io::Result<()>,
     ) -> Result<(), RecoverError> {
@@ -136,7 +139,7 @@ impl Survivor {
         mut machine: StateMachine,
         write: &mut impl FnMut(&[u8]) -> Result<(), RecoverError>,
     ) -> Result<(), RecoverError> {
-        let members = Members::new(vec![NodeId(self.report.node)], Vec::new(), Vec::new());
+        let members = SnapshotMembers::new(vec![NodeId(self.report.node)], Vec::new(), Vec::new());
         let head = FileHead {
             identity: crc32c::crc32c(&self.config.cluster_id.0),
             limits_digest: self.config.limits().digest(),
@@ -185,7 +188,7 @@ fn damage_of(error: &impl ToString) -> Problem {
 struct Shard {
     /// What is wrong with groups that are left out.
     damage: Vec<String>,
-    replicas: Vec<Replica>,
+    replicas: Vec<ReplicaReport>,
     states: BTreeMap<u32, StateMachine>,
 }
 
@@ -288,10 +291,10 @@ fn replay(log: &Log, states: &mut BTreeMap<u32, StateMachine>) -> Result<Vec<Str
     Ok(damage)
 }
 
-fn replica(group: u32, machine: &StateMachine, members: &Membership, before: EntryId) -> Replica {
+fn replica(group: u32, machine: &StateMachine, members: &Membership, before: EntryId) -> ReplicaReport {
     let list = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect();
     let last = machine.last_applied_id();
-    Replica {
+    ReplicaReport {
         group,
         term: last.term,
         index: last.index,

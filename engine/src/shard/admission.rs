@@ -19,14 +19,14 @@ use ringraft_net::wire::{
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use super::control::Change;
+use super::control::TopologyChange;
 use super::rules;
 use super::{Shard, ShardSettings};
 use crate::group::Group;
 use crate::group::requests::Proposal;
 use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
-use crate::ports::clients::{ConnectionId, Held, Path, Requester};
+use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::state_machine::RESERVED;
 
@@ -41,7 +41,7 @@ impl<D: Disk> Shard<D> {
         path: Path,
     ) {
         let requester = Requester { connection, correlation: parsed.correlation };
-        if let Err(Refused { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
+        if let Err(NotAdmitted { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
             let position = Position { group: 0, index: 0, position: u32::MAX };
             self.note_rejected(parsed, reason);
             if let Some(Rejection::Limited) = reason {
@@ -58,7 +58,7 @@ impl<D: Disk> Shard<D> {
         buffer: &Rc<ReceiveBuffer>,
         parsed: &Frame<'_>,
         path: Path,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), NotAdmitted> {
         let (request, class) = self.view(parsed, path)?;
         let group = GroupId(wire::group_of_request(request, self.settings.groups).map_err(bad_request)?);
         if request.operations().any(|operation| is_reserved(&operation)) {
@@ -123,7 +123,7 @@ impl<D: Disk> Shard<D> {
 
     /// Whether the release before does not understand a request. Nothing goes into a log that a member is known not to
     /// understand.
-    fn is_new(&self, request: &ArchivedRequest, group: GroupId) -> Result<bool, Refused> {
+    fn is_new(&self, request: &ArchivedRequest, group: GroupId) -> Result<bool, NotAdmitted> {
         if !request.is_new() {
             return Ok(false);
         }
@@ -134,7 +134,7 @@ impl<D: Disk> Shard<D> {
 
     /// A request within the limits, and its class.
     #[inline]
-    fn view<'a>(&self, parsed: &Frame<'a>, path: Path) -> Result<(&'a ArchivedRequest, RequestClass), Refused> {
+    fn view<'a>(&self, parsed: &Frame<'a>, path: Path) -> Result<(&'a ArchivedRequest, RequestClass), NotAdmitted> {
         let request = wire::view_request(parsed.head).map_err(bad_request)?;
         let class = wire::validate_request(request, &self.frame_limits).map_err(bad_request)?;
         let (bytes, bytes_max) = (parsed.total_bytes, self.frame_limits.frame_bytes_max);
@@ -149,17 +149,17 @@ impl<D: Disk> Shard<D> {
     /// Whether the user of a connection may do this, and now. Nothing checks it again later: the log holds only what
     /// was allowed.
     #[inline]
-    fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), Refused> {
+    fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), NotAdmitted> {
         let (connection, now_us) = (requester.connection, self.io.now_us);
         let denied = self.io.clients.check(connection, request.operations());
         if let Err(outcome) = denied {
             if let Outcome::BadRequest { message } = &outcome {
                 self.io.clients.note_denied(connection, "request", message, now_us);
             }
-            return Err(Refused { reason: Some(Rejection::Denied), outcome });
+            return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome });
         }
         let taken = self.io.clients.take(connection, (request.operations().len(), bytes), now_us);
-        taken.map_err(|wait_us| Refused {
+        taken.map_err(|wait_us| NotAdmitted {
             reason: Some(Rejection::Limited),
             outcome: Outcome::Overloaded { retry_after_us: wait_us },
         })
@@ -167,7 +167,7 @@ impl<D: Disk> Shard<D> {
 
     /// Answers reads that waited until their connections took more.
     pub(super) fn answer_held(&mut self) {
-        while let Some(Held { group, requester, request, applied }) = self.io.clients.next_held() {
+        while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
                 Some(replica) if replica.last_applied() >= applied => {
                     replica.answer_read_now(&request, requester, &mut self.io);
@@ -237,12 +237,14 @@ impl<D: Disk> Shard<D> {
                 self.io.reply_admin(requester, &reply);
             }
             AdminRequest::AddNode { node, addresses, instance } => {
-                self.change_nodes(Change::Add { node: NodeId(node), addresses, instance }, requester);
+                self.change_nodes(TopologyChange::Add { node: NodeId(node), addresses, instance }, requester);
             }
-            AdminRequest::RemoveNode { node } => self.change_nodes(Change::Remove { node: NodeId(node) }, requester),
+            AdminRequest::RemoveNode { node } => {
+                self.change_nodes(TopologyChange::Remove { node: NodeId(node) }, requester)
+            }
             AdminRequest::ReplaceNode { old, node, addresses, instance } => {
                 let (old, node) = (NodeId(old), NodeId(node));
-                self.change_nodes(Change::Replace { old, node, addresses, instance }, requester);
+                self.change_nodes(TopologyChange::Replace { old, node, addresses, instance }, requester);
             }
         }
     }
@@ -316,12 +318,12 @@ fn is_reserved(operation: &OperationRef<'_>) -> bool {
 }
 
 /// Why a request is not taken, for the metrics and for who asked.
-struct Refused {
+struct NotAdmitted {
     reason: Option<Rejection>,
     outcome: Outcome,
 }
 
-impl From<Outcome> for Refused {
+impl From<Outcome> for NotAdmitted {
     fn from(outcome: Outcome) -> Self {
         Self { reason: Rejection::of_admission(&outcome), outcome }
     }

@@ -29,7 +29,7 @@ use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
 
 /// Wishes that may wait for one shard.
-const WISHES_MAX: usize = 64;
+const TRANSFER_REQUESTS_MAX: usize = 64;
 
 /// Transitions that wait to be asked for, if anybody asks; older ones are forgotten.
 const TRANSITIONS_MAX: usize = 1_024;
@@ -94,10 +94,10 @@ pub type KnownGroups = BTreeMap<u32, LedGroup>;
 
 /// What one shard wrote.
 #[derive(Clone, Debug, Default)]
-struct Place {
+struct ShardPost {
     led: Vec<LedGroup>,
     requests: u64,
-    wishes: Vec<(GroupId, NodeId)>,
+    transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
 }
 
@@ -114,7 +114,7 @@ pub struct Protection {
 
 /// Who may do what, as the node knows it.
 #[derive(Clone, Debug, Default)]
-struct Users {
+struct NodeAccess {
     access: Arc<Access>,
     /// Before group 0 has said it: that nothing is known, and what the node kept.
     unconfirmed: Option<(Arc<Access>, Option<Arc<Access>>)>,
@@ -125,11 +125,11 @@ struct Users {
 pub struct NodeBoard {
     topology: Arc<Topology>,
     known: Arc<KnownGroups>,
-    places: Vec<Place>,
+    places: Vec<ShardPost>,
     services: Arc<Services>,
     protection: Protection,
     introductions: Introductions,
-    users: Users,
+    users: NodeAccess,
     life: NodeLife,
     transitions: VecDeque<Transition>,
     reloading: Reloading,
@@ -151,7 +151,7 @@ impl NodeBoard {
     /// A board for a node that knows this topology.
     #[must_use]
     pub fn new(topology: Arc<Topology>) -> Self {
-        let places = vec![Place::default(); usize::from(topology.shards())];
+        let places = vec![ShardPost::default(); usize::from(topology.shards())];
         Self {
             topology,
             known: Arc::default(),
@@ -159,7 +159,7 @@ impl NodeBoard {
             services: Arc::default(),
             protection: Protection::default(),
             introductions: Introductions::default(),
-            users: Users::default(),
+            users: NodeAccess::default(),
             life: NodeLife::default(),
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
@@ -185,7 +185,7 @@ impl NodeBoard {
     #[must_use]
     pub fn with_users(mut self, cluster: [u8; 16], kept: Option<Access>) -> Self {
         let unknown = Arc::new(Access::unknown(cluster));
-        self.users = Users {
+        self.users = NodeAccess {
             access: Arc::clone(&unknown),
             unconfirmed: Some((unknown, kept.map(|kept| Arc::new(kept.of_old())))),
         };
@@ -206,7 +206,7 @@ impl NodeBoard {
 
     /// Group 0 says so.
     pub(super) fn set_access(&mut self, access: Arc<Access>) {
-        self.users = Users { access, unconfirmed: None };
+        self.users = NodeAccess { access, unconfirmed: None };
     }
 
     /// Whether what the node kept counts, as long as group 0 has said nothing.
@@ -322,17 +322,20 @@ impl NodeBoard {
     }
 
     /// A wish that a group be led by another node, for the shard it lives in.
-    pub(super) fn wish(&mut self, group: GroupId, to: NodeId) {
+    pub(super) fn request_transfer(&mut self, group: GroupId, to: NodeId) {
         let shard = slots::shard_of_group(group.0, self.topology.shards());
         if let Some(place) = self.places.get_mut(usize::from(shard))
-            && place.wishes.len() < WISHES_MAX
+            && place.transfer_requests.len() < TRANSFER_REQUESTS_MAX
         {
-            place.wishes.push((group, to));
+            place.transfer_requests.push((group, to));
         }
     }
 
-    pub(super) fn take_wishes(&mut self, shard: u16) -> Vec<(GroupId, NodeId)> {
-        self.places.get_mut(usize::from(shard)).map(|place| std::mem::take(&mut place.wishes)).unwrap_or_default()
+    pub(super) fn take_transfer_requests(&mut self, shard: u16) -> Vec<(GroupId, NodeId)> {
+        self.places
+            .get_mut(usize::from(shard))
+            .map(|place| std::mem::take(&mut place.transfer_requests))
+            .unwrap_or_default()
     }
 
     /// A shard wants the configuration read again; the number to ask for the outcome with.
@@ -392,13 +395,13 @@ mod tests {
     }
 
     #[test]
-    fn wishes_reach_the_shard_of_their_group_once_and_are_bounded() {
+    fn transfer_requests_reach_the_shard_of_their_group_once_and_are_bounded() {
         let mut board = NodeBoard::new(topology(3, 0));
-        board.wish(GroupId(3), NodeId(2));
-        assert_eq!(board.take_wishes(0), []);
-        assert_eq!(board.take_wishes(1), [(GroupId(3), NodeId(2))]);
-        assert_eq!(board.take_wishes(1), []);
-        (0..200).for_each(|_| board.wish(GroupId(2), NodeId(1)));
-        assert_eq!(board.take_wishes(0).len(), WISHES_MAX);
+        board.request_transfer(GroupId(3), NodeId(2));
+        assert_eq!(board.take_transfer_requests(0), []);
+        assert_eq!(board.take_transfer_requests(1), [(GroupId(3), NodeId(2))]);
+        assert_eq!(board.take_transfer_requests(1), []);
+        (0..200).for_each(|_| board.request_transfer(GroupId(2), NodeId(1)));
+        assert_eq!(board.take_transfer_requests(0).len(), TRANSFER_REQUESTS_MAX);
     }
 }

@@ -12,7 +12,7 @@ use crate::group::Group;
 use crate::ports::io::Io;
 
 /// Changes that are told of in a second.
-const TOLD_MAX: usize = 16;
+const REPORTED_MAX: usize = 16;
 /// A member lags, or has caught up, when it was seen so many times in a row.
 const LOOKS: u8 = 3;
 
@@ -71,7 +71,7 @@ pub enum GroupChange {
 
 /// What was told of a replica.
 #[derive(Clone, Debug)]
-struct Told {
+struct ReportedState {
     led: Option<(Term, NodeId)>,
     members: Membership,
     snapshot_index: Index,
@@ -84,9 +84,9 @@ struct Told {
 /// What was told, by the place of the group.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    told: Vec<Option<Told>>,
+    told: Vec<Option<ReportedState>>,
     /// In this second.
-    told_now: usize,
+    reported_now: usize,
     left_out: usize,
 }
 
@@ -94,7 +94,7 @@ impl<D: Disk> Shard<D> {
     /// A tick is over: what changed in some of the groups. Each is looked at once a second.
     pub(crate) fn changes(&mut self) -> Vec<GroupChange> {
         let (ticks, period) = (self.ticks as usize, self.settings.report_ticks.max(1) as usize);
-        let Changes { told, told_now, left_out } = &mut self.changes;
+        let Changes { told, reported_now, left_out } = &mut self.changes;
         let mut changes = Vec::new();
         told.resize(self.groups.ids().count(), None);
         for (group, told) in self.groups.ids().zip(told).skip(ticks % period).step_by(period) {
@@ -103,23 +103,23 @@ impl<D: Disk> Shard<D> {
                 None => *told = None,
             }
         }
-        *left_out += changes.len().saturating_sub(TOLD_MAX - *told_now);
-        changes.truncate(TOLD_MAX - *told_now);
-        *told_now += changes.len();
+        *left_out += changes.len().saturating_sub(REPORTED_MAX - *reported_now);
+        changes.truncate(REPORTED_MAX - *reported_now);
+        *reported_now += changes.len();
         if (ticks + 1).is_multiple_of(period) {
             changes.extend((*left_out > 0).then_some(GroupChange::More(*left_out)));
-            (*told_now, *left_out) = (0, 0);
+            (*reported_now, *left_out) = (0, 0);
         }
         changes
     }
 }
 
-fn look<D: Disk>(replica: &Group, told: &mut Option<Told>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
+fn look<D: Disk>(replica: &Group, told: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
     let (group, term) = (replica.id().0, replica.term());
     let (members, snapshot_index) = (replica.committed_members(), replica.snapshot_index(io));
     let told = told.get_or_insert_with(|| {
         let (members, behind) = (members.clone(), Vec::new());
-        Told { led: None, members, snapshot_index, behind, looks: 0 }
+        ReportedState { led: None, members, snapshot_index, behind, looks: 0 }
     });
     let led = replica.leader().map(|leader| (term, leader));
     if led != told.led {

@@ -13,7 +13,7 @@
 //! with it, so that nothing depends on whether it slept; places are visited in the order of their groups.
 //! What there is to do is the replica's business.
 
-use ringraft_raft::{Doze, Dozed, GroupId, Message, NodeId};
+use ringraft_raft::{GroupId, Message, NodeId, Quiesced, QuiescedStep};
 use ringraft_wal::Disk;
 
 use crate::group::Group;
@@ -21,10 +21,10 @@ use crate::ports::io::Io;
 use crate::ports::rounds::Open;
 
 /// The place of one group.
-struct Place {
+struct GroupCell {
     replica: Option<Box<Group>>,
     /// What takes heartbeats and ticks in its place, while it sleeps.
-    doze: Option<Doze>,
+    quiesced: Option<Quiesced>,
     /// The last tick the replica itself was told of.
     ticked: u64,
     /// The tick with which it has something to do, if nothing comes before.
@@ -35,14 +35,15 @@ struct Place {
     counted: Open,
 }
 
-impl Place {
-    const EMPTY: Self = Self { replica: None, doze: None, ticked: 0, due: u64::MAX, busy: false, counted: Open::NONE };
+impl GroupCell {
+    const EMPTY: Self =
+        Self { replica: None, quiesced: None, ticked: 0, due: u64::MAX, busy: false, counted: Open::NONE };
 
     /// The replica, at tick `now`.
     fn awake(&mut self, now: u64) -> Option<&mut Group> {
         let replica = self.replica.as_deref_mut()?;
-        if let Some(doze) = self.doze.take() {
-            replica.wake(&doze, now - self.ticked);
+        if let Some(quiesced) = self.quiesced.take() {
+            replica.wake(&quiesced, now - self.ticked);
             self.ticked = now;
         }
         Some(replica)
@@ -53,7 +54,7 @@ impl Place {
 pub(crate) struct Groups {
     shard: u32,
     shards: u32,
-    places: Vec<Place>,
+    places: Vec<GroupCell>,
     /// Ticks so far.
     now: u64,
     /// Places that the next turn looks at.
@@ -66,7 +67,7 @@ impl Groups {
     /// Empty places for those of `groups` groups that belong to `shard` of `shards`.
     pub(crate) fn new(shard: u16, shards: u16, groups: u32) -> Self {
         let (shard, shards) = (u32::from(shard), u32::from(shards));
-        let places = (shard..groups).step_by(shards as usize).map(|_| Place::EMPTY).collect();
+        let places = (shard..groups).step_by(shards as usize).map(|_| GroupCell::EMPTY).collect();
         Self { shard, shards, places, now: 0, busy: Vec::new(), open: Open::NONE }
     }
 
@@ -112,17 +113,17 @@ impl Groups {
     }
 
     /// A message for a replica that may be asleep: what becomes of it. `None`: it is awake, or there is none.
-    pub(crate) fn whisper(&mut self, group: GroupId, from: NodeId, message: &Message) -> Option<Dozed> {
+    pub(crate) fn step_quiesced(&mut self, group: GroupId, from: NodeId, message: &Message) -> Option<QuiescedStep> {
         let place = self.place(group)?;
         let found = &mut self.places[place];
-        let doze = found.doze.as_mut()?;
-        let dozed = doze.step(self.now - found.ticked, from, message);
-        found.due = found.ticked + doze.due();
-        Some(dozed)
+        let quiesced = found.quiesced.as_mut()?;
+        let step = quiesced.step(self.now - found.ticked, from, message);
+        found.due = found.ticked + quiesced.due();
+        Some(step)
     }
 
     /// Gives a replica what mostly changes nothing. Whether there is one.
-    pub(crate) fn hear(&mut self, group: GroupId, take: impl FnOnce(&mut Group)) -> bool {
+    pub(crate) fn wake_briefly(&mut self, group: GroupId, take: impl FnOnce(&mut Group)) -> bool {
         let Some(place) = self.place(group) else { return false };
         let Some(replica) = self.places[place].awake(self.now) else { return false };
         take(replica);
@@ -149,8 +150,8 @@ impl Groups {
         self.count(place);
         let found = &mut self.places[place];
         let Some(replica) = &found.replica else { return };
-        found.doze = replica.doze();
-        found.due = self.now + found.doze.as_ref().map_or(1, Doze::due);
+        found.quiesced = replica.quiesce();
+        found.due = self.now + found.quiesced.as_ref().map_or(1, Quiesced::due);
         if replica.wants_turn() && !std::mem::replace(&mut found.busy, true) {
             self.busy.push(place);
         }
@@ -165,11 +166,11 @@ impl Groups {
             if found.due > self.now {
                 continue;
             }
-            if let Some(doze) = &mut found.doze {
+            if let Some(quiesced) = &mut found.quiesced {
                 let group = GroupId(place as u32 * self.shards + self.shard);
                 let ticks = self.now - found.ticked;
-                if doze.tick(ticks, io.now_us, |to, message| io.peers.send(to, group, &message)) {
-                    found.due = found.ticked + doze.due();
+                if quiesced.tick(ticks, io.now_us, |to, message| io.peers.send(to, group, &message)) {
+                    found.due = found.ticked + quiesced.due();
                     continue;
                 }
             }
@@ -188,7 +189,7 @@ impl Groups {
         for place in busy.drain(..) {
             let found = &mut self.places[place];
             found.busy = false;
-            if found.doze.is_some() {
+            if found.quiesced.is_some() {
                 continue;
             }
             let Some(replica) = found.awake(self.now) else { continue };
@@ -211,7 +212,7 @@ impl Groups {
     /// Whether a group's replica holds a lease when the clock shows `now_us`.
     pub(crate) fn holds_lease(&self, group: GroupId, now_us: u64) -> bool {
         let Some(found) = self.place(group).map(|place| &self.places[place]) else { return false };
-        let slept = found.doze.map(|doze| (doze, self.now - found.ticked));
+        let slept = found.quiesced.map(|quiesced| (quiesced, self.now - found.ticked));
         found.replica.as_ref().is_some_and(|replica| replica.holds_lease(slept, now_us))
     }
 

@@ -4,7 +4,7 @@
 //! How they gather before they are sent is in `ports/gathered.rs`.
 
 use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer};
-use ringraft_raft::{Dozed, GroupId, Message, NodeId};
+use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
 use ringraft_wal::Disk;
 
 use super::Shard;
@@ -16,7 +16,7 @@ impl<D: Disk> Shard<D> {
         let sent_us = view.sent_us.to_native();
         for Heartbeat { group, term, leader_commit, read_sequence } in view.heartbeats() {
             let message = Message::Heartbeat { term, leader_commit, read_sequence, sent_us };
-            self.whisper(from, GroupId(group), message)?;
+            self.deliver(from, GroupId(group), message)?;
         }
         Ok(())
     }
@@ -27,22 +27,22 @@ impl<D: Disk> Shard<D> {
         let (sent_us, shield_us) = (view.sent_us.to_native(), view.shield_us.to_native());
         for HeartbeatAnswer { group, term, read_sequence } in view.answers() {
             let message = Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us };
-            self.whisper(from, GroupId(group), message)?;
+            self.deliver(from, GroupId(group), message)?;
         }
         Ok(())
     }
 
-    fn whisper(&mut self, from: NodeId, group: GroupId, message: Message) -> Result<(), String> {
+    fn deliver(&mut self, from: NodeId, group: GroupId, message: Message) -> Result<(), String> {
         let io = &mut self.io;
-        match self.groups.whisper(group, from, &message) {
-            Some(Dozed::Quiet) => return Ok(()),
-            Some(Dozed::Says(answer)) => {
+        match self.groups.step_quiesced(group, from, &message) {
+            Some(QuiescedStep::Handled) => return Ok(()),
+            Some(QuiescedStep::Reply(answer)) => {
                 io.peers.send(from, group, &answer);
                 return Ok(());
             }
-            Some(Dozed::Wakes) | None => {}
+            Some(QuiescedStep::Wake) | None => {}
         }
-        if self.groups.hear(group, |replica| replica.on_message(from, message, io)) {
+        if self.groups.wake_briefly(group, |replica| replica.on_message(from, message, io)) {
             return Ok(());
         }
         self.replica(group).map(|_| ())

@@ -32,7 +32,7 @@ pub enum EntryRecord<'a> {
 
 /// Bytes and places a shard keeps that its settings bound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Held {
+pub struct ResourceUsage {
     /// The longest queue of unsent bytes to one peer.
     pub peer_bytes: usize,
     /// The most unsent reply bytes of one connection.
@@ -115,8 +115,8 @@ impl<D: Disk> Shard<D> {
 
     /// What is held that is bounded.
     #[must_use]
-    pub fn held(&self) -> Held {
-        Held {
+    pub fn held(&self) -> ResourceUsage {
+        ResourceUsage {
             peer_bytes: self.io.peers.longest_queue_bytes(),
             reply_bytes: self.io.clients.longest_outgoing_bytes(),
             connections: self.io.clients.open_count(),

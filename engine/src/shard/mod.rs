@@ -344,7 +344,7 @@ impl<D: Disk> Shard<D> {
         match parsed.kind {
             FrameKind::Raft => {
                 let message = wire::view_peer_message(parsed.head).map_err(|error| error.to_string())?;
-                if self.question_or_answer(from, &message)? {
+                if self.on_read_index_message(from, &message)? {
                     return Ok(());
                 }
                 let (group, message) = convert::from_wire(&message)?;
@@ -378,7 +378,7 @@ impl<D: Disk> Shard<D> {
             FrameKind::Heartbeats => self.on_heartbeats(from, parsed.head),
             FrameKind::HeartbeatAnswers => self.on_heartbeat_answers(from, parsed.head),
             FrameKind::Report => self.on_report(from, parsed.head),
-            FrameKind::TransferWish => self.on_transfer_wish(parsed.head),
+            FrameKind::TransferWish => self.on_transfer_request(parsed.head),
             other => Err(format!("a peer may not send a frame of kind {other:?}")),
         }
     }
@@ -401,7 +401,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Takes what replicas ask each other beside the core's messages; whether it was that.
-    fn question_or_answer(&mut self, from: NodeId, message: &PeerMessage) -> Result<bool, String> {
+    fn on_read_index_message(&mut self, from: NodeId, message: &PeerMessage) -> Result<bool, String> {
         let group = GroupId(message.group);
         match message.body {
             PeerBody::ReadIndex { incarnation, question } => {
@@ -419,7 +419,7 @@ impl<D: Disk> Shard<D> {
     /// The link to `node` stands, in this version of the protocol.
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.io.peers.connected(node, protocol);
-        self.told_nothing_yet(node);
+        self.forget_epoch_of(node);
         self.taken_by(node);
     }
 

@@ -136,7 +136,7 @@ impl<D: Disk> Shard<D> {
 
     /// What was lost since the last call, to be written to the node's log.
     pub fn take_losses(&mut self) -> impl Iterator<Item = LossStatus> + '_ {
-        self.io.losses.take_untold()
+        self.io.losses.take_unreported()
     }
 
     pub(super) fn wal_status(&self) -> WalStatus {

@@ -26,12 +26,12 @@ const CHECKED_FROM: usize = 8;
 
 /// Which of the two blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum BlockKind {
     Head = 0,
     End = 1,
 }
 
-fn encode(kind: Kind, content: &[u8]) -> Vec<u8> {
+fn encode(kind: BlockKind, content: &[u8]) -> Vec<u8> {
     assert!(FIXED_BYTES + content.len() <= BLOCK_BYTES, "texts are short");
     let mut block = vec![0; FIXED_BYTES];
     block[0..4].copy_from_slice(&MAGIC);
@@ -45,10 +45,10 @@ fn encode(kind: Kind, content: &[u8]) -> Vec<u8> {
     block
 }
 
-fn decode(kind: Kind, block: &[u8]) -> Result<&[u8], BackupError> {
-    let damaged = BackupError::Block { is_end: kind == Kind::End };
+fn decode(kind: BlockKind, block: &[u8]) -> Result<&[u8], BackupError> {
+    let damaged = BackupError::Block { is_end: kind == BlockKind::End };
     if block[0..4] != MAGIC {
-        return Err(if kind == Kind::Head { BackupError::Other } else { damaged });
+        return Err(if kind == BlockKind::Head { BackupError::Other } else { damaged });
     }
     let length = FIXED_BYTES + read_u32(block, 12) as usize;
     let (content, zeros) = block.split_at_checked(length).ok_or_else(|| damaged.clone())?;
@@ -96,11 +96,11 @@ impl BackupHead {
     /// Never: it is far shorter than a block.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        encode(Kind::Head, &serde_json::to_vec(self).expect("texts and numbers"))
+        encode(BlockKind::Head, &serde_json::to_vec(self).expect("texts and numbers"))
     }
 
     fn decode(block: &[u8]) -> Result<Self, BackupError> {
-        serde_json::from_slice(decode(Kind::Head, block)?).map_err(|_| BackupError::Block { is_end: false })
+        serde_json::from_slice(decode(BlockKind::Head, block)?).map_err(|_| BackupError::Block { is_end: false })
     }
 }
 
@@ -184,7 +184,7 @@ impl BackupGroup {
 #[derive(Clone, Debug, Default)]
 pub struct BackupReader {
     head: Option<BackupHead>,
-    under_way: Option<Group>,
+    under_way: Option<GroupReader>,
     groups: Vec<BackupGroup>,
     /// The beginning of a chunk whose end has not come.
     partial: Vec<u8>,
@@ -195,7 +195,7 @@ pub struct BackupReader {
 }
 
 #[derive(Clone, Debug)]
-struct Group {
+struct GroupReader {
     chunks: ChunkReader,
     keys: KeyReader,
     last: EntryId,
@@ -219,7 +219,7 @@ impl BackupReader {
     /// The last block, for whoever writes a backup and has all groups in it.
     #[must_use]
     pub fn end(&self) -> Vec<u8> {
-        encode(Kind::End, &self.checksum.to_le_bytes())
+        encode(BlockKind::End, &self.checksum.to_le_bytes())
     }
 
     /// Takes the next bytes; `each` gets every key, with its group.
@@ -273,7 +273,7 @@ impl BackupReader {
             return Ok(());
         };
         if self.groups.len() == head.groups as usize {
-            if decode(Kind::End, chunk)? != self.checksum.to_le_bytes() {
+            if decode(BlockKind::End, chunk)? != self.checksum.to_le_bytes() {
                 return Err(BackupError::Mixed);
             }
             self.is_ended = true;
@@ -285,7 +285,7 @@ impl BackupReader {
             let taken = chunks.take(chunk).map_err(|error| BackupError::Chunk { group: number, error })?;
             let Chunk::Head(head) = taken else { return Err(self.wrong(ChunkProblem::Kind(0))) };
             let (last, expected) = (head.state.last, head.state.key_count);
-            self.under_way = Some(Group { chunks, keys: KeyReader::default(), last, found: 0, expected });
+            self.under_way = Some(GroupReader { chunks, keys: KeyReader::default(), last, found: 0, expected });
             return Ok(());
         };
         match group.chunks.take(chunk).map_err(|error| BackupError::Chunk { group: number, error })? {
@@ -299,7 +299,7 @@ impl BackupReader {
                 taken.map_err(|error| BackupError::Record { group: number, error })?;
             }
             Chunk::End => {
-                let Group { last, found, expected, .. } = *group;
+                let GroupReader { last, found, expected, .. } = *group;
                 if found != expected || !group.keys.is_whole() {
                     return Err(BackupError::Keys { group: number, found, expected });
                 }
@@ -328,7 +328,7 @@ impl BackupReader {
 mod tests {
     use ringraft_raft::NodeId;
 
-    use super::super::{ChunkBytes, ChunkWriter, FileHead, Members};
+    use super::super::{ChunkBytes, ChunkWriter, FileHead, SnapshotMembers};
     use super::*;
     use crate::limits::Limits;
     use crate::state_machine::StateMachine;
@@ -347,7 +347,7 @@ mod tests {
                 source: NodeId(1),
                 chunk_bytes: ChunkBytes::default(),
                 state,
-                members: Members::new(vec![NodeId(1)], Vec::new(), Vec::new()).unwrap(),
+                members: SnapshotMembers::new(vec![NodeId(1)], Vec::new(), Vec::new()).unwrap(),
             };
             let mut emit = |chunk: &[u8]| bytes.extend_from_slice(chunk);
             ChunkWriter::new(group, &head, &mut emit).finish(&mut emit);

@@ -64,7 +64,7 @@ impl Default for ChunkBytes {
 
 /// What a chunk is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum ChunkKind {
     Head = 1,
     Data = 2,
     End = 3,
@@ -73,7 +73,7 @@ pub(super) enum Kind {
 /// The header without what is the same in every chunk, and without the checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    pub(super) kind: Kind,
+    pub(super) kind: ChunkKind,
     pub(super) group: u32,
     /// Checksum of the snapshot's head; 0 in the head itself.
     pub(super) head_crc: u32,
@@ -120,9 +120,9 @@ impl Header {
             return Err(ChunkProblem::Version(version));
         }
         let kind = match [chunk[10], chunk[11]] {
-            [1, 0] => Kind::Head,
-            [2, 0] => Kind::Data,
-            [3, 0] => Kind::End,
+            [1, 0] => ChunkKind::Head,
+            [2, 0] => ChunkKind::Data,
+            [3, 0] => ChunkKind::End,
             _ => return Err(ChunkProblem::Kind(chunk[10])),
         };
         let last = EntryId { index: read_u64(chunk, 24), term: read_u64(chunk, 32) };

@@ -13,7 +13,7 @@
 use ringraft_raft::{EntryId, NodeId};
 
 use super::chunk::{BLOCK_BYTES, ChunkBytes, HEADER_BYTES, HeadProblem};
-use super::members::{MEMBERS_BYTES_MAX, Members, MembersProblem};
+use super::members::{MEMBERS_BYTES_MAX, MembersProblem, SnapshotMembers};
 use super::{read_u32, read_u64};
 use crate::state_machine::SnapshotHead;
 
@@ -35,7 +35,7 @@ pub struct FileHead {
     /// What the state must be when it is loaded.
     pub state: SnapshotHead,
     /// The members as of the last entry.
-    pub members: Members,
+    pub members: SnapshotMembers,
 }
 
 impl FileHead {
@@ -54,7 +54,7 @@ impl FileHead {
     pub(super) fn read(payload: &[u8], last: EntryId) -> Result<Self, HeadProblem> {
         let length = HeadProblem::Length { bytes: payload.len() };
         let (fixed, members) = payload.split_at_checked(FIXED_BYTES).ok_or(length)?;
-        let members = Members::read(members).map_err(|problem| match problem {
+        let members = SnapshotMembers::read(members).map_err(|problem| match problem {
             MembersProblem::Length => length,
             MembersProblem::Members(error) => error.into(),
         })?;

@@ -21,7 +21,7 @@ pub(super) const MEMBERS_BYTES_MAX: usize = COUNTS_BYTES + 3 * MEMBERS_MAX * 8;
 
 /// The members of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Members {
+pub struct SnapshotMembers {
     voters: Vec<NodeId>,
     outgoing: Vec<NodeId>,
     learners: Vec<NodeId>,
@@ -44,7 +44,7 @@ pub enum MembersError {
     VoterAndLearner(u64),
 }
 
-impl Members {
+impl SnapshotMembers {
     /// Voters, the outgoing voters of a joint configuration, learners; each sorted.
     ///
     /// # Errors
@@ -97,7 +97,7 @@ pub enum MembersProblem {
     Members(#[from] MembersError),
 }
 
-impl Members {
+impl SnapshotMembers {
     /// Appends the bytes.
     pub(crate) fn append(&self, out: &mut Vec<u8>) {
         let lists = [&self.voters, &self.outgoing, &self.learners];

@@ -23,7 +23,7 @@ pub use backup::{BackupError, BackupGroup, BackupHead, BackupPart, BackupReader}
 pub use chunk::{BLOCK_BYTES, ChunkBytes, ChunkError, ChunkProblem, HeadProblem, Layout, chunk_length};
 pub use head::FileHead;
 pub use load::{FileLoader, LoadFailure, Loaded, NoBeginning, load_group, load_newest};
-pub use members::{MEMBERS_MAX, Members, MembersError, MembersProblem};
+pub use members::{MEMBERS_MAX, MembersError, MembersProblem, SnapshotMembers};
 pub use reader::{Chunk, ChunkReader, Expected};
 pub use writer::{ChunkWriter, Written};
 

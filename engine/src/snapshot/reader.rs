@@ -10,7 +10,7 @@
 
 use ringraft_raft::GroupId;
 
-use super::chunk::{ChunkError, ChunkProblem, END_BYTES, Header, Kind};
+use super::chunk::{ChunkError, ChunkKind, ChunkProblem, END_BYTES, Header};
 use super::head::FileHead;
 use super::{read_u32, read_u64};
 
@@ -29,7 +29,7 @@ impl Expected {
     /// What the first chunk of a snapshot says that it belongs to: for snapshots of any cluster.
     pub(super) fn told(group: GroupId, chunk: &[u8]) -> Result<Self, ChunkProblem> {
         let (header, _, payload) = Header::open(chunk)?;
-        if header.kind != Kind::Head {
+        if header.kind != ChunkKind::Head {
             return Err(ChunkProblem::Kind(header.kind as u8));
         }
         let head = FileHead::read(payload, header.last).map_err(ChunkProblem::Head)?;
@@ -110,7 +110,7 @@ impl ChunkReader {
             None => Chunk::Head(self.head(header, crc, payload)?),
             Some((stream, full)) => {
                 // A head that comes again has no checksum of a head.
-                if header.kind != Kind::Head {
+                if header.kind != ChunkKind::Head {
                     same_stream(&header, &stream)?;
                 }
                 if header.sequence != self.sequence {
@@ -129,7 +129,7 @@ impl ChunkReader {
         if header.sequence != 0 {
             return Err(ChunkProblem::Sequence { found: header.sequence });
         }
-        if header.kind != Kind::Head {
+        if header.kind != ChunkKind::Head {
             return Err(ChunkProblem::Kind(header.kind as u8));
         }
         same_stream(&header, &Header { head_crc: 0, ..header })?;
@@ -144,19 +144,19 @@ impl ChunkReader {
         Ok(head)
     }
 
-    fn behind_head<'a>(&mut self, kind: Kind, payload: &'a [u8], full: usize) -> Result<Chunk<'a>, ChunkProblem> {
+    fn behind_head<'a>(&mut self, kind: ChunkKind, payload: &'a [u8], full: usize) -> Result<Chunk<'a>, ChunkProblem> {
         match kind {
-            Kind::Head => Err(ChunkProblem::Kind(kind as u8)),
-            Kind::Data if self.last_data => Err(ChunkProblem::BehindLast),
-            Kind::Data if payload.is_empty() || payload.len() > full => {
+            ChunkKind::Head => Err(ChunkProblem::Kind(kind as u8)),
+            ChunkKind::Data if self.last_data => Err(ChunkProblem::BehindLast),
+            ChunkKind::Data if payload.is_empty() || payload.len() > full => {
                 Err(ChunkProblem::Payload { payload_bytes: payload.len(), expected: full })
             }
-            Kind::Data => {
+            ChunkKind::Data => {
                 self.last_data = payload.len() < full;
                 self.payload_bytes += payload.len() as u64;
                 Ok(Chunk::Data(payload))
             }
-            Kind::End => {
+            ChunkKind::End => {
                 self.end(payload)?;
                 self.ended = true;
                 Ok(Chunk::End)

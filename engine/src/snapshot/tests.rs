@@ -22,7 +22,7 @@ fn head_of(chunk_bytes: u32) -> FileHead {
         source: NodeId(2),
         chunk_bytes: ChunkBytes::new(chunk_bytes).unwrap(),
         state: SnapshotHead { last: EntryId::new(5, 99), state_hash: 0xabcd, key_count: 6, session_count: 7 },
-        members: Members::new(nodes(&[1, 2, 3]), nodes(&[3, 4]), nodes(&[9])).unwrap(),
+        members: SnapshotMembers::new(nodes(&[1, 2, 3]), nodes(&[3, 4]), nodes(&[9])).unwrap(),
     }
 }
 
@@ -291,7 +291,7 @@ fn a_state_goes_through_a_file_while_it_changes() {
 #[test]
 fn members_are_checked() {
     let members = |voters: &[u64], outgoing: &[u64], learners: &[u64]| {
-        Members::new(nodes(voters), nodes(outgoing), nodes(learners)).map(drop)
+        SnapshotMembers::new(nodes(voters), nodes(outgoing), nodes(learners)).map(drop)
     };
     assert_eq!(members(&[1, 2], &[1], &[3]), Ok(()));
     assert_eq!(members(&[], &[1], &[]), Err(MembersError::NoVoter));
@@ -300,7 +300,7 @@ fn members_are_checked() {
     assert_eq!(members(&[1], &[2], &[2]), Err(MembersError::VoterAndLearner(2)));
     let many: Vec<u64> = (1..=129).collect();
     assert_eq!(members(&many, &[], &[]), Err(MembersError::TooMany));
-    let full = Members::new(nodes(&many[1..]), nodes(&many[1..]), (200..328).map(NodeId).collect()).unwrap();
+    let full = SnapshotMembers::new(nodes(&many[1..]), nodes(&many[1..]), (200..328).map(NodeId).collect()).unwrap();
     let head = FileHead { members: full, ..head_of(4096) };
     let written = chunks(GroupId(3), &head, b"x", 1);
     assert_eq!((written[0].len(), read(&written).unwrap().0), (4096, Some(head)));

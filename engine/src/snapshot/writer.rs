@@ -6,7 +6,7 @@
 
 use ringraft_raft::GroupId;
 
-use super::chunk::{END_BYTES, HEADER_BYTES, Header, Kind};
+use super::chunk::{ChunkKind, END_BYTES, HEADER_BYTES, Header};
 use super::head::FileHead;
 
 /// What was written.
@@ -33,14 +33,14 @@ pub struct ChunkWriter {
 impl ChunkWriter {
     /// Begins a snapshot: its first chunk is handed to `emit`.
     pub fn new(group: GroupId, head: &FileHead, emit: &mut impl FnMut(&[u8])) -> Self {
-        let next = Header { kind: Kind::Head, group: group.0, head_crc: 0, last: head.state.last, sequence: 0 };
+        let next = Header { kind: ChunkKind::Head, group: group.0, head_crc: 0, last: head.state.last, sequence: 0 };
         let full_bytes = head.chunk_bytes.get();
         let mut chunk = Vec::with_capacity(full_bytes);
         chunk.resize(HEADER_BYTES, 0);
         head.append(&mut chunk);
         let mut writer = Self { next, chunk, full_bytes, chain_crc: 0, payload_bytes: 0, written_bytes: 0 };
         writer.next.head_crc = writer.seal(emit);
-        writer.next.kind = Kind::Data;
+        writer.next.kind = ChunkKind::Data;
         writer
     }
 
@@ -62,7 +62,7 @@ impl ChunkWriter {
         if self.chunk.len() > HEADER_BYTES {
             self.seal(emit);
         }
-        self.next.kind = Kind::End;
+        self.next.kind = ChunkKind::End;
         let mut payload = [0; END_BYTES];
         payload[0..8].copy_from_slice(&(self.next.sequence + 1).to_le_bytes());
         payload[8..16].copy_from_slice(&self.payload_bytes.to_le_bytes());

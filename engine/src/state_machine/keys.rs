@@ -6,7 +6,7 @@ use ringraft_net::limits::{CLIENT_FRAME_BYTES_MAX, KEY_BYTES_MAX, OPERATIONS_MAX
 use ringraft_raft::EntryId;
 
 use super::digest::combine;
-use super::records::{self, Bounds, Record, RecordError, Splitter};
+use super::records::{self, Record, RecordBounds, RecordError, Splitter};
 use super::snapshot_head::SnapshotHead;
 use super::store::{Content, record_hash};
 use crate::limits::Limits;
@@ -15,7 +15,7 @@ use crate::limits::Limits;
 #[derive(Clone, Debug)]
 pub struct KeyReader {
     splitter: Splitter,
-    bounds: Bounds,
+    bounds: RecordBounds,
 }
 
 impl Default for KeyReader {
@@ -27,7 +27,7 @@ impl Default for KeyReader {
             answer_bytes_max: CLIENT_FRAME_BYTES_MAX as u32,
             ..Limits::default()
         };
-        Self { splitter: Splitter::default(), bounds: Bounds::new(&widest) }
+        Self { splitter: Splitter::default(), bounds: RecordBounds::new(&widest) }
     }
 }
 

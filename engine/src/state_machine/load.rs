@@ -7,7 +7,7 @@
 use ringraft_raft::GroupId;
 
 use super::load_error::{LoadError, LoadProblem};
-use super::records::{self, Bounds, Record, Splitter};
+use super::records::{self, Record, RecordBounds, Splitter};
 use super::session::SessionsLoader;
 use super::store::{Content, Store};
 use super::{SnapshotHead, StateMachine, rules};
@@ -22,7 +22,7 @@ pub struct StateLoader {
     group: GroupId,
     limits: Limits,
     head: SnapshotHead,
-    bounds: Bounds,
+    bounds: RecordBounds,
     store: Store,
     sessions: SessionsLoader,
     splitter: Splitter,
@@ -36,7 +36,7 @@ impl StateLoader {
             group,
             limits,
             head,
-            bounds: Bounds::new(&limits),
+            bounds: RecordBounds::new(&limits),
             store: Store::new(),
             sessions: SessionsLoader::new(&limits, head.last.index),
             splitter: Splitter::default(),

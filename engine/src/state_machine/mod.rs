@@ -37,14 +37,14 @@ use ringraft_net::wire::{self, ArchivedRequest, OperationRef, OperationResultRef
 use ringraft_raft::{EntryId, GroupId, Index, Term};
 
 use self::ahead::Ahead;
-use self::commands::{Keyspace, View};
+use self::commands::{Keyspace, KeyspaceView};
 pub use self::digest::StateDigest;
 pub use self::keys::{KeyReader, KeyRecord, KeysDigest};
 pub use self::load::StateLoader;
 pub use self::load_error::{LoadError, LoadProblem};
-pub(crate) use self::recent::{Cursor, PortionBounds, Recent};
+pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
 pub use self::records::RecordError;
-use self::session::{Begun, Place, Sessions};
+use self::session::{Begun, RequestPosition, Sessions};
 pub use self::snapshot::SnapshotRuns;
 pub use self::snapshot_head::SnapshotHead;
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
@@ -252,7 +252,7 @@ impl StateMachine {
         request: &ArchivedRequest,
         reply: &mut impl FnMut(Position, Applied<'_>),
     ) {
-        let place = Place::new(index, position);
+        let place = RequestPosition::new(index, position);
         let at = Position { group: self.group, index, position };
         if let Some(salt) = session_salt(request) {
             let client = self.sessions.open(place, salt);
@@ -293,7 +293,7 @@ impl StateMachine {
 
     /// The leader tells the time: keys whose time has come are absent from now on, and the items of some of them are removed.
     #[cold]
-    fn tell_time(&mut self, place: Place, unix_ms: u64) {
+    fn tell_time(&mut self, place: RequestPosition, unix_ms: u64) {
         self.store.tell_time(unix_ms);
         let end_bytes = self.store.bytes().saturating_sub(REMOVED_BYTES_MAX);
         for _ in 0..REMOVED_MAX {
@@ -309,7 +309,12 @@ impl StateMachine {
 
     /// Lets a request take effect and hands its outcome, borrowed from the store, to `done`.
     #[inline]
-    fn execute(&mut self, place: Place, request: &ArchivedRequest, done: impl FnOnce(&mut Sessions, Applied<'_>)) {
+    fn execute(
+        &mut self,
+        place: RequestPosition,
+        request: &ArchivedRequest,
+        done: impl FnOnce(&mut Sessions, Applied<'_>),
+    ) {
         let Self { store, sessions, recent, .. } = self;
         if request.has_commands() {
             if self.entry_written_bytes > ENTRY_WRITTEN_BYTES_MAX {
@@ -462,7 +467,8 @@ impl StateMachine {
         if request.has_commands() {
             self.store.take_work();
             let now_ms = now_ms.max(self.store.now_ms());
-            let view = View { store: &self.store, now_ms, reply_bytes_max: self.answer_bytes_max, is_logged: false };
+            let view =
+                KeyspaceView { store: &self.store, now_ms, reply_bytes_max: self.answer_bytes_max, is_logged: false };
             let results = transaction::read_commands(view, request);
             let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
             return reply(OutcomeRef::Done(&results));

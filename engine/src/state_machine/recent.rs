@@ -38,7 +38,7 @@ pub(crate) struct Recent {
 
 /// A place among the changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cursor {
+pub(crate) struct ChangeCursor {
     generation: u64,
     offset: usize,
 }
@@ -47,7 +47,7 @@ pub(crate) struct Cursor {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Portion {
     /// Where to go on.
-    pub(crate) cursor: Cursor,
+    pub(crate) cursor: ChangeCursor,
     /// The entry of the change there; `None`: nothing follows.
     pub(crate) next: Option<Index>,
     /// Bytes that were passed.
@@ -111,7 +111,7 @@ impl Recent {
     }
 
     /// The place of the first change of entry `index` or a later one; `None`: it is forgotten.
-    pub(crate) fn seek(&self, index: Index) -> Option<Cursor> {
+    pub(crate) fn seek(&self, index: Index) -> Option<ChangeCursor> {
         if index < self.first_index() {
             return None;
         }
@@ -126,11 +126,11 @@ impl Recent {
             }
             offset = all.offset();
         }
-        Some(Cursor { generation, offset })
+        Some(ChangeCursor { generation, offset })
     }
 
     /// Whether nothing follows.
-    pub(crate) fn is_end(&self, cursor: Cursor) -> bool {
+    pub(crate) fn is_end(&self, cursor: ChangeCursor) -> bool {
         cursor.generation == self.number && cursor.offset == self.current.bytes.len()
     }
 
@@ -138,7 +138,7 @@ impl Recent {
     /// follows is forgotten. Changes of the cluster's own keys are passed over.
     pub(crate) fn read(
         &self,
-        mut cursor: Cursor,
+        mut cursor: ChangeCursor,
         prefix: &[u8],
         bounds: &PortionBounds,
         out: &mut Vec<u8>,
@@ -173,7 +173,7 @@ impl Recent {
                 cursor.offset += offset;
                 return Some(Portion { cursor, next: None, passed_bytes });
             }
-            cursor = Cursor { generation: cursor.generation + 1, offset: 0 };
+            cursor = ChangeCursor { generation: cursor.generation + 1, offset: 0 };
         }
     }
 
@@ -206,7 +206,7 @@ mod tests {
             let mut recent = Recent::new(bytes_max, 1);
             let bounds = PortionBounds { changes_max: portion.0, bytes_max: portion.1, passed_bytes_max: portion.2 };
             let prefix: Vec<u8> = prefix.into_iter().collect();
-            let (mut expected, mut heard, mut cursor, mut from) = (Vec::new(), Vec::new(), None, 0);
+            let (mut expected, mut received, mut cursor, mut from) = (Vec::new(), Vec::new(), None, 0);
             for (index, changes) in (1..).zip(&entries) {
                 recent.begin(index);
                 for (position, (key, length)) in (0..).zip(changes) {
@@ -240,7 +240,7 @@ mod tests {
                     let item_bytes_max = items::ITEM_HEADER_BYTES + 31;
                     prop_assert!(read.passed_bytes < portion.2 + item_bytes_max && read.passed_bytes >= out.len());
                     prop_assert_eq!(read.next.is_none(), recent.is_end(read.cursor));
-                    heard.extend(told);
+                    received.extend(told);
                     at = read.cursor;
                     if read.next.is_none() {
                         break;
@@ -248,7 +248,7 @@ mod tests {
                 }
                 cursor = Some(at);
                 expected.retain(|version| index_of_version(*version) >= from);
-                prop_assert_eq!(&heard, &expected);
+                prop_assert_eq!(&received, &expected);
             }
         }
     }

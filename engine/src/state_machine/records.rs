@@ -44,13 +44,13 @@ const RESULT_BYTES_MAX: u64 = 9;
 
 /// What may stand in the fields of a record.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Bounds {
+pub(super) struct RecordBounds {
     key_bytes_max: u64,
     value_bytes_max: u64,
     body_bytes_max: u64,
 }
 
-impl Bounds {
+impl RecordBounds {
     pub(super) fn new(limits: &Limits) -> Self {
         let value_bytes_max = u64::from(limits.value_bytes_max);
         let results = RESULT_BYTES_MAX * u64::from(limits.operations_max.max(1));
@@ -204,7 +204,7 @@ impl Splitter {
     pub(super) fn push<E: From<RecordError>>(
         &mut self,
         mut bytes: &[u8],
-        bounds: &Bounds,
+        bounds: &RecordBounds,
         mut take: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
         while !self.partial.is_empty() {
@@ -234,7 +234,7 @@ impl Splitter {
 
 /// Bytes that must be there before more can be said of the record at the start of `bytes`: its whole length as soon as
 /// its header is there.
-pub(super) fn wanted(bytes: &[u8], bounds: &Bounds) -> Result<usize, RecordError> {
+pub(super) fn wanted(bytes: &[u8], bounds: &RecordBounds) -> Result<usize, RecordError> {
     let header_bytes = match bytes.first() {
         None => return Ok(1),
         Some(&(KEY | EXPIRING_KEY)) => KEY_HEADER_BYTES,
@@ -372,7 +372,7 @@ mod tests {
             &[4, 1, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, b'k', 9, 0, 0, 0, 0, 0, 0, 0, b'v'],
         ];
         assert_eq!(out, expected.concat());
-        let bounds = Bounds::new(&Limits::default());
+        let bounds = RecordBounds::new(&Limits::default());
         assert_eq!((wanted(&out, &bounds), wanted(expected[1], &bounds)), (Ok(9), Ok(expected[1].len())));
         assert_eq!(decode(expected[0]), Record::Clock { unix_ms: 7 });
         let content = Content { value: b"v", expires_ms: Some(9) };
@@ -400,7 +400,7 @@ mod tests {
         ];
         let mut out = Vec::new();
         append_answer(&mut out, 1, 2, &written);
-        let bounds = Bounds::new(&Limits::default());
+        let bounds = RecordBounds::new(&Limits::default());
         assert_eq!(wanted(&out, &bounds), Ok(out.len()));
         let Record::Answer { ahead: 1, place: 2, body } = decode(&out) else { panic!() };
         assert_eq!(results(body, written.len()).unwrap(), written);
@@ -411,7 +411,7 @@ mod tests {
 
     #[test]
     fn lengths_are_checked_before_they_are_believed() {
-        let bounds = Bounds::new(&Limits { key_bytes_max: 4, value_bytes_max: 9, ..Limits::default() });
+        let bounds = RecordBounds::new(&Limits { key_bytes_max: 4, value_bytes_max: 9, ..Limits::default() });
         let key = |key: usize, value: usize| {
             let mut out = Vec::new();
             append_key(&mut out, &vec![1; key], Content::lasting(&vec![2; value]), 3);

@@ -38,14 +38,14 @@ use crate::opening::SECRET;
 const NONE: u32 = u32::MAX;
 
 /// Bytes a kept answer takes in its window.
-const ANSWER_BYTES: u64 = size_of::<Answer>() as u64;
+const ANSWER_BYTES: u64 = size_of::<CachedAnswer>() as u64;
 const _: () = assert!(ANSWER_BYTES == 16);
 
 /// Place of a request in its group's log, as one number: the index, then 16 bits of position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place(u64);
+pub(super) struct RequestPosition(u64);
 
-impl Place {
+impl RequestPosition {
     /// # Panics
     /// When the position does not fit: entries have at most `ENTRY_REQUESTS_MAX` requests.
     #[inline]
@@ -115,21 +115,21 @@ impl Small {
 /// Results that need memory of their own.
 #[derive(Debug)]
 struct Large {
-    place: Place,
+    place: RequestPosition,
     content_hash: u64,
     bytes: u64,
     results: Box<[OperationResult]>,
 }
 
 #[derive(Debug)]
-enum Answer {
+enum CachedAnswer {
     Missing,
-    Small { place: Place, small: Small },
+    Small { place: RequestPosition, small: Small },
     Large(Box<Large>),
 }
 
-impl Answer {
-    fn new(place: Place, results: &[OperationResultRef<'_>]) -> Self {
+impl CachedAnswer {
+    fn new(place: RequestPosition, results: &[OperationResultRef<'_>]) -> Self {
         if let Some(small) = Small::of(results) {
             return Self::Small { place, small };
         }
@@ -189,13 +189,13 @@ fn results_hash(results: &[OperationResultRef<'_>]) -> u64 {
 
 /// One session.
 #[derive(Debug)]
-struct Session {
+struct SessionState {
     /// 0 when the slot is free.
     client: u64,
     /// All sequences below are answered and forgotten; the first of `answers` is this one's.
     acknowledged: u64,
-    last_used: Place,
-    answers: VecDeque<Answer>,
+    last_used: RequestPosition,
+    answers: VecDeque<CachedAnswer>,
     bytes: u64,
     older: u32,
     newer: u32,
@@ -203,8 +203,8 @@ struct Session {
     copied_in: u32,
 }
 
-impl Session {
-    fn new(client: u64, acknowledged: u64, last_used: Place, copied_in: u32) -> Self {
+impl SessionState {
+    fn new(client: u64, acknowledged: u64, last_used: RequestPosition, copied_in: u32) -> Self {
         let (answers, older, newer) = (VecDeque::new(), NONE, NONE);
         Self { client, acknowledged, last_used, answers, bytes: 0, older, newer, copied_in }
     }
@@ -236,15 +236,15 @@ pub(super) struct Handle(u32);
 
 /// The first answer to a repeated request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct FirstAnswer<'a>(&'a Answer);
+pub(super) struct FirstAnswer<'a>(&'a CachedAnswer);
 
 impl FirstAnswer<'_> {
     /// Calls `answer` with the first place in the log and the results.
-    pub(super) fn with<R>(self, answer: impl FnOnce(Place, &[OperationResultRef<'_>]) -> R) -> R {
+    pub(super) fn with<R>(self, answer: impl FnOnce(RequestPosition, &[OperationResultRef<'_>]) -> R) -> R {
         match self.0 {
-            Answer::Missing => unreachable!("a missing answer is fresh"),
-            Answer::Small { place, small } => answer(*place, &[small.result()]),
-            Answer::Large(large) => {
+            CachedAnswer::Missing => unreachable!("a missing answer is fresh"),
+            CachedAnswer::Small { place, small } => answer(*place, &[small.result()]),
+            CachedAnswer::Large(large) => {
                 let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();
                 answer(large.place, &results)
             }
@@ -256,7 +256,7 @@ impl FirstAnswer<'_> {
 #[derive(Debug)]
 pub(super) struct Sessions {
     by_client: HashMap<u64, u32, FixedState>,
-    slots: Vec<Session>,
+    slots: Vec<SessionState>,
     free: Vec<u32>,
     /// Ends of the list by last use.
     oldest: u32,
@@ -305,18 +305,18 @@ impl Sessions {
 
     /// Opens a session for the request at `place` and answers the client's id, which nobody can guess who does not know the
     /// salt; 0: anybody can.
-    pub(super) fn open(&mut self, place: Place, salt: u64) -> u64 {
+    pub(super) fn open(&mut self, place: RequestPosition, salt: u64) -> u64 {
         while self.len() >= self.sessions_max {
             self.evict(self.oldest);
         }
         let client = if salt == 0 { place.client() } else { self.secret_client(place, salt) };
-        let slot = self.insert(Session::new(client, 1, place, self.epoch));
+        let slot = self.insert(SessionState::new(client, 1, place, self.epoch));
         self.link_newest(slot);
         client
     }
 
     /// An id that nobody can guess who does not know the salt, and that no other session has.
-    fn secret_client(&self, place: Place, salt: u64) -> u64 {
+    fn secret_client(&self, place: RequestPosition, salt: u64) -> u64 {
         let mut client = combine(place.as_u64(), salt) | SECRET;
         while self.by_client.contains_key(&client) {
             client = combine(client, salt) | SECRET;
@@ -324,7 +324,7 @@ impl Sessions {
         client
     }
 
-    fn insert(&mut self, session: Session) -> u32 {
+    fn insert(&mut self, session: SessionState) -> u32 {
         self.hash ^= session.header_hash();
         let client = session.client;
         let slot = match self.free.pop() {
@@ -344,13 +344,13 @@ impl Sessions {
 
     /// Takes note of a request at `place`: the session is in use, its acknowledged answers go.
     #[inline]
-    pub(super) fn begin(&mut self, client: u64, sequence: u64, acknowledged: u64, place: Place) -> Begun<'_> {
+    pub(super) fn begin(&mut self, client: u64, sequence: u64, acknowledged: u64, place: RequestPosition) -> Begun<'_> {
         let Some(&slot) = self.by_client.get(&client) else { return Begun::Unknown };
         self.touch(slot, acknowledged, place);
         let session = &self.slots[slot as usize];
         let Some(ahead) = sequence.checked_sub(session.acknowledged) else { return Begun::Acknowledged };
         match session.answers.get(usize::try_from(ahead).unwrap_or(usize::MAX)) {
-            None | Some(Answer::Missing) => {}
+            None | Some(CachedAnswer::Missing) => {}
             Some(answer) => return Begun::Repeated(FirstAnswer(answer)),
         }
         // The lowest sequence is always taken: acknowledging it is what frees the window.
@@ -360,18 +360,24 @@ impl Sessions {
 
     /// Keeps the results of a request that [`Sessions::begin`] called fresh.
     #[inline]
-    pub(super) fn record(&mut self, handle: Handle, sequence: u64, place: Place, results: &[OperationResultRef<'_>]) {
+    pub(super) fn record(
+        &mut self,
+        handle: Handle,
+        sequence: u64,
+        place: RequestPosition,
+        results: &[OperationResultRef<'_>],
+    ) {
         let session = &mut self.slots[handle.0 as usize];
         let ahead = (sequence - session.acknowledged) as usize;
-        let answer = Answer::new(place, results);
+        let answer = CachedAnswer::new(place, results);
         self.hash ^= answer.hash(session.client, sequence);
         let mut added = answer.boxed_bytes();
         if ahead >= session.answers.len() {
             added += (ahead + 1 - session.answers.len()) as u64 * ANSWER_BYTES;
-            session.answers.resize_with(ahead, || Answer::Missing);
+            session.answers.resize_with(ahead, || CachedAnswer::Missing);
             session.answers.push_back(answer);
         } else {
-            debug_assert!(matches!(session.answers[ahead], Answer::Missing));
+            debug_assert!(matches!(session.answers[ahead], CachedAnswer::Missing));
             session.answers[ahead] = answer;
         }
         session.bytes += added;
@@ -382,7 +388,7 @@ impl Sessions {
     }
 
     #[inline]
-    fn touch(&mut self, slot: u32, acknowledged: u64, place: Place) {
+    fn touch(&mut self, slot: u32, acknowledged: u64, place: RequestPosition) {
         let session = &mut self.slots[slot as usize];
         if let Some(copying) = &mut self.copying {
             copy::keep(copying, session);
@@ -453,7 +459,7 @@ impl Sessions {
     /// # Panics
     /// When the list by last use is not in the order of last use or not complete.
     pub(super) fn recompute(&self) -> (u64, u64) {
-        let (mut hash, mut bytes, mut count, mut last_used) = (0, 0, 0, Place::default());
+        let (mut hash, mut bytes, mut count, mut last_used) = (0, 0, 0, RequestPosition::default());
         let mut slot = self.oldest;
         while let Some(session) = self.slots.get(slot as usize) {
             assert!(session.last_used >= last_used, "sessions are listed in the order of their use");
@@ -461,7 +467,7 @@ impl Sessions {
             last_used = session.last_used;
             hash ^= session.header_hash();
             for (ahead, answer) in session.answers.iter().enumerate() {
-                if let Answer::Large(large) = answer {
+                if let CachedAnswer::Large(large) = answer {
                     let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();
                     assert_eq!(results_hash(&results), large.content_hash, "a kept answer changed");
                 }

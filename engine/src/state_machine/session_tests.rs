@@ -11,7 +11,13 @@ fn sessions(change: impl FnOnce(&mut Limits)) -> Sessions {
 }
 
 /// Runs one request through; what it was to the session as a word.
-fn request(sessions: &mut Sessions, client: u64, sequence: u64, acknowledged: u64, place: Place) -> &'static str {
+fn request(
+    sessions: &mut Sessions,
+    client: u64,
+    sequence: u64,
+    acknowledged: u64,
+    place: RequestPosition,
+) -> &'static str {
     request_with(sessions, client, sequence, acknowledged, place, PUT)
 }
 
@@ -20,7 +26,7 @@ fn request_with(
     client: u64,
     sequence: u64,
     acknowledged: u64,
-    place: Place,
+    place: RequestPosition,
     results: &[OperationResultRef<'_>],
 ) -> &'static str {
     let word = match sessions.begin(client, sequence, acknowledged, place) {
@@ -37,17 +43,17 @@ fn request_with(
     word
 }
 
-fn at(index: u64) -> Place {
-    Place::new(index, 0)
+fn at(index: u64) -> RequestPosition {
+    RequestPosition::new(index, 0)
 }
 
 #[test]
 fn an_id_is_the_place_of_its_opening_and_never_zero() {
     let mut sessions = sessions(|_| {});
-    assert_eq!(sessions.open(Place::new(1, 0), 0), (1 << 16) + 1);
-    assert_eq!(sessions.open(Place::new(1, 7), 0), (1 << 16) + 8);
-    assert_eq!(sessions.open(Place::new(2, 65_534), 0), (2 << 16) + 65_535);
-    assert_eq!((Place::new(9, 5).index(), Place::new(9, 5).position()), (9, 5));
+    assert_eq!(sessions.open(RequestPosition::new(1, 0), 0), (1 << 16) + 1);
+    assert_eq!(sessions.open(RequestPosition::new(1, 7), 0), (1 << 16) + 8);
+    assert_eq!(sessions.open(RequestPosition::new(2, 65_534), 0), (2 << 16) + 65_535);
+    assert_eq!((RequestPosition::new(9, 5).index(), RequestPosition::new(9, 5).position()), (9, 5));
 }
 
 #[test]
@@ -147,7 +153,7 @@ fn every_kind_of_result_is_kept_as_it_was() {
             Begun::Repeated(answer) => answer.with(|_, kept| assert_eq!(kept, &results[..])),
             other => panic!("{other:?}"),
         }
-        hashes.push(Answer::new(at(2), results).hash(client, 1));
+        hashes.push(CachedAnswer::new(at(2), results).hash(client, 1));
     }
     hashes.sort_unstable();
     hashes.dedup();

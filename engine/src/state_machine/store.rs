@@ -36,11 +36,11 @@ pub(super) use self::content::Content;
 use self::content::TIME_BYTES;
 use self::expiry::Due;
 pub(super) use self::expiry::{REMOVED_BYTES_MAX, REMOVED_MAX};
+use self::order::KeyOrder;
 pub(super) use self::order::Listing;
-use self::order::Order;
 pub(super) use self::table::POSITION_BITS;
 use self::table::Table;
-use self::work::Work;
+use self::work::WorkMeter;
 use super::copying::Copying;
 use super::{RESERVED, digest};
 
@@ -186,7 +186,7 @@ pub(super) struct Store {
     epoch: u32,
     copying: Option<Copying>,
     /// `None`: nobody has listed keys yet.
-    order: Option<Box<Order>>,
+    order: Option<Box<KeyOrder>>,
     /// The time of the log, in milliseconds since 1970; 0: it was never told one.
     now_ms: u64,
     /// The keys that expire.
@@ -194,7 +194,7 @@ pub(super) struct Store {
     /// What a running snapshot still walks although all its keys were removed.
     copied_from: Option<Table>,
     leftovers: Leftovers,
-    work: Work,
+    work: WorkMeter,
 }
 
 impl Store {
@@ -213,7 +213,7 @@ impl Store {
             due: Due::default(),
             copied_from: None,
             leftovers: Leftovers::default(),
-            work: Work::default(),
+            work: WorkMeter::default(),
         }
     }
 

@@ -11,7 +11,7 @@
 
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
 
-use super::commands::{self, Keyspace, Once, View};
+use super::commands::{self, Keyspace, KeyspaceView, Once};
 use super::rules;
 use super::store::{Item, Store};
 
@@ -49,8 +49,8 @@ pub(super) fn execute(
                 store.restore(key, previous);
             }
             match failure {
-                Failure::AnswerTooLarge => Err(AnswerTooLarge),
-                Failure::Compared { at, result } => {
+                TransactionFailure::AnswerTooLarge => Err(AnswerTooLarge),
+                TransactionFailure::Compared { at, result } => {
                     let mut results = vec![OperationResult::NotApplied; request.operations().len()];
                     results[at] = result;
                     Ok(results)
@@ -69,7 +69,7 @@ fn write(store: &mut Store, operation: OperationRef<'_>, version: u64) -> Operat
     }
 }
 
-enum Failure {
+enum TransactionFailure {
     AnswerTooLarge,
     Compared { at: usize, result: OperationResult },
 }
@@ -80,7 +80,7 @@ fn execute_undoable<'a>(
     version: u64,
     answer_bytes_max: usize,
     undo: &mut Vec<Undo<'a>>,
-) -> Result<Vec<OperationResult>, Failure> {
+) -> Result<Vec<OperationResult>, TransactionFailure> {
     let mut results = Vec::with_capacity(request.operations().len());
     let mut answer_bytes = 0;
     for (at, operation) in request.operations().enumerate() {
@@ -92,7 +92,7 @@ fn execute_undoable<'a>(
                 let value = store.get(key);
                 answer_bytes += value.map_or(0, <[u8]>::len);
                 if answer_bytes > answer_bytes_max {
-                    return Err(Failure::AnswerTooLarge);
+                    return Err(TransactionFailure::AnswerTooLarge);
                 }
                 OperationResult::Value(value.map(<[u8]>::to_vec))
             }
@@ -108,7 +108,7 @@ fn execute_undoable<'a>(
                 let current = store.get(key);
                 if current != expected {
                     let current = current.map(<[u8]>::to_vec);
-                    return Err(Failure::Compared {
+                    return Err(TransactionFailure::Compared {
                         at,
                         result: OperationResult::Compared { swapped: false, current },
                     });
@@ -120,7 +120,7 @@ fn execute_undoable<'a>(
                 let found = store.version(key);
                 if found != expected {
                     let result = OperationResult::ComparedVersion { swapped: false, version: found };
-                    return Err(Failure::Compared { at, result });
+                    return Err(TransactionFailure::Compared { at, result });
                 }
                 match value {
                     Some(value) => _ = set(store, key, value, version, undo),
@@ -132,7 +132,7 @@ fn execute_undoable<'a>(
                 let version = store.version(key);
                 let result = OperationResult::ComparedVersion { swapped: version == expected, version };
                 if version != expected {
-                    return Err(Failure::Compared { at, result });
+                    return Err(TransactionFailure::Compared { at, result });
                 }
                 result
             }
@@ -197,7 +197,7 @@ pub(super) fn carry_out(keys: &mut Keyspace<'_>, request: &ArchivedRequest) -> V
 }
 
 /// Answers commands that change nothing.
-pub(super) fn read_commands(mut view: View<'_>, request: &ArchivedRequest) -> Vec<OperationResult> {
+pub(super) fn read_commands(mut view: KeyspaceView<'_>, request: &ArchivedRequest) -> Vec<OperationResult> {
     let texts = request.operations().filter_map(|operation| match operation {
         OperationRef::Command { text, .. } => Some(text),
         _ => None,

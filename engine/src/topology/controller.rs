@@ -66,7 +66,7 @@ pub struct PlanBounds {
 
 /// A wish that a group be led by another of its voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Transfer {
+pub struct PlannedTransfer {
     /// The group.
     pub group: GroupId,
     /// Who leads it, and is asked.
@@ -77,17 +77,17 @@ pub struct Transfer {
 
 /// What to do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
+pub struct ControllerPlan {
     /// The topology to propose in place of the present one, if anything changes.
     pub next: Option<Topology>,
     /// Transfers to ask for.
-    pub transfers: Vec<Transfer>,
+    pub transfers: Vec<PlannedTransfer>,
 }
 
 /// Plans the next step. The order of reports and of nodes alive does not matter.
 #[must_use]
-pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> Plan {
-    let view = View::new(topology, reports, alive);
+pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> ControllerPlan {
+    let view = ControllerView::new(topology, reports, alive);
     let mut next = topology.clone();
     view.activate(&mut next);
     view.let_go(&mut next);
@@ -97,18 +97,18 @@ pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bo
         next.epoch += 1;
         debug_assert_eq!(next.validate(), Ok(()), "a plan leads to a valid topology");
     }
-    Plan { next: changed.then_some(next), transfers: view.transfers(bounds.transfers_max) }
+    ControllerPlan { next: changed.then_some(next), transfers: view.transfers(bounds.transfers_max) }
 }
 
 /// What is known, group by group.
-struct View<'a> {
+struct ControllerView<'a> {
     topology: &'a Topology,
     /// One place for each group; none: nothing is known that is not out of date.
     reports: Vec<Option<&'a GroupReport>>,
     alive: &'a [LiveNode],
 }
 
-impl<'a> View<'a> {
+impl<'a> ControllerView<'a> {
     fn new(topology: &'a Topology, reports: &'a [GroupReport], alive: &'a [LiveNode]) -> Self {
         let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
         for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
@@ -227,7 +227,7 @@ impl<'a> View<'a> {
     }
 
     /// Leaders move first from nodes that leave or have a lower priority, then from those that lead more than others.
-    fn transfers(&self, transfers_max: usize) -> Vec<Transfer> {
+    fn transfers(&self, transfers_max: usize) -> Vec<PlannedTransfer> {
         let known: Vec<&GroupReport> = self.reports.iter().copied().flatten().collect();
         let staying = self.topology.placeable().map(|node| node.id).filter(|node| self.is_alive(*node));
         let mut leaders = Leaders::new(staying);
@@ -243,7 +243,7 @@ impl<'a> View<'a> {
         for report in unfit {
             if let Some(to) = leaders.least(self.candidates(report)).filter(|_| transfers.len() < transfers_max) {
                 leaders.count(to);
-                transfers.push(Transfer { group: report.group, from: report.leader, to });
+                transfers.push(PlannedTransfer { group: report.group, from: report.leader, to });
             }
         }
         // Group 0 stays where it is: its leader is who plans.
@@ -254,7 +254,7 @@ impl<'a> View<'a> {
         let moves = leaders.even_out(transfers_max - transfers.len());
         transfers.extend(moves.into_iter().filter_map(|Move { group, to }| {
             let group = GroupId(group);
-            self.report(group).map(|report| Transfer { group, from: report.leader, to })
+            self.report(group).map(|report| PlannedTransfer { group, from: report.leader, to })
         }));
         transfers
     }

@@ -27,7 +27,7 @@ pub(super) struct Leaders {
 }
 
 /// From whom, to whom, by which group.
-type Links = BTreeMap<NodeId, BTreeMap<NodeId, usize>>;
+type TransferGraph = BTreeMap<NodeId, BTreeMap<NodeId, usize>>;
 
 /// Nodes with the link by which each was reached; none for where the search began.
 type Reached = BTreeMap<NodeId, Option<(NodeId, usize)>>;
@@ -118,8 +118,8 @@ impl Leaders {
     }
 
     /// For each pair of nodes the first group that could move from one to the other.
-    fn links(&self) -> Links {
-        let mut links = Links::new();
+    fn links(&self) -> TransferGraph {
+        let mut links = TransferGraph::new();
         for (place, led) in self.groups.iter().enumerate() {
             for candidate in &led.candidates {
                 links.entry(led.leader).or_default().entry(*candidate).or_insert(place);
@@ -130,7 +130,7 @@ impl Leaders {
 
     /// The nearest node, and of those the one that leads fewest, that leads certainly two fewer than `first`; and by which
     /// link each node was reached, breadth first.
-    fn best_end(&self, first: NodeId, links: &Links) -> Option<(NodeId, Reached)> {
+    fn best_end(&self, first: NodeId, links: &TransferGraph) -> Option<(NodeId, Reached)> {
         let mut came_by = Reached::from([(first, None)]);
         let mut level = vec![first];
         while !level.is_empty() {

@@ -26,7 +26,7 @@ mod ring;
 mod valid;
 
 pub use changes::ChangeError;
-pub use controller::{GroupReport, LiveNode, Plan, PlanBounds, Transfer, plan};
+pub use controller::{ControllerPlan, GroupReport, LiveNode, PlanBounds, PlannedTransfer, plan};
 use ring::Ring;
 pub use valid::{
     ADDRESS_BYTES_MAX, BYTES_MAX, GROUPS_MAX, NODE_ID_MAX, NODES_MAX, REMOVED_MAX, SHARDS_MAX, TopologyError,

@@ -274,8 +274,8 @@ impl Cluster {
                     let made = node.shard.create_replica(group);
                     assert!(made.as_ref().is_ok_and(|()| true) || made.is_err_and(|error| error.is_retryable()));
                 } else if here && !belongs {
-                    let heard = views.iter().filter(|(from, _)| !self.cut.contains(&(*from, own.0)));
-                    for proof in heard.filter_map(|(_, view)| view.excludes(own)) {
+                    let received = views.iter().filter(|(from, _)| !self.cut.contains(&(*from, own.0)));
+                    for proof in received.filter_map(|(_, view)| view.excludes(own)) {
                         let _ = node.shard.drop_replica(group, proof); // it may be too early
                     }
                 }

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use board::{Board, expressions_of_rules, metrics_in};
 use prometheus::Prometheus;
-use ringraft_engine::metrics::{Kind, METRICS};
+use ringraft_engine::metrics::{METRICS, MetricKind};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster, Shape};
 use ringraft_tools::ports::{self, Http};
 use tempfile::TempDir;
@@ -48,7 +48,7 @@ fn boards() -> Vec<Board> {
 fn is_known(name: &str) -> bool {
     name == "up"
         || METRICS.iter().any(|metric| match metric.kind() {
-            Kind::Histogram => {
+            MetricKind::Histogram => {
                 ["_bucket", "_sum", "_count"].iter().any(|part| name.strip_suffix(part) == Some(metric.name))
             }
             _ => metric.name == name,
@@ -165,7 +165,7 @@ fn every_panel_shows_something_of_a_live_cluster() {
         }
     }
     let names = METRICS.iter().map(|metric| match metric.kind() {
-        Kind::Histogram => format!("{}_count", metric.name),
+        MetricKind::Histogram => format!("{}_count", metric.name),
         _ => metric.name.to_owned(),
     });
     queries.extend(names.map(|name| (String::from("the list of metrics"), name)));

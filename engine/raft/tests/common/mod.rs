@@ -12,8 +12,8 @@
 
 #![allow(dead_code, unreachable_pub, missing_docs)]
 
-pub mod doze;
 pub mod oracle;
+pub mod quiesce;
 pub mod solo;
 
 use oracle::Oracle;
@@ -404,7 +404,7 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(&to) else { return };
         let Some(core) = node.core.as_mut() else { return };
         let Message::AppendEntries { term, prev, leader_commit, .. } = message else {
-            doze::step(core, from, message);
+            quiesce::step(core, from, message);
             return self.run(to);
         };
         let metas: Vec<_> = entries.iter().map(|e| EntryMeta { term: e.id.term, length: e.length }).collect();
@@ -527,7 +527,7 @@ impl Cluster {
 
     pub fn tick(&mut self, id: NodeId) {
         if self.is_up(id) {
-            doze::tick(self.core(id.0));
+            quiesce::tick(self.core(id.0));
             self.run(id);
         }
     }

@@ -1,7 +1,7 @@
 //! Bounded queues: nothing that waits exceeds what the settings allow.
 
 use ringraft_engine::ports::views::GroupView;
-use ringraft_engine::shard::inspect::Held;
+use ringraft_engine::shard::inspect::ResourceUsage;
 
 use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
@@ -39,7 +39,7 @@ impl ShardBounds {
         Err(Violation::new("bounded queues", seen))
     }
 
-    pub(crate) fn shard(&self, node: usize, shard: usize, held: &Held) -> Checked {
+    pub(crate) fn shard(&self, node: usize, shard: usize, held: &ResourceUsage) -> Checked {
         let within = held.peer_bytes <= self.peer_bytes_max
             && held.reply_bytes <= self.reply_bytes_max
             && held.connections <= self.connections_max;

@@ -2,7 +2,7 @@
 //!
 //! The counterpart of `engine/src/host/peer.rs`.
 
-use ringraft_engine::node::{Answered, SenderId, Step};
+use ringraft_engine::node::{AfterGreeting, SenderId, SenderStep};
 use ringraft_net::buffer::ReceiveBuffer;
 
 use super::World;
@@ -25,13 +25,13 @@ impl World {
         loop {
             let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return };
             match host.server.next_step(sender) {
-                Step::Resolve(name) => {
+                SenderStep::Resolve(name) => {
                     let address =
                         name.parse().map(|address| vec![address]).map_err(|_| format!("{name} is no address"));
                     let is_late = self.streams.host.chance(UNRESOLVED_PER_MILLION);
                     host.server.found(sender, (!is_late).then_some(address), board);
                 }
-                Step::Connect(address) => {
+                SenderStep::Connect(address) => {
                     let Some((peer, its_shard)) = plan::shard_at(address) else { return };
                     let dialer = Party::Shard { node, incarnation, shard };
                     let acceptor = Party::Shard { node: peer, incarnation: 0, shard: its_shard };
@@ -41,11 +41,11 @@ impl World {
                     self.events.after(CONNECT_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
                     return;
                 }
-                Step::Pause(time) => {
+                SenderStep::Pause(time) => {
                     let pause_us = time.as_micros() as u64;
                     return self.events.after(pause_us, Event::Link { node, incarnation, shard, sender });
                 }
-                Step::End => return,
+                SenderStep::End => return,
             }
         }
     }
@@ -80,14 +80,14 @@ impl World {
             Delivery::Bytes(bytes) if !dialed.stands => {
                 dialed.received.extend(&bytes);
                 match host.server.answered(sender, dialed.received.filled(), board) {
-                    Answered::Read => {}
-                    Answered::Up => {
+                    AfterGreeting::Read => {}
+                    AfterGreeting::Up => {
                         dialed.stands = true;
                         self.statistics.links += 1;
                         self.wake_keeper(node);
                         self.raise(node, shard);
                     }
-                    Answered::Over => return self.end_dialed(node, shard, link, "refused"),
+                    AfterGreeting::Over => return self.end_dialed(node, shard, link, "refused"),
                 }
             }
             // Peers never send on this connection after the handshake: any byte, and the end, end it.

@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use ringraft_engine::node::{Command, Greeting, Parcel, Taken, To};
+use ringraft_engine::node::{AfterReceive, Greeting, HostCommand, Parcel, To};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame;
 use ringraft_net::limits::Limits;
@@ -88,16 +88,16 @@ impl World {
             let host = self.nodes[node].host(incarnation, shard);
             let Some(command) = host.and_then(|host| host.server.next_command()) else { return Ok(()) };
             match command {
-                Command::Close(link) => {
+                HostCommand::Close(link) => {
                     self.end_dialed(node, shard, link, "closed")?;
                     self.end_accepted(node, shard, link)?;
                 }
-                Command::LookAgain(link) => self.relieve(node, shard, link)?,
-                Command::Link(sender) => {
+                HostCommand::LookAgain(link) => self.relieve(node, shard, link)?,
+                HostCommand::Link(sender) => {
                     let delay_us = self.streams.host.below(LINK_US);
                     self.events.after(delay_us, Event::Link { node, incarnation, shard, sender });
                 }
-                Command::Tell(notice) => self.note(format_args!("n{} shard {shard}: {notice:?}", node + 1)),
+                HostCommand::Tell(notice) => self.note(format_args!("n{} shard {shard}: {notice:?}", node + 1)),
             }
         }
     }
@@ -178,13 +178,13 @@ impl World {
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
         let count = std::mem::take(&mut accepted.unread);
         match host.server.received(&mut accepted.guest, &mut accepted.received, count, now) {
-            Taken::Read => {}
-            Taken::Rest => accepted.reading = Reading::Resting,
-            Taken::Full => {
+            AfterReceive::Read => {}
+            AfterReceive::Rest => accepted.reading = Reading::Resting,
+            AfterReceive::Full => {
                 accepted.reading = Reading::Full;
                 self.statistics.full_connections += 1;
             }
-            Taken::Over => {
+            AfterReceive::Over => {
                 self.statistics.links_refused += u64::from(accepted.guest.client().is_none());
                 self.close_soon(node, shard, link);
             }

@@ -11,7 +11,7 @@ struct Command {
     node: NodeArgs,
 }
 
-fn resolve(flags: &str, environment: &[(&str, &str)]) -> Result<Resolved, ConfigError> {
+fn resolve(flags: &str, environment: &[(&str, &str)]) -> Result<Resolved, NodeConfigError> {
     let arguments = Command::try_parse_from(std::iter::once("node").chain(flags.split_whitespace()));
     let find = |name: &str| environment.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
     arguments.unwrap_or_else(|error| panic!("{flags}: {error}")).node.resolve_in(&find)

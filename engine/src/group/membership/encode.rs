@@ -9,7 +9,7 @@
 
 use ringraft_raft::{Membership, NodeId};
 
-use crate::snapshot::{Members, MembersError, MembersProblem};
+use crate::snapshot::{MembersError, MembersProblem, SnapshotMembers};
 
 /// Version of the encoding.
 const VERSION: u32 = 1;
@@ -43,20 +43,20 @@ pub(crate) fn encode(membership: &Membership) -> Result<Vec<u8>, MembersError> {
 pub(crate) fn decode(payload: &[u8]) -> Result<Membership, ConfigurationError> {
     match payload.split_first_chunk() {
         Some((version, members)) if u32::from_le_bytes(*version) == VERSION => {
-            Ok(membership_of(&Members::read(members)?))
+            Ok(membership_of(&SnapshotMembers::read(members)?))
         }
         _ => Err(ConfigurationError::Version),
     }
 }
 
 /// The members of a group as they are written.
-pub(crate) fn members_of(membership: &Membership) -> Result<Members, MembersError> {
+pub(crate) fn members_of(membership: &Membership) -> Result<SnapshotMembers, MembersError> {
     let list = |nodes: &[NodeId]| nodes.to_vec();
-    Members::new(list(membership.voters()), list(membership.outgoing()), list(membership.learners()))
+    SnapshotMembers::new(list(membership.voters()), list(membership.outgoing()), list(membership.learners()))
 }
 
 /// And back.
-pub(crate) fn membership_of(members: &Members) -> Membership {
+pub(crate) fn membership_of(members: &SnapshotMembers) -> Membership {
     let list = |nodes: &[NodeId]| nodes.to_vec();
     Membership::with(list(members.voters()), list(members.outgoing()), list(members.learners()))
 }

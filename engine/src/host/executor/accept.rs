@@ -17,9 +17,9 @@ use ringraft_net::socket::SocketOptions;
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
-use super::{Host, Link};
+use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
-use crate::node::{Greeting, Guest, Proof, READ_BYTES_MIN, Taken};
+use crate::node::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
 
 /// Between two looks whether an introduction is durable.
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);
@@ -33,7 +33,7 @@ const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
 /// Accepts connections for as long as the node lives; those it has no room for wait in the kernel.
-pub(in crate::host) async fn accept_forever(host: Rc<Host>, listener: TcpListener) {
+pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
         if !host.server.borrow_mut().has_place() {
             sleep(FULL_PAUSE).await;
@@ -48,14 +48,14 @@ pub(in crate::host) async fn accept_forever(host: Rc<Host>, listener: TcpListene
             }
         };
         let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // it is gone already
-        let link = Link::new(stream);
+        let link = ConnectionHandle::new(stream);
         let guest = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
         glommio::spawn_local(welcome(Rc::clone(&host), link, guest)).detach();
     }
 }
 
 /// Serves a connection from its first frame to its end.
-async fn welcome(host: Rc<Host>, link: Link, mut guest: Guest<Link>) {
+async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut guest: Guest<ConnectionHandle>) {
     let mut received = ReceiveBuffer::new();
     match in_time(greet(&host, &link, &mut guest, &mut received)).await {
         Ok(true) => {
@@ -85,9 +85,9 @@ pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>
 
 /// Reads the first frames and answers them. Whether the connection stays.
 async fn greet(
-    host: &Host,
-    link: &Link,
-    guest: &mut Guest<Link>,
+    host: &ShardHost,
+    link: &ConnectionHandle,
+    guest: &mut Guest<ConnectionHandle>,
     received: &mut ReceiveBuffer,
 ) -> Result<bool, String> {
     let (mut answer, mut is_begun) = (Vec::new(), false);
@@ -125,7 +125,12 @@ async fn late_words() -> Result<(), String> {
 }
 
 /// What the first bytes tell of who somebody is; goes on in TLS if they begin with that.
-async fn prove(host: &Host, link: &Link, guest: &Guest<Link>, received: &mut ReceiveBuffer) -> Result<Proof, String> {
+async fn prove(
+    host: &ShardHost,
+    link: &ConnectionHandle,
+    guest: &Guest<ConnectionHandle>,
+    received: &mut ReceiveBuffer,
+) -> Result<Proof, String> {
     let tls = &host.node.tls;
     if received.filled().first() != Some(&FIRST_BYTE) {
         return Ok(if tls.mode() == Mode::Require { Proof::Missing } else { Proof::NotAsked });
@@ -165,7 +170,7 @@ async fn prove(host: &Host, link: &Link, guest: &Guest<Link>, received: &mut Rec
 }
 
 /// Reads more of a handshake.
-pub(super) async fn read_first(link: &Link, received: &mut ReceiveBuffer) -> Result<(), String> {
+pub(super) async fn read_first(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> Result<(), String> {
     match link.stream().read_some(received, HANDSHAKE_READ_BYTES).await {
         Ok(0) => Err(String::from("the other side closed the connection during the handshake")),
         Ok(_) => Ok(()),
@@ -173,9 +178,14 @@ pub(super) async fn read_first(link: &Link, received: &mut ReceiveBuffer) -> Res
     }
 }
 
-impl Host {
+impl ShardHost {
     /// Takes what comes on a connection after its handshake, until it ends; `received` holds what came behind that.
-    async fn serve(self: &Rc<Self>, link: &Link, guest: &mut Guest<Link>, mut received: ReceiveBuffer) {
+    async fn serve(
+        self: &Rc<Self>,
+        link: &ConnectionHandle,
+        guest: &mut Guest<ConnectionHandle>,
+        mut received: ReceiveBuffer,
+    ) {
         if let Some(client) = guest.client() {
             glommio::spawn_local(Rc::clone(self).write_forever(link.clone(), client)).detach();
         }
@@ -185,14 +195,14 @@ impl Host {
             let taken = self.server.borrow_mut().received(guest, &mut received, count, now);
             self.work.raise();
             let read = match taken {
-                Taken::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
-                Taken::Rest => read_rested(link, &mut received).await,
-                Taken::Full if !link.has_ended() => {
+                AfterReceive::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
+                AfterReceive::Rest => read_rested(link, &mut received).await,
+                AfterReceive::Full if !link.has_ended() => {
                     // It gets no more to do until it takes what it asked for. The kernel ends it when it takes nothing.
                     link.relieved().await;
                     continue;
                 }
-                Taken::Full | Taken::Over => break,
+                AfterReceive::Full | AfterReceive::Over => break,
             };
             match read {
                 Ok(0) | Err(_) => break,
@@ -209,7 +219,7 @@ impl Host {
 }
 
 /// Reads what nobody wants, for ever.
-async fn discard(link: &Link) {
+async fn discard(link: &ConnectionHandle) {
     let mut received = ReceiveBuffer::new();
     while let Ok(1..) = link.stream().read_some(&mut received, READ_BYTES_MIN).await {
         received.clear();
@@ -218,7 +228,7 @@ async fn discard(link: &Link) {
 }
 
 /// Reads what a client sent, not before clients are looked at.
-async fn read_rested(link: &Link, received: &mut ReceiveBuffer) -> io::Result<usize> {
+async fn read_rested(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> io::Result<usize> {
     link.looked_at().await;
     match link.stream().read_now(received, READ_BYTES_MIN)? {
         Some(count) => Ok(count),

@@ -13,9 +13,9 @@ use ringraft_net::glommio as sockets;
 use ringraft_net::socket::SocketOptions;
 
 use super::accept::{in_time, read_first};
-use super::{Host, Link};
+use super::{ConnectionHandle, ShardHost};
 use crate::host::lookup::Lookup;
-use crate::node::{Answered, SenderId, Step, To};
+use crate::node::{AfterGreeting, SenderId, SenderStep, To};
 
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
 const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
@@ -23,34 +23,34 @@ const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
 const NOTHING_BYTES: usize = 64;
 
 /// Keeps the link to a peer up for as long as the sender has another step.
-pub(super) async fn link_forever(host: Rc<Host>, sender: SenderId) {
+pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
     let mut asked: Option<Lookup> = None;
     loop {
         let step = host.server.borrow_mut().next_step(sender);
         match step {
-            Step::Resolve(name) => {
+            SenderStep::Resolve(name) => {
                 let name = host.node.moved.get(&name).unwrap_or(&name);
                 let lookup = asked.take().unwrap_or_else(|| Lookup::begin(name));
                 let found = lookup.answer(LOOKUP_PATIENCE).await;
                 asked = found.is_none().then_some(lookup);
                 host.server.borrow_mut().found(sender, found, &mut host.node.board());
             }
-            Step::Connect(address) => {
+            SenderStep::Connect(address) => {
                 if let Some(link) = connect(&host, sender, address).await {
                     host.serve_link(sender, link).await;
                 }
             }
-            Step::Pause(time) => sleep(time).await,
-            Step::End => return,
+            SenderStep::Pause(time) => sleep(time).await,
+            SenderStep::End => return,
         }
     }
 }
 
 /// Connects and lets the peer answer; `None`: the server knows that it came to nothing.
-async fn connect(host: &Host, sender: SenderId, address: SocketAddr) -> Option<Link> {
+async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Option<ConnectionHandle> {
     let failed = |reason: String| host.server.borrow_mut().failed(sender, reason, &mut host.node.board());
     let link = match sockets::connect(address, CONNECT_PATIENCE, &SocketOptions::default()).await {
-        Ok(stream) => Link::new(stream),
+        Ok(stream) => ConnectionHandle::new(stream),
         Err(error) => {
             failed(format!("cannot connect to {address}: {error}"));
             return None;
@@ -68,7 +68,7 @@ async fn connect(host: &Host, sender: SenderId, address: SocketAddr) -> Option<L
 }
 
 /// The dialing side's handshake. Whether the link stands.
-async fn greet(host: &Host, sender: SenderId, link: &Link) -> Result<bool, String> {
+async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> Result<bool, String> {
     let (mut hello, mut received) = (Vec::new(), ReceiveBuffer::new());
     if let Some(session) = host.node.tls.dialing(Some(sender.node.0)).map_err(|error| error.to_string())? {
         link.stream().secure(session, &mut received).await.map_err(|error| format!("TLS: {error}"))?;
@@ -81,19 +81,19 @@ async fn greet(host: &Host, sender: SenderId, link: &Link) -> Result<bool, Strin
         read_first(link, &mut received).await?;
         let answered = host.server.borrow_mut().answered(sender, received.filled(), &mut host.node.board());
         match answered {
-            Answered::Read => {}
-            Answered::Up => {
+            AfterGreeting::Read => {}
+            AfterGreeting::Up => {
                 host.node.wake_keeper(); // a founder may take part when others have let it in
                 return Ok(true);
             }
-            Answered::Over => return Ok(false),
+            AfterGreeting::Over => return Ok(false),
         }
     }
 }
 
-impl Host {
+impl ShardHost {
     /// Serves a link that stands until it breaks.
-    async fn serve_link(self: &Rc<Self>, sender: SenderId, link: Link) {
+    async fn serve_link(self: &Rc<Self>, sender: SenderId, link: ConnectionHandle) {
         self.work.raise();
         glommio::spawn_local(watch(link.clone())).detach();
         Rc::clone(self).write_forever(link, To::Peer(sender)).await;
@@ -103,7 +103,7 @@ impl Host {
 }
 
 /// Waits for the other side to close.
-async fn watch(link: Link) {
+async fn watch(link: ConnectionHandle) {
     let mut nothing = ReceiveBuffer::new();
     let _ = link.stream().read_some(&mut nothing, NOTHING_BYTES).await; // whatever comes, it is over
     link.hang_up();

@@ -20,10 +20,10 @@ use ringraft_net::wire::{OutcomeRef, ReplyRef};
 use ringraft_raft::GroupId;
 
 use self::gathered::Gathered;
-pub(crate) use self::gathered::{Cursor, Then, Whole};
+pub(crate) use self::gathered::{ScanCursor, Then, Whole};
 pub(crate) use self::kept::Transaction;
 pub(crate) use self::running::Running;
-use super::{Client, Clients, ConnectionId, Requester};
+use super::{ClientState, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
 const PLACES_MAX: usize = 4_096;
@@ -77,7 +77,7 @@ pub(crate) struct RedisClient {
     pub(crate) needed_bytes: usize,
     /// Number of the first place.
     first: u32,
-    places: VecDeque<Place>,
+    places: VecDeque<PendingReply>,
     parked_bytes: usize,
     under_way: Vec<UnderWay>,
     under_way_bytes: usize,
@@ -96,7 +96,7 @@ pub(crate) struct Blocked {
 }
 
 #[derive(Debug)]
-enum Place {
+enum PendingReply {
     /// A request of this group is to be answered.
     Waits { group: u32, class: Class, path: Path, bytes: usize, slot: u16, answer: Answer, then: Then },
     /// The reply, which waits for its turn.
@@ -154,7 +154,7 @@ impl RedisClient {
         (answer, then): (Answer, Then),
     ) -> u32 {
         let number = self.first.wrapping_add(self.places.len() as u32);
-        self.places.push_back(Place::Waits { group, class, path, bytes, slot, answer, then });
+        self.places.push_back(PendingReply::Waits { group, class, path, bytes, slot, answer, then });
         self.under_way_bytes += bytes;
         self.count(group, class, path, 1);
         number
@@ -179,7 +179,7 @@ impl RedisClient {
     /// A request has its outcome: appends the reply if it is its turn, and those behind it that waited for this one.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
         let place = number.wrapping_sub(self.first) as usize;
-        let Some(Place::Waits { group, class, path, bytes, slot, answer, then }) = self.places.get(place) else {
+        let Some(PendingReply::Waits { group, class, path, bytes, slot, answer, then }) = self.places.get(place) else {
             return;
         };
         let (group, class, path, then) = (*group, *class, *path, *then);
@@ -193,7 +193,7 @@ impl RedisClient {
             let mut reply = Vec::new();
             answer.append(outcome, *slot, version, &mut reply);
             self.parked_bytes += reply.len();
-            self.places[place] = Place::Answered(reply, then);
+            self.places[place] = PendingReply::Answered(reply, then);
         }
         if place == 0 {
             self.send_parked(out);
@@ -202,8 +202,8 @@ impl RedisClient {
     }
 
     fn send_parked(&mut self, out: &mut Vec<u8>) {
-        while let Some(Place::Answered(reply, then)) =
-            self.places.pop_front_if(|place| matches!(place, Place::Answered(..)))
+        while let Some(PendingReply::Answered(reply, then)) =
+            self.places.pop_front_if(|place| matches!(place, PendingReply::Answered(..)))
         {
             self.first = self.first.wrapping_add(1);
             self.parked_bytes -= reply.len();
@@ -292,7 +292,8 @@ impl Clients {
     /// Connections whose next command waits for a tick.
     #[must_use]
     pub fn waiting_for_tick(&self) -> Vec<ConnectionId> {
-        let waits = |client: &Client| client.open && client.redis.as_ref().is_some_and(|redis| redis.waits_for_tick);
+        let waits =
+            |client: &ClientState| client.open && client.redis.as_ref().is_some_and(|redis| redis.waits_for_tick);
         let found = (0..).zip(&self.slots).filter(|(_, client)| waits(client));
         found.map(|(slot, client)| ConnectionId { slot, generation: client.generation }).collect()
     }
@@ -316,7 +317,7 @@ impl Clients {
                 out.extend_from_slice(&reply);
             } else {
                 redis.parked_bytes += reply.len();
-                redis.places.push_back(Place::Answered(reply, Then::Reply));
+                redis.places.push_back(PendingReply::Answered(reply, Then::Reply));
             }
         });
     }

@@ -6,7 +6,7 @@
 use ringraft_access::{Access, Caller};
 use ringraft_net::wire::{OperationRef, Outcome};
 
-use super::{Client, Clients, ConnectionId};
+use super::{ClientState, Clients, ConnectionId};
 
 /// A single user may have such a part of all watches.
 const WATCHES_PART: usize = 4;
@@ -92,7 +92,7 @@ impl Clients {
     pub fn too_many_of(&self, caller: &Caller) -> Option<usize> {
         let (user, limits) = caller.limits()?;
         let max = limits.connections? as usize;
-        let is_his = |client: &&Client| client.open && client.caller.name() == Some(user);
+        let is_his = |client: &&ClientState| client.open && client.caller.name() == Some(user);
         let count = self.slots.iter().filter(is_his).count();
         (count >= max).then_some(count)
     }

@@ -37,7 +37,7 @@ const OVERTAKEN: &str = "the users were changed meanwhile: look at them and try 
 
 /// A shard's part in it.
 #[derive(Debug, Default)]
-pub(super) struct Users {
+pub(super) struct ShardAccess {
     /// What this shard goes by.
     access: Arc<Access>,
     /// The text that group 0 holds, as far as applied here, and up to where it was looked at; `None`: not yet.

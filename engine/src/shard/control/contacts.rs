@@ -36,25 +36,25 @@ pub struct Contact {
 
 /// Newer topologies that other nodes told, by who told it, and the tick.
 #[derive(Debug)]
-pub(super) struct Told {
+pub(super) struct PeerTopologies {
     topologies: BTreeMap<NodeId, (u64, Topology)>,
     /// Something changed since it was last asked.
     changed: bool,
 }
 
-impl Default for Told {
+impl Default for PeerTopologies {
     /// Nothing, which is news to who has not asked yet.
     fn default() -> Self {
         Self { topologies: BTreeMap::new(), changed: true }
     }
 }
 
-impl Told {
+impl PeerTopologies {
     /// A node told a topology. What one tells replaces only what itself told before.
-    pub(super) fn hear(&mut self, from: NodeId, tick: u64, topology: Topology) {
+    pub(super) fn record(&mut self, from: NodeId, tick: u64, topology: Topology) {
         let count = self.topologies.len();
         match self.topologies.get_mut(&from) {
-            Some((heard, known)) if *known == topology => *heard = tick,
+            Some((received_tick, known)) if *known == topology => *received_tick = tick,
             None if count >= CONTACTS_MAX => {}
             _ => {
                 self.topologies.insert(from, (tick, topology));
@@ -83,9 +83,9 @@ impl Told {
     /// Whom shard `shard` of node `me` links to.
     pub(super) fn contacts(&self, topology: &Topology, me: NodeId, shard: u16) -> Vec<Contact> {
         let mut contacts: BTreeMap<NodeId, Vec<String>> = BTreeMap::new();
-        let told = self.topologies.values().flat_map(|(_, topology)| topology.nodes());
+        let topologies = self.topologies.values().flat_map(|(_, topology)| topology.nodes());
         let is_other = |id: NodeId| id != me && topology.removed().binary_search(&id.0).is_err();
-        for node in topology.nodes().iter().chain(told).filter(|node| is_other(node.id)) {
+        for node in topology.nodes().iter().chain(topologies).filter(|node| is_other(node.id)) {
             let Some(address) = node.addresses.get(usize::from(shard)) else { continue };
             if contacts.len() >= CONTACTS_MAX && !contacts.contains_key(&node.id) {
                 continue;
@@ -112,8 +112,8 @@ mod tests {
         topology
     }
 
-    fn found(told: &Told, topology: &Topology) -> Vec<(u64, String)> {
-        let contacts = told.contacts(topology, NodeId(1), 0);
+    fn found(topologies: &PeerTopologies, topology: &Topology) -> Vec<(u64, String)> {
+        let contacts = topologies.contacts(topology, NodeId(1), 0);
         contacts.into_iter().map(|contact| (contact.node.0, contact.addresses.join(" "))).collect()
     }
 
@@ -124,46 +124,46 @@ mod tests {
     #[test]
     fn what_is_told_adds_nodes_and_addresses_and_takes_nothing_away() {
         let own = topology(&[(1, "a:1"), (2, "b:1"), (3, "c:1")], 0);
-        let mut told = Told::default();
-        assert_eq!(found(&told, &own), expected(&[(2, "b:1"), (3, "c:1")]));
-        told.hear(NodeId(2), 10, topology(&[(3, "moved:1"), (7, "evil:1")], 1));
-        told.hear(NodeId(3), 10, topology(&[(3, "c:1"), (4, "d:1")], 1));
-        assert!(told.is_news(own.epoch()) && !told.is_news(own.epoch()));
+        let mut topologies = PeerTopologies::default();
+        assert_eq!(found(&topologies, &own), expected(&[(2, "b:1"), (3, "c:1")]));
+        topologies.record(NodeId(2), 10, topology(&[(3, "moved:1"), (7, "evil:1")], 1));
+        topologies.record(NodeId(3), 10, topology(&[(3, "c:1"), (4, "d:1")], 1));
+        assert!(topologies.is_news(own.epoch()) && !topologies.is_news(own.epoch()));
         let all = [(2, "b:1"), (3, "c:1 moved:1"), (4, "d:1"), (7, "evil:1"), (90, "new0:1")];
-        assert_eq!(found(&told, &own), expected(&all));
+        assert_eq!(found(&topologies, &own), expected(&all));
         // Who tells something else replaces what itself told.
-        told.hear(NodeId(2), 12, topology(&[(2, "b:1")], 1));
-        assert_eq!(found(&told, &own), expected(&[(2, "b:1"), (3, "c:1"), (4, "d:1"), (90, "new0:1")]));
+        topologies.record(NodeId(2), 12, topology(&[(2, "b:1")], 1));
+        assert_eq!(found(&topologies, &own), expected(&[(2, "b:1"), (3, "c:1"), (4, "d:1"), (90, "new0:1")]));
     }
 
     #[test]
     fn what_is_told_is_forgotten_when_it_is_old_or_known() {
         let own = topology(&[(1, "a:1"), (2, "b:1")], 0);
         let newer = || topology(&[(1, "a:1"), (2, "b:1")], 2);
-        let mut told = Told::default();
-        told.hear(NodeId(2), 10, newer());
-        told.forget(10);
-        assert!(told.is_news(own.epoch()) && found(&told, &own).len() == 3);
-        told.forget(11);
-        assert!(told.is_news(own.epoch()) && found(&told, &own).len() == 1);
-        told.hear(NodeId(2), 12, newer());
-        assert!(told.is_news(newer().epoch()), "group 0 has brought it");
-        assert!(told.topologies.is_empty());
+        let mut topologies = PeerTopologies::default();
+        topologies.record(NodeId(2), 10, newer());
+        topologies.forget(10);
+        assert!(topologies.is_news(own.epoch()) && found(&topologies, &own).len() == 3);
+        topologies.forget(11);
+        assert!(topologies.is_news(own.epoch()) && found(&topologies, &own).len() == 1);
+        topologies.record(NodeId(2), 12, newer());
+        assert!(topologies.is_news(newer().epoch()), "group 0 has brought it");
+        assert!(topologies.topologies.is_empty());
     }
 
     #[test]
     fn whatever_is_told_contacts_are_bounded() {
         let own = topology(&[(1, "a:1"), (2, "b:1")], 0);
-        let mut told = Told::default();
-        for teller in 0..1_000 {
+        let mut topologies = PeerTopologies::default();
+        for sender in 0..1_000 {
             let nodes: Vec<(u64, String)> =
-                (0..60).map(|node| (100 * teller + node, format!("x{teller}:{}", node + 1))).collect();
+                (0..60).map(|node| (100 * sender + node, format!("x{sender}:{}", node + 1))).collect();
             let nodes: Vec<(u64, &str)> =
                 nodes.iter().map(|(node, address)| (*node + 1_000, address.as_str())).collect();
-            told.hear(NodeId(teller + 2), 10, topology(&nodes, 1));
-            told.hear(NodeId(teller + 2_000), 10, topology(&[(2, &format!("y{teller}:1"))], 1));
+            topologies.record(NodeId(sender + 2), 10, topology(&nodes, 1));
+            topologies.record(NodeId(sender + 2_000), 10, topology(&[(2, &format!("y{sender}:1"))], 1));
         }
-        let contacts = told.contacts(&own, NodeId(1), 0);
+        let contacts = topologies.contacts(&own, NodeId(1), 0);
         assert_eq!((contacts.len(), contacts[0].addresses.len()), (CONTACTS_MAX, ADDRESSES_MAX));
         assert_eq!((contacts[0].node, contacts[0].addresses[0].as_str()), (NodeId(2), "b:1"));
     }

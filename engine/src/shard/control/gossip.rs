@@ -16,7 +16,7 @@ use ringraft_wal::Disk;
 
 use super::super::Shard;
 use super::super::board::{KnownGroups, LedGroup, NodeBoard, Services};
-use super::contacts::{Contact, Told};
+use super::contacts::{Contact, PeerTopologies};
 use crate::ports::views::MembershipView;
 use crate::snapshot::MEMBERS_MAX;
 use crate::topology::LiveNode;
@@ -28,21 +28,21 @@ const ALIVE_REPORTS: u64 = 3;
 const KEPT_REPORTS: u64 = 5;
 
 /// Wishes of others that may wait for the next tick.
-const WISHES_MAX: usize = 64;
+const TRANSFER_REQUESTS_MAX: usize = 64;
 
 /// What shard 0 heard of other nodes.
 #[derive(Debug, Default)]
 pub(super) struct Gossip {
-    heard: BTreeMap<NodeId, Heard>,
+    reports: BTreeMap<NodeId, PeerReport>,
     groups: BTreeMap<u32, (u64, LedGroup)>,
-    wishes: Vec<(GroupId, NodeId)>,
+    transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes told.
-    told: Told,
+    topologies: PeerTopologies,
 }
 
 /// What another node said of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Heard {
+struct PeerReport {
     tick: u64,
     epoch: u64,
     release: String,
@@ -84,9 +84,9 @@ pub struct ElsewhereStatus {
 }
 
 impl Gossip {
-    fn hear(&mut self, tick: u64, report: Report) -> Result<(), String> {
+    fn record(&mut self, tick: u64, report: Report) -> Result<(), String> {
         let leader = NodeId(report.node);
-        let heard = Heard {
+        let peer = PeerReport {
             tick,
             epoch: report.epoch,
             release: report.release,
@@ -94,7 +94,7 @@ impl Gossip {
             leader_priority: report.leader_priority,
             services: Services { http: report.http_address, grpc: report.grpc_address },
         };
-        self.heard.insert(leader, heard);
+        self.reports.insert(leader, peer);
         for group in report.groups {
             let led = led_group(leader, group)?;
             let is_newer = |(_, before): &(u64, LedGroup)| before.view.term <= led.view.term;
@@ -107,15 +107,15 @@ impl Gossip {
 
     /// What a node said it knows counts until its link breaks: it may have come back with less.
     fn relinked(&mut self, node: NodeId) {
-        if let Some(heard) = self.heard.get_mut(&node) {
-            heard.epoch = 0;
+        if let Some(peer) = self.reports.get_mut(&node) {
+            peer.epoch = 0;
         }
     }
 
     fn forget(&mut self, before: u64) {
-        self.heard.retain(|_, heard| heard.tick >= before);
+        self.reports.retain(|_, peer| peer.tick >= before);
         self.groups.retain(|_, (tick, _)| *tick >= before);
-        self.told.forget(before);
+        self.topologies.forget(before);
     }
 }
 
@@ -165,14 +165,14 @@ impl<D: Disk> Shard<D> {
         });
         let led: Vec<LedGroup> = led.collect();
         let requests = self.io.counters.requests_proposed + self.io.counters.reads;
-        let since = requests - std::mem::replace(&mut self.control.requests_told, requests);
+        let since = requests - std::mem::replace(&mut self.control.requests_reported, requests);
         board.publish(self.settings.shard, led, since);
     }
 
     /// Shard 0 tells the others, forgets what is old, and passes on what it heard.
     pub(super) fn tell_and_forget(&mut self, board: &mut NodeBoard) {
-        for (group, to) in std::mem::take(&mut self.control.gossip.wishes) {
-            board.wish(group, to);
+        for (group, to) in std::mem::take(&mut self.control.gossip.transfer_requests) {
+            board.request_transfer(group, to);
         }
         if !self.is_report_due() {
             return;
@@ -183,7 +183,7 @@ impl<D: Disk> Shard<D> {
             self.control.gossip.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
         for led in board.led() {
             let group = led.view.group;
-            if known.get(&group).is_none_or(|heard| heard.view.term <= led.view.term) {
+            if known.get(&group).is_none_or(|peer| peer.view.term <= led.view.term) {
                 known.insert(group, led.clone()); // for the other shards of this node
             }
         }
@@ -200,8 +200,8 @@ impl<D: Disk> Shard<D> {
             pages.push(Vec::new()); // who leads nothing is alive too
         }
         let epoch = self.settings.topology.epoch();
-        let heard = &self.control.gossip.heard;
-        let knows = |node: &NodeId| heard.get(node).is_some_and(|heard| heard.epoch >= epoch);
+        let reports = &self.control.gossip.reports;
+        let knows = |node: &NodeId| reports.get(node).is_some_and(|peer| peer.epoch >= epoch);
         let (knowing, behind): (Vec<NodeId>, Vec<NodeId>) = self.io.peers.nodes().partition(knows);
         for groups in pages {
             let mut report = Report {
@@ -224,19 +224,19 @@ impl<D: Disk> Shard<D> {
     }
 
     /// A link stands, perhaps again.
-    pub(in crate::shard) fn told_nothing_yet(&mut self, node: NodeId) {
+    pub(in crate::shard) fn forget_epoch_of(&mut self, node: NodeId) {
         self.control.gossip.relinked(node);
     }
 
     /// Whether others told something new of the nodes there are.
-    pub(super) fn is_told_news(&mut self) -> bool {
-        self.control.gossip.told.is_news(self.settings.topology.epoch())
+    pub(super) fn has_new_contacts(&mut self) -> bool {
+        self.control.gossip.topologies.is_news(self.settings.topology.epoch())
     }
 
     /// Whom this shard links to, by its topology and by what others told.
     pub(super) fn find_contacts(&self) -> Vec<Contact> {
         let Self { settings, control, .. } = self;
-        control.gossip.told.contacts(&settings.topology, settings.node, settings.shard)
+        control.gossip.topologies.contacts(&settings.topology, settings.node, settings.shard)
     }
 
     /// Another node's report.
@@ -249,19 +249,20 @@ impl<D: Disk> Shard<D> {
             return Err(format!("node {from} reports group {}, which does not exist", group.group));
         }
         if report.epoch > self.settings.topology.epoch() && !report.topology.is_empty() {
-            let told = self.settings.decode(report.topology.as_bytes());
-            let told = told.map_err(|error| format!("node {from} sent a topology that cannot be used: {error}"))?;
-            self.control.gossip.told.hear(from, self.ticks, told);
+            let announced = self.settings.decode(report.topology.as_bytes());
+            let announced =
+                announced.map_err(|error| format!("node {from} sent a topology that cannot be used: {error}"))?;
+            self.control.gossip.topologies.record(from, self.ticks, announced);
         }
-        self.control.gossip.hear(self.ticks, report)
+        self.control.gossip.record(self.ticks, report)
     }
 
     /// Another node's wish that a group led here be led elsewhere.
-    pub(in crate::shard) fn on_transfer_wish(&mut self, head: &[u8]) -> Result<(), String> {
+    pub(in crate::shard) fn on_transfer_request(&mut self, head: &[u8]) -> Result<(), String> {
         let TransferWish { group, to } = wire::view_transfer_wish(head).map_err(|error| error.to_string())?;
-        let wishes = &mut self.control.gossip.wishes;
-        if wishes.len() < WISHES_MAX && group < self.settings.groups {
-            wishes.push((GroupId(group), NodeId(to)));
+        let transfer_requests = &mut self.control.gossip.transfer_requests;
+        if transfer_requests.len() < TRANSFER_REQUESTS_MAX && group < self.settings.groups {
+            transfer_requests.push((GroupId(group), NodeId(to)));
         }
         Ok(())
     }
@@ -269,28 +270,28 @@ impl<D: Disk> Shard<D> {
     /// The nodes that were heard of lately, and this one.
     pub(super) fn alive(&self) -> Vec<LiveNode> {
         let live = |node, leader_priority| LiveNode { node, leader_priority };
-        let heard = self.control.gossip.heard.iter().filter(|(_, heard)| self.is_fresh(heard));
-        let others = heard.map(|(node, heard)| live(*node, heard.leader_priority));
+        let fresh = self.control.gossip.reports.iter().filter(|(_, peer)| self.is_fresh(peer));
+        let others = fresh.map(|(node, peer)| live(*node, peer.leader_priority));
         others.chain([live(self.settings.node, self.settings.leader_priority)]).collect()
     }
 
-    fn is_fresh(&self, heard: &Heard) -> bool {
-        heard.tick + ALIVE_REPORTS * u64::from(self.settings.report_ticks.max(1)) >= self.ticks
+    fn is_fresh(&self, peer: &PeerReport) -> bool {
+        peer.tick + ALIVE_REPORTS * u64::from(self.settings.report_ticks.max(1)) >= self.ticks
     }
 
     /// What is known of the other nodes; of use in shard 0 only.
     pub(in crate::shard) fn node_statuses(&self) -> Vec<NodeStatus> {
-        let status = |(node, heard): (&NodeId, &Heard)| NodeStatus {
+        let status = |(node, peer): (&NodeId, &PeerReport)| NodeStatus {
             node: node.0,
-            alive: self.is_fresh(heard),
-            epoch: heard.epoch,
-            release: heard.release.clone(),
-            requests_per_second: heard.requests_per_second,
-            leader_priority: heard.leader_priority,
-            http_address: heard.services.http.clone(),
-            grpc_address: heard.services.grpc.clone(),
+            alive: self.is_fresh(peer),
+            epoch: peer.epoch,
+            release: peer.release.clone(),
+            requests_per_second: peer.requests_per_second,
+            leader_priority: peer.leader_priority,
+            http_address: peer.services.http.clone(),
+            grpc_address: peer.services.grpc.clone(),
         };
-        self.control.gossip.heard.iter().map(status).collect()
+        self.control.gossip.reports.iter().map(status).collect()
     }
 
     /// The groups of this shard that have no replica here and of which another node told that it leads them.
@@ -319,16 +320,16 @@ mod tests {
     #[test]
     fn the_later_term_counts_and_what_is_old_is_forgotten() {
         let mut gossip = Gossip::default();
-        gossip.hear(10, report(1, 5, &[1, 2])).unwrap();
-        gossip.hear(11, report(2, 4, &[2])).unwrap();
+        gossip.record(10, report(1, 5, &[1, 2])).unwrap();
+        gossip.record(11, report(2, 4, &[2])).unwrap();
         assert_eq!(gossip.groups[&3].1.leader, NodeId(1), "an earlier leader does not know that it is one no more");
-        gossip.hear(12, report(2, 6, &[2])).unwrap();
-        gossip.hear(13, report(2, 6, &[2, 3])).unwrap();
+        gossip.record(12, report(2, 6, &[2])).unwrap();
+        gossip.record(13, report(2, 6, &[2, 3])).unwrap();
         assert_eq!(gossip.groups[&3].1.view.members.voters(), [NodeId(2), NodeId(3)]);
         gossip.forget(13);
-        assert_eq!((gossip.heard.len(), gossip.groups.len()), (1, 1));
+        assert_eq!((gossip.reports.len(), gossip.groups.len()), (1, 1));
         gossip.forget(14);
-        assert_eq!((gossip.heard.len(), gossip.groups.len()), (0, 0));
+        assert_eq!((gossip.reports.len(), gossip.groups.len()), (0, 0));
     }
 
     #[test]
@@ -336,10 +337,10 @@ mod tests {
         let mut gossip = Gossip::default();
         for http in ["a:80", "b:80"] {
             let (http_address, grpc_address) = (http.to_owned(), String::new());
-            gossip.hear(10, Report { node: 1, http_address, grpc_address, ..Report::default() }).unwrap();
+            gossip.record(10, Report { node: 1, http_address, grpc_address, ..Report::default() }).unwrap();
         }
         let expected = Services { http: String::from("b:80"), grpc: String::new() };
-        assert_eq!(gossip.heard[&NodeId(1)].services, expected);
+        assert_eq!(gossip.reports[&NodeId(1)].services, expected);
     }
 
     #[test]

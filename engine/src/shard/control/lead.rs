@@ -38,13 +38,13 @@ const CHANGES_MAX: usize = 16;
 
 /// What an operator wants changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::shard) enum Change {
+pub(in crate::shard) enum TopologyChange {
     Add { node: NodeId, addresses: Vec<String>, instance: u64 },
     Remove { node: NodeId },
     Replace { old: NodeId, node: NodeId, addresses: Vec<String>, instance: u64 },
 }
 
-impl Change {
+impl TopologyChange {
     /// The topology with it; `None`: it is in force.
     fn apply(&self, topology: &Topology) -> Result<Option<Topology>, ChangeError> {
         match self {
@@ -58,7 +58,7 @@ impl Change {
 #[derive(Debug)]
 struct PendingChange {
     requester: Requester,
-    change: Change,
+    change: TopologyChange,
     /// From when on this leader is to know that it leads.
     since: Option<ReadContext>,
     ticks_left: u32,
@@ -70,12 +70,12 @@ struct PendingChange {
 #[derive(Debug, Default)]
 pub(super) struct Lead {
     changes: VecDeque<PendingChange>,
-    write: Option<Write>,
+    write: Option<TopologyWrite>,
 }
 
 /// A topology on its way into the log.
 #[derive(Debug)]
-struct Write {
+struct TopologyWrite {
     /// What it replaces.
     before: Option<Vec<u8>>,
     ticks_left: u32,
@@ -83,7 +83,7 @@ struct Write {
 
 impl<D: Disk> Shard<D> {
     /// An operator wants the nodes changed.
-    pub(in crate::shard) fn change_nodes(&mut self, change: Change, requester: Requester) {
+    pub(in crate::shard) fn change_nodes(&mut self, change: TopologyChange, requester: Requester) {
         let group = CONTROL_GROUP.0;
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader()) && !self.stopping;
         let reply = if self.settings.shard != 0 {
@@ -109,8 +109,8 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Why a member is not taken over with another data directory than it was met with.
-    fn contradiction(&self, change: &Change) -> Option<String> {
-        let Change::Add { node, instance: instance @ 1.., .. } = change else { return None };
+    fn contradiction(&self, change: &TopologyChange) -> Option<String> {
+        let TopologyChange::Add { node, instance: instance @ 1.., .. } = change else { return None };
         let known = self.founding.introductions().contradicts(node.0, *instance)?;
         Some(format!(
             "node {node} uses another data directory (instance {known}, not {instance}): if that one is lost, let a new node \
@@ -229,10 +229,10 @@ impl<D: Disk> Shard<D> {
         let planned = plan(&self.settings.topology, &reports, &self.alive(), BOUNDS);
         for transfer in planned.transfers {
             if transfer.from == self.settings.node {
-                board.wish(transfer.group, transfer.to);
+                board.request_transfer(transfer.group, transfer.to);
             } else {
-                let wish = TransferWish { group: transfer.group.0, to: transfer.to.0 };
-                self.io.peers.send_transfer_wish(transfer.from, wish);
+                let request = TransferWish { group: transfer.group.0, to: transfer.to.0 };
+                self.io.peers.send_transfer_request(transfer.from, request);
             }
         }
         if let Some(next) = planned.next {
@@ -250,7 +250,7 @@ impl<D: Disk> Shard<D> {
         let before = self.control.stored.clone();
         self.write_control_key(Requester::NOBODY, TOPOLOGY_KEY, before.as_deref(), &value);
         let ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
-        self.control.lead.write = Some(Write { before, ticks_left });
+        self.control.lead.write = Some(TopologyWrite { before, ticks_left });
     }
 
     /// Proposes the value of a key of the cluster's own, in the place of the one that it has. Nobody waits for the answer.

@@ -23,7 +23,7 @@ use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use self::access::Users;
+use self::access::ShardAccess;
 use self::gossip::Gossip;
 use self::lead::Lead;
 use super::board::{KnownGroups, NodeBoard, Protection, Services};
@@ -36,7 +36,7 @@ use crate::topology::{CONTROL_GROUP, Topology};
 
 pub use self::contacts::Contact;
 pub use self::gossip::{ElsewhereStatus, NodeStatus};
-pub(super) use self::lead::Change;
+pub(super) use self::lead::TopologyChange;
 
 /// What a shard knows of the cluster besides the topology.
 #[derive(Debug, Default)]
@@ -48,7 +48,7 @@ pub(super) struct Control {
     protection: Protection,
     gossip: Gossip,
     lead: Lead,
-    users: Users,
+    users: ShardAccess,
     /// The text that group 0 holds, as far as applied here.
     stored: Option<Vec<u8>>,
     /// `last_applied` of group 0 when it was read.
@@ -58,7 +58,7 @@ pub(super) struct Control {
     /// Nodes that refused this one as removed when it dialed them last.
     refused_by: BTreeSet<NodeId>,
     /// Requests counted when they were last told.
-    requests_told: u64,
+    requests_reported: u64,
 }
 
 impl<D: Disk> Shard<D> {
@@ -77,11 +77,11 @@ impl<D: Disk> Shard<D> {
         if newest != self.settings.topology {
             self.adopt(newest);
         }
-        if self.is_told_news() {
+        if self.has_new_contacts() {
             self.meet_contacts();
         }
         self.founding.follow(board.introductions(), self.ticks);
-        for (group, to) in board.take_wishes(self.settings.shard) {
+        for (group, to) in board.take_transfer_requests(self.settings.shard) {
             if let Some(replica) = self.groups.get_mut(group) {
                 replica.follow_wish(to, &mut self.io);
             }

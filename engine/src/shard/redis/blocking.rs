@@ -18,8 +18,8 @@ use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
-use super::data::Asked;
-use super::{Batch, Next};
+use super::data::DataRequest;
+use super::{Next, RequestBatch};
 use crate::group::Group;
 use crate::ports::clients::{Blocked, ConnectionId, Then};
 use crate::shard::Shard;
@@ -42,7 +42,7 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         command: &Command,
         words: &Words<'_>,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         let until_us = match commands::wait_s(command, words) {
             Ok(0.0) => u64::MAX,
@@ -56,7 +56,7 @@ impl<D: Disk> Shard<D> {
             return Next::Waits;
         }
         let operations = vec![OperationRef::Command { group: None, text: words.text() }];
-        let asked = Asked { operations, class: Class::Exchange, answer: Answer::Reply };
+        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
         let slot = asked.slot().unwrap_or_default();
         let next = self.ask(connection, (&asked, Then::Block), batch);
         let client = self.io.clients.redis(connection).filter(|client| !client.is_idle()); // else it was refused
@@ -112,8 +112,8 @@ impl<D: Disk> Shard<D> {
         blocked.is_parked = false;
         let (place, text) = ((blocked.group, blocked.slot), blocked.text.clone());
         let operations = vec![OperationRef::Command { group: None, text: &text }];
-        let asked = Asked { operations, class: Class::Exchange, answer: Answer::Reply };
-        let mut batch = Batch::default();
+        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
+        let mut batch = RequestBatch::default();
         self.begin(connection, place, (&asked, Then::Block), &mut batch);
         self.request_all(connection, batch);
     }

@@ -123,7 +123,7 @@ fn replicas(endpoints: &[Endpoint], master: usize) -> impl Iterator<Item = &Endp
 /// When a replica takes a slot over, clients make its old master a replica, and do not ask it for its keys any more. That is
 /// wrong if the master still leads another group. So such a master tells its replicas for its last slot only: clients know
 /// them, and hardly ever see them take over just that one.
-fn told_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
+fn advertised_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
     let mut told = Vec::new();
     for ((first, last), master) in ranges(endpoints) {
         let Endpoint { slots, groups, .. } = &endpoints[master];
@@ -140,7 +140,7 @@ fn told_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
 }
 
 fn tell_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
-    let ranges = told_ranges(endpoints);
+    let ranges = advertised_ranges(endpoints);
     reply::array(out, ranges.len());
     for ((first, last), master, has_replicas) in ranges {
         let replicas = replicas(endpoints, master).filter(move |_| has_replicas);
@@ -277,7 +277,7 @@ mod tests {
     #[test]
     fn a_master_of_several_groups_tells_its_replicas_for_one_slot() {
         let endpoints = endpoints(&topology());
-        let told = told_ranges(&endpoints);
+        let told = advertised_ranges(&endpoints);
         for (place, endpoint) in endpoints.iter().enumerate().filter(|(_, endpoint)| !endpoint.slots.is_empty()) {
             let own: Vec<_> = told.iter().filter(|(_, master, _)| *master == place).collect();
             let slots =

@@ -9,13 +9,13 @@ use ringraft_net::slots;
 use ringraft_net::wire::OperationRef;
 
 /// What a command asks for.
-pub(super) struct Asked<'a> {
+pub(super) struct DataRequest<'a> {
     pub(super) operations: Vec<OperationRef<'a>>,
     pub(super) class: Class,
     pub(super) answer: Answer,
 }
 
-impl Asked<'_> {
+impl DataRequest<'_> {
     /// The slot of its keys.
     ///
     /// # Errors
@@ -33,7 +33,7 @@ impl Asked<'_> {
 }
 
 /// The operations of a command whose words are as many as it may have.
-pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> Asked<'a> {
+pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> DataRequest<'a> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
     let (operations, answer) = match (command.verb, words.len()) {
         (Verb::Get, _) => (vec![OperationRef::Get { key }], Answer::Value),
@@ -46,7 +46,7 @@ pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> Asked<'a> {
         (Verb::Del, _) => (words.from(1).map(|key| OperationRef::Delete { key }).collect(), Answer::Count),
         _ => (vec![OperationRef::Command { group: None, text: words.text() }], Answer::Reply),
     };
-    Asked { operations, class: command.class(words.from(0)), answer }
+    DataRequest { operations, class: command.class(words.from(0)), answer }
 }
 
 /// The keys that an `EVAL` names.

@@ -18,10 +18,10 @@ use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
-use super::data::Asked;
-use super::{Batch, Next};
+use super::data::DataRequest;
+use super::{Next, RequestBatch};
 use crate::group::Group;
-use crate::ports::clients::{ConnectionId, Cursor, Then, Whole};
+use crate::ports::clients::{ConnectionId, ScanCursor, Then, Whole};
 use crate::shard::Shard;
 
 /// For so long after a change of its leader all replicas of a group tell its keys.
@@ -35,7 +35,7 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         command: &Command,
         words: &Words<'_>,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         if !self.io.clients.redis(connection).is_some_and(|client| client.is_idle()) {
             return Next::Waits;
@@ -72,14 +72,14 @@ impl<D: Disk> Shard<D> {
     /// The groups that a command is about, in their order.
     fn groups_of(&self, verb: Verb) -> Vec<GroupId> {
         let leads_any = self.groups.iter().any(Group::is_leader);
-        let is_told = |group: &&Group| match verb {
+        let is_included = |group: &&Group| match verb {
             _ if group.is_leader() => true,
             Verb::FlushAll => false,
             Verb::DbSize => !leads_any,
             _ if !leads_any || self.has_no_leader(group) => true,
             _ => group.leader_changed_since(self.io.now_us.saturating_sub(RECENT_US)),
         };
-        self.groups.iter().filter(is_told).map(Group::id).collect()
+        self.groups.iter().filter(is_included).map(Group::id).collect()
     }
 
     /// Clients take another replica for its master then, see `cluster.rs`.
@@ -87,12 +87,18 @@ impl<D: Disk> Shard<D> {
         self.reachable_leader(group.id()).is_none()
     }
 
-    fn scan(&mut self, connection: ConnectionId, groups: &[GroupId], words: &Words<'_>, batch: &mut Batch) -> Next {
+    fn scan(
+        &mut self,
+        connection: ConnectionId,
+        groups: &[GroupId],
+        words: &Words<'_>,
+        batch: &mut RequestBatch,
+    ) -> Next {
         let number = words.get(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<u64>().ok());
         let first = groups.first().map_or(0, |group| group.0);
         let cursor = match number {
-            Some(0) => Some(Cursor { group: first, position: 0 }),
-            Some(number) => Some(Cursor::of(number)),
+            Some(0) => Some(ScanCursor { group: first, position: 0 }),
+            Some(number) => Some(ScanCursor::of(number)),
             None => None,
         };
         let Some(cursor) = cursor.filter(|cursor| self.groups.get(GroupId(cursor.group)).is_some()) else {
@@ -102,7 +108,7 @@ impl<D: Disk> Shard<D> {
         let position = cursor.position.to_string();
         let all: Vec<&[u8]> = [&b"SCAN"[..], position.as_bytes()].into_iter().chain(words.from(2)).collect();
         let next = groups.iter().find(|group| group.0 > cursor.group);
-        let next = next.map(|group| Cursor { group: group.0, position: 0 });
+        let next = next.map(|group| ScanCursor { group: group.0, position: 0 });
         let (text, then) = (reply::command(&all), Then::Scan { cursor, next });
         self.ask_group(connection, (GroupId(cursor.group), &text), (Class::Read, then), batch);
         Next::Taken
@@ -114,7 +120,7 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         (groups, last): (&[GroupId], GroupId),
         keys: usize,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15; // the golden ratio: near numbers are far apart then
         let number = self.io.now_us.wrapping_mul(SPREAD);
@@ -136,10 +142,10 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         (group, text): (GroupId, &[u8]),
         (class, then): (Class, Then),
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) {
         let operations = vec![OperationRef::Command { group: Some(group.0), text }];
-        let asked = Asked { operations, class, answer: Answer::Reply };
+        let asked = DataRequest { operations, class, answer: Answer::Reply };
         self.begin(connection, (group, 0), (&asked, then), batch);
     }
 }

@@ -27,10 +27,10 @@ use ringraft_net::wire::{Consistency, RequestRef};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use self::data::Asked;
+use self::data::DataRequest;
 pub(super) use self::scripts::Known;
-use self::table::Action;
-use self::transaction::Step;
+use self::table::CommandAction;
+use self::transaction::TransactionCommand;
 use super::Shard;
 use crate::group::Group;
 use crate::group::time::COSTLY_BYTES;
@@ -52,7 +52,7 @@ enum Next {
 
 /// Requests made of the commands of one read, one behind the other.
 #[derive(Default)]
-struct Batch {
+struct RequestBatch {
     bytes: Vec<u8>,
     /// Where each ends, the number of its reply, and how it goes.
     requests: Vec<(usize, u32, Path)>,
@@ -61,7 +61,7 @@ struct Batch {
 }
 
 /// Who is to answer.
-enum Leader {
+enum Responder {
     Here,
     At(String),
     Unknown,
@@ -82,7 +82,7 @@ impl<D: Disk> Shard<D> {
             return Ok(());
         }
         client.needed_bytes = 0;
-        let (mut arguments, mut batch, mut work) = (std::mem::take(&mut self.arguments), Batch::default(), 0);
+        let (mut arguments, mut batch, mut work) = (std::mem::take(&mut self.arguments), RequestBatch::default(), 0);
         let result = loop {
             if work >= WORK_MAX || self.io.clients.is_full(connection) {
                 self.put_off(connection);
@@ -116,7 +116,7 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         received: &mut ReceiveBuffer,
         arguments: &mut Arguments,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         match arguments.read(received.filled(), self.frame_limits.frame_bytes_max) {
             Ok(Read::Part(needed_bytes)) => {
@@ -153,7 +153,7 @@ impl<D: Disk> Shard<D> {
         Next::Ends(error.to_string())
     }
 
-    fn command(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut Batch) -> Next {
+    fn command(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut RequestBatch) -> Next {
         match self.io.clients.redis(connection) {
             Some(client) if client.blocked.is_some() => return Next::WaitsForTick,
             Some(client) if client.running.is_some() => return Next::Waits,
@@ -165,7 +165,7 @@ impl<D: Disk> Shard<D> {
             return Next::Taken;
         };
         if !command.takes(words.len()) {
-            if let Action::Transaction(Step::Execute) = command.action {
+            if let CommandAction::Transaction(TransactionCommand::Execute) = command.action {
                 self.io.clients.redis(connection).into_iter().for_each(RedisClient::end_transaction);
             }
             let name = command.name;
@@ -174,24 +174,26 @@ impl<D: Disk> Shard<D> {
         }
         let is_kept = self.io.clients.redis(connection).is_some_and(|client| client.transaction.is_some());
         match command.action {
-            Action::Transaction(step) => self.transact(connection, step, words, batch),
-            Action::Keys(command) if is_kept => self.keep_command(connection, command, words),
-            Action::Keys(command) if command.blocks() => self.block(connection, command, words, batch),
-            Action::Keys(command) if command.is_about_group() => self.ask_groups(connection, command, words, batch),
-            Action::Keys(command) => self.ask(connection, (&data::ask(command, words), Then::Reply), batch),
-            Action::Script(_) if is_kept => {
+            CommandAction::Transaction(step) => self.transact(connection, step, words, batch),
+            CommandAction::Keys(command) if is_kept => self.keep_command(connection, command, words),
+            CommandAction::Keys(command) if command.blocks() => self.block(connection, command, words, batch),
+            CommandAction::Keys(command) if command.is_about_group() => {
+                self.ask_groups(connection, command, words, batch)
+            }
+            CommandAction::Keys(command) => self.ask(connection, (&data::ask(command, words), Then::Reply), batch),
+            CommandAction::Script(_) if is_kept => {
                 self.refuse_command(connection, "ERR a transaction has no scripts: a script is one already");
                 Next::Taken
             }
-            Action::Script(eval) => {
+            CommandAction::Script(eval) => {
                 let is_read_only = command.name.ends_with("_ro");
                 self.eval(connection, (eval, is_read_only), words, batch)
             }
-            Action::Here(action) if is_kept && !action.ends_transaction() => {
+            CommandAction::Here(action) if is_kept && !action.ends_transaction() => {
                 self.refuse_command(connection, "ERR a transaction has only commands about keys");
                 Next::Taken
             }
-            Action::Here(action) => self.reply_here(connection, action, words),
+            CommandAction::Here(action) => self.reply_here(connection, action, words),
         }
     }
 
@@ -211,7 +213,12 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Makes a request of a command, if it may go now.
-    fn ask(&mut self, connection: ConnectionId, (asked, then): (&Asked<'_>, Then), batch: &mut Batch) -> Next {
+    fn ask(
+        &mut self,
+        connection: ConnectionId,
+        (asked, then): (&DataRequest<'_>, Then),
+        batch: &mut RequestBatch,
+    ) -> Next {
         let slot = match asked.slot() {
             Ok(slot) => slot,
             Err(text) => {
@@ -243,8 +250,8 @@ impl<D: Disk> Shard<D> {
         &mut self,
         connection: ConnectionId,
         (group, slot): (GroupId, u16),
-        (asked, then): (&Asked<'_>, Then),
-        batch: &mut Batch,
+        (asked, then): (&DataRequest<'_>, Then),
+        batch: &mut RequestBatch,
     ) {
         let Some(client) = self.io.clients.redis(connection) else { return };
         let default = if asked.class == Class::Read { Path::Direct } else { Path::Log };
@@ -275,7 +282,7 @@ impl<D: Disk> Shard<D> {
         let client = self.io.clients.redis(connection)?;
         let since = client.leaderless.filter(|(of, _)| *of == group.0).map(|(_, since)| since);
         match leader {
-            Leader::Unknown => {
+            Responder::Unknown => {
                 let since = since.unwrap_or(ticks);
                 client.leaderless = Some((group.0, since));
                 if ticks < since + patience {
@@ -286,29 +293,29 @@ impl<D: Disk> Shard<D> {
             _ => {}
         }
         match leader {
-            Leader::Here => return None,
-            Leader::At(address) => {
+            Responder::Here => return None,
+            Responder::At(address) => {
                 self.io.counters.moved += 1;
                 self.refuse_command(connection, &format!("MOVED {slot} {address}"));
             }
-            Leader::Unknown => self.refuse_command(connection, "CLUSTERDOWN Hash slot not served"),
+            Responder::Unknown => self.refuse_command(connection, "CLUSTERDOWN Hash slot not served"),
         }
         Some(Next::Taken)
     }
 
     /// Who answers requests for a group.
-    fn leader_for(&self, group: GroupId, reads_here: bool) -> Leader {
+    fn leader_for(&self, group: GroupId, reads_here: bool) -> Responder {
         let replica = self.groups.get(group);
         if replica.is_some_and(|replica| replica.is_leader() || reads_here) {
-            return Leader::Here;
+            return Responder::Here;
         }
         let shard = slots::shard_of_group(group.0, self.settings.shards);
         let is_own = |node| node == self.settings.node && shard == self.settings.shard;
         let leader = self.reachable_leader(group).filter(|node| !is_own(*node));
         let node = leader.and_then(|node| self.settings.topology.node(node));
         match node.and_then(|node| node.addresses.get(usize::from(shard))) {
-            Some(address) => Leader::At(cluster::plain(address)),
-            None => Leader::Unknown,
+            Some(address) => Responder::At(cluster::plain(address)),
+            None => Responder::Unknown,
         }
     }
 
@@ -326,7 +333,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Hands the requests over. Their bytes are shared until they are in the log.
-    fn request_all(&mut self, connection: ConnectionId, batch: Batch) {
+    fn request_all(&mut self, connection: ConnectionId, batch: RequestBatch) {
         if batch.requests.is_empty() {
             return;
         }

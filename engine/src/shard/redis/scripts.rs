@@ -18,10 +18,10 @@ use ringraft_raft::GroupId;
 use ringraft_scripts::name_of;
 use ringraft_wal::Disk;
 
-use super::data::{Asked, script_keys};
+use super::data::{DataRequest, script_keys};
 use super::server::tell_time;
-use super::table::{Action, Eval, Here, find, refuse_part};
-use super::{Batch, Next};
+use super::table::{CommandAction, Eval, Here, find, refuse_part};
+use super::{Next, RequestBatch};
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Running, Then};
 use crate::ports::io::Io;
@@ -67,7 +67,7 @@ impl<D: Disk> Shard<D> {
         connection: ConnectionId,
         (eval, is_read_only): (Eval, bool),
         words: &Words<'_>,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         if !self.io.clients.redis(connection).is_some_and(|client| client.is_idle()) {
             return Next::Waits;
@@ -133,7 +133,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Runs a script, and asks for what it did.
-    fn attempt(&mut self, connection: ConnectionId, mut running: Running, batch: &mut Batch) {
+    fn attempt(&mut self, connection: ConnectionId, mut running: Running, batch: &mut RequestBatch) {
         let Some(replica) = self.groups.get(running.group).filter(|replica| replica.has_taken_over()) else {
             return self.end_script(connection, &error("TRYAGAIN not done: another node leads the keys now"));
         };
@@ -170,7 +170,7 @@ impl<D: Disk> Shard<D> {
         }
         running.reply = reply;
         let operations = operations.iter().map(Operation::as_operation_ref).collect();
-        let asked = Asked { operations, class: Class::Exchange, answer: Answer::Transaction };
+        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction };
         self.begin(connection, (running.group, running.slot), (&asked, Then::Script), batch);
         if let Some(client) = self.io.clients.redis(connection) {
             client.running = Some(running);
@@ -199,7 +199,7 @@ impl<D: Disk> Shard<D> {
                 self.end_script(connection, &error(text));
                 continue;
             }
-            let mut batch = Batch::default();
+            let mut batch = RequestBatch::default();
             self.attempt(connection, running, &mut batch);
             self.request_all(connection, batch);
             self.io.more_work = true;
@@ -241,10 +241,10 @@ fn answer_here<D: Disk>(io: &Io<D>, words: &[&[u8]], out: &mut Vec<u8>) -> bool 
         }
         None => reply::error(out, "ERR Unknown command called from script"),
         Some((_, false)) => reply::error(out, "ERR Wrong number of args calling command from script"),
-        Some((Action::Keys(_), _)) => return false,
-        Some((Action::Here(Here::Time), _)) => tell_time(io, out),
-        Some((Action::Here(Here::Ping), _)) if words.len() == 1 => reply::simple(out, "PONG"),
-        Some((Action::Here(Here::Ping | Here::Echo), _)) => reply::bulk(out, words[1]),
+        Some((CommandAction::Keys(_), _)) => return false,
+        Some((CommandAction::Here(Here::Time), _)) => tell_time(io, out),
+        Some((CommandAction::Here(Here::Ping), _)) if words.len() == 1 => reply::simple(out, "PONG"),
+        Some((CommandAction::Here(Here::Ping | Here::Echo), _)) => reply::bulk(out, words[1]),
         Some(_) => reply::error(out, "ERR This Redis command is not allowed from script"),
     }
     true

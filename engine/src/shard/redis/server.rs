@@ -9,7 +9,7 @@ use ringraft_wal::Disk;
 use super::Next;
 use super::cluster::{self, Reachable};
 use super::data::script_keys;
-use super::table::{Action, Command, Here, all, find, refuse_part};
+use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
 use crate::ports::io::Io;
@@ -267,7 +267,7 @@ fn tell_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
 /// `COMMAND GETKEYS command [argument ...]`: clients ask if the place of the keys depends on the arguments.
 fn tell_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     let text = reply::command(&words.from(2).collect::<Vec<_>>());
-    if let Some(Action::Script(_)) = find(words.get(2).unwrap_or_default()).map(|command| command.action) {
+    if let Some(CommandAction::Script(_)) = find(words.get(2).unwrap_or_default()).map(|command| command.action) {
         let mut arguments = Arguments::default();
         let is_whole = arguments.read(&text, text.len()).is_ok();
         return match script_keys(&arguments.words(&text)) {
@@ -289,7 +289,7 @@ fn tell_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     }
 }
 
-fn tell_command(command: &Command, out: &mut Vec<u8>) {
+fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
     reply::array(out, 10);
     reply::bulk(out, command.name.as_bytes());
     reply::integer(out, command.arity.into());

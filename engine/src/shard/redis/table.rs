@@ -3,27 +3,27 @@
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::redis::reply;
 
-use super::transaction::Step;
+use super::transaction::TransactionCommand;
 
 /// Bytes of a name that errors repeat.
 const SHOWN_BYTES_MAX: usize = 128;
 
 /// A command.
 #[derive(Clone, Copy)]
-pub(super) struct Command {
+pub(super) struct CommandSpec {
     pub(super) name: &'static str,
     /// How many words it has, its name included; negative: at least so many.
     pub(super) arity: i32,
-    pub(super) action: Action,
+    pub(super) action: CommandAction,
 }
 
 /// What a command is about.
 #[derive(Clone, Copy)]
-pub(super) enum Action {
+pub(super) enum CommandAction {
     /// Keys: their group answers.
     Keys(&'static commands::Command),
     /// Several commands as one.
-    Transaction(Step),
+    Transaction(TransactionCommand),
     /// A script.
     Script(Eval),
     /// The server, the cluster or the connection: the shard answers.
@@ -70,7 +70,7 @@ impl Here {
     }
 }
 
-impl Command {
+impl CommandSpec {
     /// Whether it may have so many words.
     pub(super) fn takes(&self, words: usize) -> bool {
         let least = self.arity.unsigned_abs() as usize;
@@ -80,8 +80,8 @@ impl Command {
     /// Place of the first key, of the last (-1: the last word), and how far apart they are.
     pub(super) fn keys(&self) -> (i32, i32, i32) {
         match self.action {
-            Action::Keys(command) => command.keys,
-            Action::Transaction(Step::Watch) => (1, -1, 1),
+            CommandAction::Keys(command) => command.keys,
+            CommandAction::Transaction(TransactionCommand::Watch) => (1, -1, 1),
             _ => (0, 0, 0),
         }
     }
@@ -89,20 +89,20 @@ impl Command {
     /// What clients go by.
     pub(super) fn flags(&self) -> &'static [&'static str] {
         match self.action {
-            Action::Keys(command) if command.counted > 0 && command.reads() => &["readonly", "movablekeys"],
-            Action::Keys(command) if command.counted > 0 => &["write", "denyoom", "movablekeys"],
-            Action::Keys(command) if command.reads() => &["readonly", "fast"],
-            Action::Keys(_) => &["write", "denyoom"],
-            Action::Script(_) => &["noscript", "stale", "movablekeys"],
-            Action::Transaction(_) => &["noscript", "loading", "stale", "fast"],
-            Action::Here(_) => &["loading", "stale", "fast"],
+            CommandAction::Keys(command) if command.counted > 0 && command.reads() => &["readonly", "movablekeys"],
+            CommandAction::Keys(command) if command.counted > 0 => &["write", "denyoom", "movablekeys"],
+            CommandAction::Keys(command) if command.reads() => &["readonly", "fast"],
+            CommandAction::Keys(_) => &["write", "denyoom"],
+            CommandAction::Script(_) => &["noscript", "stale", "movablekeys"],
+            CommandAction::Transaction(_) => &["noscript", "loading", "stale", "fast"],
+            CommandAction::Here(_) => &["loading", "stale", "fast"],
         }
     }
 
     /// How clients of a cluster send it to several shards, and what they make of the replies: the tips of Redis.
     pub(super) fn tips(&self) -> &'static [&'static str] {
         match self.action {
-            Action::Keys(command) => match command.verb {
+            CommandAction::Keys(command) => match command.verb {
                 Verb::DbSize => &["request_policy:all_shards", "response_policy:agg_sum"],
                 Verb::Keys => &["request_policy:all_shards", "nondeterministic_output_order"],
                 Verb::FlushAll => &["request_policy:all_shards", "response_policy:all_succeeded"],
@@ -112,30 +112,31 @@ impl Command {
                 Verb::Del | Verb::Exists => &["request_policy:multi_shard", "response_policy:agg_sum"],
                 _ => &[],
             },
-            Action::Here(Here::Script) => &["request_policy:all_nodes", "response_policy:all_succeeded"],
-            Action::Here(Here::Wait) => &["request_policy:all_shards", "response_policy:agg_min"],
-            Action::Here(Here::Ping) => &["request_policy:all_shards", "response_policy:all_succeeded"],
+            CommandAction::Here(Here::Script) => &["request_policy:all_nodes", "response_policy:all_succeeded"],
+            CommandAction::Here(Here::Wait) => &["request_policy:all_shards", "response_policy:agg_min"],
+            CommandAction::Here(Here::Ping) => &["request_policy:all_shards", "response_policy:all_succeeded"],
             _ => &[],
         }
     }
 }
 
 /// The command of this name, in any case.
-pub(super) fn find(name: &[u8]) -> Option<Command> {
+pub(super) fn find(name: &[u8]) -> Option<CommandSpec> {
     if let Some(command) = commands::find(name) {
         return Some(of_keys(command));
     }
     OTHERS.iter().find(|command| command.name.as_bytes().eq_ignore_ascii_case(name)).copied()
 }
 
-fn of_keys(command: &'static commands::Command) -> Command {
+fn of_keys(command: &'static commands::Command) -> CommandSpec {
     let is_watch = command.verb == Verb::Watch;
-    let action = if is_watch { Action::Transaction(Step::Watch) } else { Action::Keys(command) };
-    Command { name: command.name, arity: command.arity, action }
+    let action =
+        if is_watch { CommandAction::Transaction(TransactionCommand::Watch) } else { CommandAction::Keys(command) };
+    CommandSpec { name: command.name, arity: command.arity, action }
 }
 
 /// All that there are.
-pub(super) fn all() -> impl ExactSizeIterator<Item = Command> {
+pub(super) fn all() -> impl ExactSizeIterator<Item = CommandSpec> {
     let count = commands::COMMANDS.len() + OTHERS.len();
     (0..count).map(|place| match commands::COMMANDS.get(place) {
         Some(command) => of_keys(command),
@@ -149,25 +150,25 @@ pub(super) fn refuse_part(command: &str, part: &[u8], out: &mut Vec<u8>) {
     reply::error(out, &format!("ERR unknown subcommand or wrong number of arguments for '{part}' of {command}"));
 }
 
-const fn here(name: &'static str, arity: i32, action: Here) -> Command {
-    Command { name, arity, action: Action::Here(action) }
+const fn here(name: &'static str, arity: i32, action: Here) -> CommandSpec {
+    CommandSpec { name, arity, action: CommandAction::Here(action) }
 }
 
-const fn step(name: &'static str, step: Step) -> Command {
-    Command { name, arity: 1, action: Action::Transaction(step) }
+const fn step(name: &'static str, step: TransactionCommand) -> CommandSpec {
+    CommandSpec { name, arity: 1, action: CommandAction::Transaction(step) }
 }
 
-const fn eval(name: &'static str, eval: Eval) -> Command {
-    Command { name, arity: -3, action: Action::Script(eval) }
+const fn eval(name: &'static str, eval: Eval) -> CommandSpec {
+    CommandSpec { name, arity: -3, action: CommandAction::Script(eval) }
 }
 
 /// Those that are about no keys.
-static OTHERS: &[Command] = &[
+static OTHERS: &[CommandSpec] = &[
     here("ping", -1, Here::Ping),
-    step("multi", Step::Begin),
-    step("exec", Step::Execute),
-    step("discard", Step::Discard),
-    step("unwatch", Step::Unwatch),
+    step("multi", TransactionCommand::Begin),
+    step("exec", TransactionCommand::Execute),
+    step("discard", TransactionCommand::Discard),
+    step("unwatch", TransactionCommand::Unwatch),
     eval("eval", Eval::Text),
     eval("evalsha", Eval::Name),
     eval("eval_ro", Eval::Text),

@@ -13,14 +13,14 @@ use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
-use super::data::Asked;
-use super::{Batch, Leader, Next};
+use super::data::DataRequest;
+use super::{Next, RequestBatch, Responder};
 use crate::ports::clients::{ConnectionId, Then, Transaction};
 use crate::shard::Shard;
 
 /// A command that is about a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum TransactionCommand {
     Begin,
     Execute,
     Discard,
@@ -32,28 +32,28 @@ impl<D: Disk> Shard<D> {
     pub(super) fn transact(
         &mut self,
         connection: ConnectionId,
-        step: Step,
+        step: TransactionCommand,
         words: &Words<'_>,
-        batch: &mut Batch,
+        batch: &mut RequestBatch,
     ) -> Next {
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
         let text = match (step, client.transaction.is_some()) {
-            (Step::Begin, false) => {
+            (TransactionCommand::Begin, false) => {
                 client.transaction = Some(Transaction::default());
                 Ok("OK")
             }
-            (Step::Begin, true) => Err("ERR MULTI calls can not be nested"),
-            (Step::Execute, true) => return self.execute(connection, batch),
-            (Step::Execute, false) => Err("ERR EXEC without MULTI"),
-            (Step::Discard, true) => {
+            (TransactionCommand::Begin, true) => Err("ERR MULTI calls can not be nested"),
+            (TransactionCommand::Execute, true) => return self.execute(connection, batch),
+            (TransactionCommand::Execute, false) => Err("ERR EXEC without MULTI"),
+            (TransactionCommand::Discard, true) => {
                 client.end_transaction();
                 Ok("OK")
             }
-            (Step::Discard, false) => Err("ERR DISCARD without MULTI"),
-            (Step::Watch, false) => return self.watch_keys(connection, words, batch),
-            (Step::Watch, true) => Err("ERR WATCH inside MULTI is not allowed"),
-            (Step::Unwatch, true) => Err("ERR UNWATCH inside MULTI is not allowed"),
-            (Step::Unwatch, false) => {
+            (TransactionCommand::Discard, false) => Err("ERR DISCARD without MULTI"),
+            (TransactionCommand::Watch, false) => return self.watch_keys(connection, words, batch),
+            (TransactionCommand::Watch, true) => Err("ERR WATCH inside MULTI is not allowed"),
+            (TransactionCommand::Unwatch, true) => Err("ERR UNWATCH inside MULTI is not allowed"),
+            (TransactionCommand::Unwatch, false) => {
                 client.watched.clear();
                 Ok("OK")
             }
@@ -74,15 +74,15 @@ impl<D: Disk> Shard<D> {
     /// Keeps a command until `EXEC`.
     pub(super) fn keep_command(&mut self, connection: ConnectionId, command: &Command, words: &Words<'_>) -> Next {
         let operation = OperationRef::Command { group: None, text: words.text() };
-        let asked = Asked { operations: vec![operation], class: Class::Exchange, answer: Answer::Transaction };
+        let asked = DataRequest { operations: vec![operation], class: Class::Exchange, answer: Answer::Transaction };
         let refused = match asked.slot() {
             _ if command.is_about_group() => {
                 Err(format!("ERR '{}' cannot be part of a transaction: it is about all keys", command.name))
             }
             Err(text) => Err(text),
             Ok(slot) => match self.leader_for(GroupId(slots::group_of_slot(slot, self.settings.groups)), false) {
-                Leader::At(address) => Err(format!("MOVED {slot} {address}")),
-                Leader::Here | Leader::Unknown => Ok(()),
+                Responder::At(address) => Err(format!("MOVED {slot} {address}")),
+                Responder::Here | Responder::Unknown => Ok(()),
             },
         };
         let (limits, client) = (self.frame_limits, self.io.clients.redis(connection));
@@ -103,7 +103,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Makes one request of what is kept.
-    fn execute(&mut self, connection: ConnectionId, batch: &mut Batch) -> Next {
+    fn execute(&mut self, connection: ConnectionId, batch: &mut RequestBatch) -> Next {
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
         if !client.is_idle() {
             return Next::Waits; // the versions of watched keys may still be on their way
@@ -123,7 +123,7 @@ impl<D: Disk> Shard<D> {
             self.io.clients.reply_redis(connection, out);
             return Next::Taken;
         }
-        let asked = Asked { operations, class: Class::Exchange, answer: Answer::Transaction };
+        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction };
         let next = self.ask(connection, (&asked, Then::Reply), batch);
         if !matches!(next, Next::Taken)
             && let Some(client) = self.io.clients.redis(connection)
@@ -134,7 +134,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Asks for the versions of keys.
-    fn watch_keys(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut Batch) -> Next {
+    fn watch_keys(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut RequestBatch) -> Next {
         let keys_max = self.frame_limits.operations_max / 2;
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
         if !client.is_idle() {
@@ -145,7 +145,7 @@ impl<D: Disk> Shard<D> {
             return Next::Taken;
         }
         let operations = vec![OperationRef::Command { group: None, text: words.text() }];
-        let asked = Asked { operations, class: Class::Read, answer: Answer::Reply };
+        let asked = DataRequest { operations, class: Class::Read, answer: Answer::Reply };
         let next = self.ask(connection, (&asked, Then::Watch), batch);
         if matches!(next, Next::Taken)
             && let Some(client) = self.io.clients.redis(connection).filter(|client| !client.is_idle())

@@ -5,7 +5,7 @@
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::{Command, Verb};
 
-use super::{Failed, Keyspace, SHOWN_BYTES_MAX, View, bulk_or_null, integer, numbers};
+use super::{Failed, Keyspace, KeyspaceView, SHOWN_BYTES_MAX, bulk_or_null, integer, numbers};
 
 /// When a key is to expire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ fn invalid(name: &str) -> Failed {
 }
 
 /// `TTL`, `PTTL`, `EXPIRETIME`, `PEXPIRETIME`: -1 for never, -2 for a key that is absent.
-pub(super) fn tell(view: View<'_>, verb: Verb, key: &[u8]) -> i64 {
+pub(super) fn tell(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
     let Some(item) = view.store.item(key) else { return -2 };
     let Some(expires_ms) = item.expires_ms() else { return -1 };
     let left_ms = expires_ms.saturating_sub(view.now_ms);
@@ -89,7 +89,7 @@ pub(super) fn expire(
     let start_ms = if is_time { 0 } else { keys.store.now_ms().cast_signed() };
     let time = number.checked_mul(unit_ms).and_then(|wait_ms| wait_ms.checked_add(start_ms));
     let expires_ms = time.ok_or_else(|| invalid(command.name))?.max(0).cast_unsigned();
-    let options = Options::read(words)?;
+    let options = ExpireOptions::read(words)?;
     let is_allowed = keys.store.item(key).is_some_and(|item| options.allow(item.expires_ms(), expires_ms));
     let is_done = is_allowed && keys.set_expiry(key, Some(expires_ms))?;
     integer(i64::from(is_done), out)
@@ -97,14 +97,14 @@ pub(super) fn expire(
 
 /// When `EXPIRE` is to change something.
 #[derive(Default)]
-struct Options {
+struct ExpireOptions {
     is_new: bool,
     is_known: bool,
     is_later: bool,
     is_earlier: bool,
 }
 
-impl Options {
+impl ExpireOptions {
     fn read(words: &Words<'_>) -> Result<Self, Failed> {
         let mut options = Self::default();
         for option in words.from(3) {

@@ -4,7 +4,7 @@ use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::store::POSITION_BITS;
 use super::pattern::matches;
-use super::{Failed, Keyspace, View, numbers, ok};
+use super::{Failed, Keyspace, KeyspaceView, numbers, ok};
 
 /// Keys that one call of a scan looks at, unless it asks for more.
 const COUNT: usize = 10;
@@ -19,7 +19,7 @@ const NEAR_KEYS: usize = 64;
 const PATTERN_BYTES_MAX: usize = 256;
 
 /// `SCAN position [MATCH pattern] [COUNT count] [TYPE type]`: the next position, 0 for none, and keys.
-pub(super) fn scan(view: View<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn scan(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let position = position(words.get(1).unwrap_or_default())?;
     let (mut pattern, mut count, mut kind) = (None, COUNT, None);
     let mut options = words.from(2);
@@ -58,7 +58,7 @@ fn position(text: &[u8]) -> Result<u64, Failed> {
 }
 
 /// `KEYS pattern`
-pub(super) fn matching(view: View<'_>, pattern: &[u8], out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn matching(view: KeyspaceView<'_>, pattern: &[u8], out: &mut Vec<u8>) -> Result<(), Failed> {
     let too_many = || Failed::new("ERR there are too many keys for KEYS: use SCAN");
     if view.store.len() > KEYS_MAX {
         return Err(too_many());
@@ -83,7 +83,7 @@ pub(super) fn matching(view: View<'_>, pattern: &[u8], out: &mut Vec<u8>) -> Res
 }
 
 /// `RANDOMKEY number`: which key it is follows from the number.
-pub(super) fn any(view: View<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn any(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let number = words.get(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<u64>().ok()).unwrap_or(0);
     let is_small = view.store.len() <= COUNT_MAX;
     let first = if is_small { 0 } else { number >> (u64::BITS - POSITION_BITS) };

@@ -53,7 +53,7 @@ impl Failed {
 
 /// The keys as a command reads them.
 #[derive(Clone, Copy)]
-pub(super) struct View<'a> {
+pub(super) struct KeyspaceView<'a> {
     pub(super) store: &'a Store,
     /// What the clock shows where the command is carried out: the log's time, or a later one for what is only read.
     pub(super) now_ms: u64,
@@ -78,8 +78,13 @@ pub(super) struct Keyspace<'a> {
 }
 
 impl Keyspace<'_> {
-    fn view(&self) -> View<'_> {
-        View { store: self.store, now_ms: self.store.now_ms(), reply_bytes_max: self.reply_bytes_max, is_logged: true }
+    fn view(&self) -> KeyspaceView<'_> {
+        KeyspaceView {
+            store: self.store,
+            now_ms: self.store.now_ms(),
+            reply_bytes_max: self.reply_bytes_max,
+            is_logged: true,
+        }
     }
 
     /// Sets a key. One whose time has passed already is removed.
@@ -165,13 +170,13 @@ pub(super) fn write(keys: &mut Keyspace<'_>, text: &[u8], out: &mut Vec<u8>) {
 }
 
 /// Holds a reply to its bound: what a command in the log answered is kept, and must fit in a snapshot.
-fn check_length(view: View<'_>, start: usize, out: &[u8]) -> Result<(), Failed> {
+fn check_length(view: KeyspaceView<'_>, start: usize, out: &[u8]) -> Result<(), Failed> {
     let fits = out.len() - start <= view.reply_bytes_max;
     fits.then_some(()).ok_or_else(|| Failed::new("ERR the reply is too long: ask for fewer keys at once"))
 }
 
 /// Carries out one command that changes nothing, and appends its reply.
-pub(super) fn read(view: View<'_>, text: &[u8], out: &mut Vec<u8>) {
+pub(super) fn read(view: KeyspaceView<'_>, text: &[u8], out: &mut Vec<u8>) {
     let start = out.len();
     fail(with_command(text, |command, words| read_words(view, command, words, out)), start, out);
 }
@@ -192,13 +197,13 @@ fn with_command(text: &[u8], carry_out: impl FnOnce(&Command, &Words<'_>) -> Res
     carry_out(command.ok_or_else(|| Failed::new("ERR unknown command"))?, &words)
 }
 
-fn read_words(view: View<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn read_words(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let start = out.len();
     read_any(view, command, words, out)?;
     check_length(view, start, out)
 }
 
-fn read_any(view: View<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let key = words.get(1).unwrap_or_default();
     match command.verb {
         Verb::Get => bulk_or_null(view.text(key)?, view, out),
@@ -276,7 +281,7 @@ fn ok(out: &mut Vec<u8>) -> Result<(), Failed> {
     Ok(())
 }
 
-fn bulk_or_null(value: Option<&[u8]>, view: View<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn bulk_or_null(value: Option<&[u8]>, view: KeyspaceView<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let Some(value) = value else {
         reply::null(out, Version::Three);
         return Ok(());

@@ -6,7 +6,7 @@ use ringraft_net::redis::commands::{Command, Verb};
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::expiry::Expiry;
-use super::{Content, Failed, Keyspace, View, bulk_or_null, integer, numbers, ok};
+use super::{Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 
 /// What must hold for a `SET` to take effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -154,7 +154,7 @@ pub(super) fn overwrite(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Ve
 }
 
 /// `GETRANGE key start end`: both are part of it, and negative ones count from the end.
-pub(super) fn range(value: &[u8], words: &Words<'_>, view: View<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn range(value: &[u8], words: &Words<'_>, view: KeyspaceView<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let length = value.len() as i64;
     let number = |word: usize| numbers::integer(words.get(word).unwrap_or_default());
     let (start, end) = (number(2)?, number(3)?);

@@ -7,7 +7,7 @@
 
 use std::collections::VecDeque;
 
-use super::{ANSWER_BYTES, Answer, Large, Place, Session, Sessions};
+use super::{ANSWER_BYTES, CachedAnswer, Large, RequestPosition, SessionState, Sessions};
 use crate::limits::Limits;
 use crate::opening::SECRET;
 use crate::state_machine::copying::Copying;
@@ -20,7 +20,7 @@ const SLOTS_MAX: usize = 8_192;
 
 /// Keeps what a session is before it changes or goes, unless the snapshot has it already.
 #[cold]
-pub(super) fn keep(copying: &mut Copying, session: &mut Session) {
+pub(super) fn keep(copying: &mut Copying, session: &mut SessionState) {
     if session.copied_in != copying.epoch {
         session.copied_in = copying.epoch;
         copying.left -= 1;
@@ -28,15 +28,17 @@ pub(super) fn keep(copying: &mut Copying, session: &mut Session) {
     }
 }
 
-fn append(out: &mut VecDeque<u8>, session: &Session) {
-    let kept = || (0..).zip(&session.answers).filter(|(_, answer)| !matches!(answer, Answer::Missing));
+fn append(out: &mut VecDeque<u8>, session: &SessionState) {
+    let kept = || (0..).zip(&session.answers).filter(|(_, answer)| !matches!(answer, CachedAnswer::Missing));
     let count = kept().count() as u32;
     records::append_session(out, session.client, session.acknowledged, session.last_used.as_u64(), count);
     for (ahead, answer) in kept() {
         match answer {
-            Answer::Missing => {}
-            Answer::Small { place, small } => records::append_answer(out, ahead, place.as_u64(), &[small.result()]),
-            Answer::Large(large) => {
+            CachedAnswer::Missing => {}
+            CachedAnswer::Small { place, small } => {
+                records::append_answer(out, ahead, place.as_u64(), &[small.result()])
+            }
+            CachedAnswer::Large(large) => {
                 let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();
                 records::append_answer(out, ahead, large.place.as_u64(), &results);
             }
@@ -124,16 +126,16 @@ impl SessionsLoader {
         if sessions.len() >= sessions.sessions_max {
             return Err(LoadProblem::SessionsMax { sessions_max: sessions.sessions_max });
         }
-        let opened = client.checked_sub(1).map(Place);
-        let is_of_place = |opened: Place| opened.0 <= last_used || client & SECRET != 0;
-        let known = opened.is_some_and(is_of_place) && Place(last_used).index() <= self.last_index;
+        let opened = client.checked_sub(1).map(RequestPosition);
+        let is_of_place = |opened: RequestPosition| opened.0 <= last_used || client & SECRET != 0;
+        let known = opened.is_some_and(is_of_place) && RequestPosition(last_used).index() <= self.last_index;
         if !known || acknowledged == 0 || u64::from(answers) > sessions.window_max {
             return Err(LoadProblem::Session { client });
         }
         if sessions.by_client.contains_key(&client) {
             return Err(LoadProblem::SessionTwice { client });
         }
-        self.current = sessions.insert(Session::new(client, acknowledged, Place(last_used), 0)) as usize;
+        self.current = sessions.insert(SessionState::new(client, acknowledged, RequestPosition(last_used), 0)) as usize;
         self.answers_left = answers;
         Ok(())
     }
@@ -154,16 +156,16 @@ impl SessionsLoader {
         let (Some(sequence), Some(gap)) = (sequence, gap) else {
             return Err(LoadProblem::Answer { client: session.client, ahead });
         };
-        if u64::from(ahead) >= *window_max || Place(place).index() > self.last_index {
+        if u64::from(ahead) >= *window_max || RequestPosition(place).index() > self.last_index {
             return Err(LoadProblem::Answer { client: session.client, ahead });
         }
-        let answer = Answer::new(Place(place), results);
+        let answer = CachedAnswer::new(RequestPosition(place), results);
         let added = (gap as u64 + 1) * ANSWER_BYTES + answer.boxed_bytes();
         if *bytes + added > self.bytes_max {
             return Err(LoadProblem::SessionsBytesMax { bytes_max: self.bytes_max });
         }
         *hash ^= answer.hash(session.client, sequence);
-        session.answers.resize_with(ahead as usize, || Answer::Missing);
+        session.answers.resize_with(ahead as usize, || CachedAnswer::Missing);
         session.answers.push_back(answer);
         session.bytes += added;
         *bytes += added;
@@ -179,7 +181,7 @@ impl SessionsLoader {
     /// The sessions, in the order of their last use.
     pub(in super::super) fn finish(mut self) -> Result<Sessions, LoadProblem> {
         let sessions = &mut self.sessions;
-        let mut by_use: Vec<(Place, u32)> =
+        let mut by_use: Vec<(RequestPosition, u32)> =
             (0..).zip(&sessions.slots).map(|(slot, session)| (session.last_used, slot)).collect();
         by_use.sort_unstable();
         if let Some(pair) = by_use.windows(2).find(|pair| pair[0].0 == pair[1].0) {

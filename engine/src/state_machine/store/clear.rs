@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::order::Order;
+use super::order::KeyOrder;
 use super::table::Table;
 use super::{Due, Item, Store};
 use crate::state_machine::{ACCESS_KEY, TOPOLOGY_KEY};
@@ -36,7 +36,7 @@ impl Store {
             Some(_) if self.copied_from.is_none() => self.copied_from = Some(table),
             _ => self.leftovers.add(table),
         }
-        if let Some(Order { keys, .. }) = self.order.take().map(|order| *order) {
+        if let Some(KeyOrder { keys, .. }) = self.order.take().map(|order| *order) {
             self.leftovers.orders.push(keys);
         }
         let Due { keys } = std::mem::take(&mut self.due);
@@ -110,7 +110,8 @@ mod tests {
                 cleared += 1;
             }
         }
-        let (bounds, mut count, mut rest) = (records::Bounds::new(&crate::limits::Limits::default()), 0, &stream[..]);
+        let (bounds, mut count, mut rest) =
+            (records::RecordBounds::new(&crate::limits::Limits::default()), 0, &stream[..]);
         while !rest.is_empty() {
             let (record, behind) = rest.split_at(records::wanted(rest, &bounds).unwrap());
             let Record::Key { content, version: 1, .. } = records::decode(record) else { panic!("{record:?}") };

@@ -104,7 +104,7 @@ mod tests {
 
     /// The keys of a stream; none may come twice.
     fn parse(mut stream: &[u8]) -> Content {
-        let (mut keys, bounds) = (Content::new(), records::Bounds::new(&crate::limits::Limits::default()));
+        let (mut keys, bounds) = (Content::new(), records::RecordBounds::new(&crate::limits::Limits::default()));
         while !stream.is_empty() {
             let (record, rest) = stream.split_at(records::wanted(stream, &bounds).unwrap());
             match records::decode(record) {

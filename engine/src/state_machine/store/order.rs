@@ -27,13 +27,13 @@ const SLICE_BUCKETS: usize = 16_384;
 
 /// The keys in their order, or some of them.
 #[derive(Debug, Default)]
-pub(super) struct Order {
+pub(super) struct KeyOrder {
     pub(super) keys: BTreeSet<Box<[u8]>>,
     /// Where the walk goes on.
     cursor: usize,
 }
 
-impl Order {
+impl KeyOrder {
     pub(super) fn insert(&mut self, key: &[u8]) {
         self.keys.insert(key.into());
     }

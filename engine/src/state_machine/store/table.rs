@@ -36,7 +36,7 @@ const DEPTH_MAX: u32 = u64::BITS - 7 - PART_BITS;
 
 /// One of the small tables.
 #[derive(Debug)]
-struct Part {
+struct Subtable {
     items: HashTable<Item>,
     /// How many bits of the directory hash all its items share.
     depth: u32,
@@ -47,13 +47,13 @@ struct Part {
 pub(super) struct Table {
     /// Part of each value of the low bits; its length is a power of two.
     directory: Vec<u32>,
-    parts: Vec<Part>,
+    parts: Vec<Subtable>,
     count: usize,
 }
 
 impl Table {
     pub(super) fn new() -> Self {
-        Self { directory: vec![0], parts: vec![Part { items: HashTable::new(), depth: 0 }], count: 0 }
+        Self { directory: vec![0], parts: vec![Subtable { items: HashTable::new(), depth: 0 }], count: 0 }
     }
 
     /// Items.
@@ -113,8 +113,8 @@ impl Table {
             let side = if entry_of(item.key_hash) & bit == 0 { &mut low } else { &mut high };
             side.insert_unique(item.key_hash, item, |item| item.key_hash);
         }
-        self.parts[part] = Part { items: low, depth: depth + 1 };
-        self.parts.push(Part { items: high, depth: depth + 1 });
+        self.parts[part] = Subtable { items: low, depth: depth + 1 };
+        self.parts.push(Subtable { items: high, depth: depth + 1 });
         let first = (one & (bit - 1)) | bit;
         self.directory[first..].iter_mut().step_by(bit << 1).for_each(|entry| *entry = made);
         true

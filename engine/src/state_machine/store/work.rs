@@ -7,7 +7,7 @@ use std::cell::Cell;
 use super::Store;
 
 #[derive(Debug, Default)]
-pub(super) struct Work {
+pub(super) struct WorkMeter {
     bytes: Cell<usize>,
     choices: Cell<u64>,
     is_filled: Cell<bool>,

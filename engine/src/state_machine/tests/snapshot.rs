@@ -46,7 +46,8 @@ fn load(limits: Limits, head: SnapshotHead, stream: &[u8], portion: usize) -> Re
 /// Everything a machine holds, in an order that does not depend on its tables: keys, and sessions with their answers.
 fn content(machine: &mut StateMachine) -> Vec<Vec<u8>> {
     let (_, stream) = taken(machine);
-    let (bounds, mut parts, mut rest) = (records::Bounds::new(&Limits::default()), Vec::<Vec<u8>>::new(), &stream[..]);
+    let (bounds, mut parts, mut rest) =
+        (records::RecordBounds::new(&Limits::default()), Vec::<Vec<u8>>::new(), &stream[..]);
     while !rest.is_empty() {
         let (record, behind) = rest.split_at(records::wanted(rest, &bounds).unwrap());
         match (records::decode(record), parts.last_mut()) {

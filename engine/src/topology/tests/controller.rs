@@ -1,7 +1,9 @@
 //! The controller rule by rule: what it does with which reports, and what it leaves alone.
 
 use super::{addresses, cluster, ids};
-use crate::topology::{CONTROL_GROUP, GroupReport, LiveNode, NodeState, Plan, PlanBounds, Topology, Transfer, plan};
+use crate::topology::{
+    CONTROL_GROUP, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer, Topology, plan,
+};
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 2, transfers_max: 2 };
@@ -27,7 +29,7 @@ fn everybody(topology: &Topology) -> Vec<LiveNode> {
     live(&topology.nodes().iter().map(|node| node.id.0).collect::<Vec<_>>())
 }
 
-fn planned(topology: &Topology, reports: &[GroupReport]) -> Plan {
+fn planned(topology: &Topology, reports: &[GroupReport]) -> ControllerPlan {
     plan(topology, reports, &everybody(topology), BOUNDS)
 }
 
@@ -55,7 +57,7 @@ fn a_settled_cluster_is_left_alone() {
     for (report, leader) in reports.iter_mut().zip(voters) {
         report.leader = leader;
     }
-    assert_eq!(planned(&topology, &reports), Plan { next: None, transfers: Vec::new() });
+    assert_eq!(planned(&topology, &reports), ControllerPlan { next: None, transfers: Vec::new() });
 }
 
 #[test]
@@ -234,7 +236,7 @@ fn leaders_go_away_from_leaving_nodes_first() {
     for (report, leader) in reports.iter_mut().zip([2, 2, 1, 1]) {
         report.leader = NodeId(leader);
     }
-    let transfer = |group, to| Transfer { group: GroupId(group), from: NodeId(2), to: NodeId(to) };
+    let transfer = |group, to| PlannedTransfer { group: GroupId(group), from: NodeId(2), to: NodeId(to) };
     assert_eq!(planned(&topology, &reports).transfers, [transfer(0, 3), transfer(1, 3)]);
     reports[0].behind = ids(&[3]);
     assert_eq!(planned(&topology, &reports).transfers[0], transfer(0, 1), "who is behind cannot lead");

@@ -14,7 +14,8 @@ use proptest::prelude::*;
 
 use super::{addresses, cluster};
 use crate::topology::{
-    CONTROL_GROUP, CONTROL_VOTERS_MAX, GroupReport, LiveNode, NodeState, Plan, PlanBounds, Topology, Transfer, plan,
+    CONTROL_GROUP, CONTROL_VOTERS_MAX, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer,
+    Topology, plan,
 };
 use ringraft_raft::{GroupId, Membership, NodeId};
 
@@ -137,7 +138,7 @@ impl World {
     }
 
     /// Groups make progress, then the controller plans.
-    fn turn(&mut self) -> Plan {
+    fn turn(&mut self) -> ControllerPlan {
         for place in 0..self.groups.len() {
             self.progress(place);
         }
@@ -155,7 +156,7 @@ impl World {
             self.check(next);
             self.topology = next.clone();
         }
-        for Transfer { group, from, to } in &plan.transfers {
+        for PlannedTransfer { group, from, to } in &plan.transfers {
             let group = &mut self.groups[group.0 as usize];
             assert!(group.leader == *from && group.membership.voters().contains(to) && !group.behind.contains(to));
             (group.leader, group.term) = (*to, group.term + 1);

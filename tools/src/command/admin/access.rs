@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use comfy_table::{Table, presets};
-use ringraft_access::{ClusterRight, Document, KeyRight, Limits, Role, User};
+use ringraft_access::{AccessRole, ClusterRight, Document, KeyRight, User, UserLimits};
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, MayBeMade};
 use ringraft_tools::protection::date;
@@ -234,12 +234,12 @@ fn check_certificates(target: &ClusterArgs) -> Result<()> {
 impl SetRole {
     fn run(&self) -> Result<CommandOutcome> {
         let rights = [(&self.read, KeyRight::Read), (&self.write, KeyRight::Write), (&self.watch, KeyRight::Watch)];
-        let mut role = Role::default();
+        let mut role = AccessRole::default();
         for (prefixes, right) in rights {
             prefixes.iter().for_each(|prefix| _ = role.keys.entry(prefix.clone()).or_default().insert(right));
         }
         role.cluster = self.cluster.iter().map(|right| ClusterRight::from(*right)).collect();
-        if role == Role::default() && !self.remove {
+        if role == AccessRole::default() && !self.remove {
             return Err(Usage::of(
                 "the role would allow nothing: give --read, --write, --watch or --cluster, or --remove",
             )
@@ -270,7 +270,7 @@ impl SetUser {
                 return Ok(());
             }
             let certificates = self.certificate.iter().map(|name| name.to_ascii_lowercase()).collect();
-            let limits = Limits {
+            let limits = UserLimits {
                 operations: self.operations_per_second,
                 bytes: self.bytes_per_second,
                 connections: self.connections,
@@ -366,7 +366,7 @@ fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
         return Ok(SUCCESS);
     }
     let joined = |names: &BTreeSet<String>| names.iter().cloned().collect::<Vec<_>>().join(" ");
-    let limits = |limits: &Limits| {
+    let limits = |limits: &UserLimits| {
         let operations = limits.operations.map(|count| format!("{count} operations/s"));
         let bytes = limits.bytes.map(|count| format!("{count} bytes/s"));
         let connections = limits.connections.map(|count| format!("{count} connections"));

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use ringraft_engine::config::NodeArgs;
-use ringraft_engine::identity::Identity;
+use ringraft_engine::identity::NodeIdentity;
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
@@ -29,7 +29,7 @@ pub(crate) fn run(arguments: &Format) -> ExitCode {
     let mut is_new = true;
     let made = load(&arguments.node).map_err(|error| (error.to_string(), error.exit_code())).and_then(|config| {
         is_new = !config.data_dir.join("identity.json").exists();
-        let made = Identity::format(&config);
+        let made = NodeIdentity::format(&config);
         made.map(|_| config).map_err(|error| (error.to_string(), error.exit_code()))
     });
     match made {

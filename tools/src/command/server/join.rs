@@ -20,7 +20,7 @@ use clap::Args;
 use ringraft_client::addresses;
 use ringraft_engine::config::{SETTINGS, ValidNodeConfig, complete_file};
 use ringraft_engine::host::{self, standard_error};
-use ringraft_engine::identity::Identity;
+use ringraft_engine::identity::NodeIdentity;
 use ringraft_engine::topology::{NodeRecord, Topology};
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
@@ -96,7 +96,7 @@ impl Join {
 /// A node that the cluster has accepted.
 struct AcceptedNode {
     node: Configured,
-    identity: Identity,
+    identity: NodeIdentity,
     flags: Vec<String>,
 }
 
@@ -141,12 +141,12 @@ fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, Admin
     loop {
         let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
         let addresses = shard_addresses(std::slice::from_ref(&arguments.address), view.topology.shards())?;
-        let made = Identity::node_in(&arguments.data_dir)?;
+        let made = NodeIdentity::node_in(&arguments.data_dir)?;
         let id = arguments.id.or(made).unwrap_or_else(|| view.unused_id());
         let flags = node_flags(arguments, id, &view)?;
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
-        let identity = Identity::join(&node.config, &view.shared, &view.topology)?;
+        let identity = NodeIdentity::join(&node.config, &view.shared, &view.topology)?;
         let instance = identity.instance();
         let request = match arguments.replace {
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },

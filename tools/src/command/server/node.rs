@@ -8,7 +8,7 @@ use std::thread;
 
 use anyhow::Result;
 use clap::{Args, FromArgMatches};
-use ringraft_engine::config::{ConfigError, NodeArgs, Resolved, ValidNodeConfig};
+use ringraft_engine::config::{NodeArgs, NodeConfigError, Resolved, ValidNodeConfig};
 use ringraft_engine::exit;
 use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, standard_error};
@@ -63,7 +63,7 @@ pub(crate) struct Configured {
 
 impl Configured {
     /// Where each value comes from.
-    pub(crate) fn resolve(&self) -> Result<Resolved, ConfigError> {
+    pub(crate) fn resolve(&self) -> Result<Resolved, NodeConfigError> {
         self.arguments.resolve()
     }
 }
@@ -85,7 +85,7 @@ pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
 }
 
 /// The configuration that these arguments give; warnings go to standard error.
-pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, ConfigError> {
+pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, NodeConfigError> {
     let (config, warnings) = arguments.load_within(open_files())?;
     for warning in warnings {
         eprintln!("ringraft: warning: {warning}");
@@ -93,7 +93,7 @@ pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, ConfigError>
     Ok(config)
 }
 
-fn configured(arguments: &NodeCommand) -> Result<Configured, ConfigError> {
+fn configured(arguments: &NodeCommand) -> Result<Configured, NodeConfigError> {
     let config = load(&arguments.node)?;
     Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
 }
@@ -163,7 +163,7 @@ pub(crate) fn exit_code(code: i32) -> ExitCode {
 
 /// Logs from now on; what is returned sets another level.
 fn log_to_standard_error(level: &str) -> impl Fn(&str) + Send + use<> {
-    let log = tracing_subscriber::fmt().with_env_filter(level).with_writer(|| standard_error::Line);
+    let log = tracing_subscriber::fmt().with_env_filter(level).with_writer(|| standard_error::LineWriter);
     let log = log.with_ansi(io::stderr().is_terminal()).with_target(false).with_filter_reloading();
     let handle = log.reload_handle();
     log.init();

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
-use ringraft_engine::recover::{Plan, Report, Survivor};
+use ringraft_engine::recover::{FolderReport, RecoveryPlan, Survivor};
 
 use crate::command::admin::backup::{BackupOutput, tell};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
@@ -148,9 +148,9 @@ fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
 }
 
 fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
-    let reports = arguments.reports.iter().map(|path| read(path, Report::decode)).collect::<Result<Vec<_>>>()?;
+    let reports = arguments.reports.iter().map(|path| read(path, FolderReport::decode)).collect::<Result<Vec<_>>>()?;
     let lost: BTreeSet<u64> = arguments.lost.iter().copied().collect();
-    let plan = Plan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?;
+    let plan = RecoveryPlan::make(&reports, &lost, &arguments.without_group.iter().copied().collect())?;
     for member in reports.iter().flat_map(|report| &report.members).filter(|member| lost.contains(&member.node)) {
         let is_answering = |address: &&String| !arguments.addresses_reused && answers(address);
         let (node, answering) = (member.node, member.addresses.iter().find(is_answering));
@@ -175,7 +175,7 @@ fn answers(address: &str) -> bool {
     found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_PATIENCE).is_ok())
 }
 
-fn print(plan: &Plan, reports: &[Report], file: &Path) {
+fn print(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
     for (group, source) in plan.groups.iter().enumerate().take_while(|_| plan.groups.len() <= LINES_MAX) {
         let (node, keys, index) = (source.node, source.keys, source.index);
         match (source.is_lost(), source.is_complete) {
@@ -209,7 +209,7 @@ fn print(plan: &Plan, reports: &[Report], file: &Path) {
 }
 
 fn backup(arguments: &Give) -> Result<CommandOutcome> {
-    let plan = read(&arguments.plan, Plan::decode)?;
+    let plan = read(&arguments.plan, RecoveryPlan::decode)?;
     ensure!(arguments.to != Path::new("-"), "--to needs a file: its content is checked when all of it is there");
     let mut out = BackupOutput::create(&arguments.to)?;
     let survivor = open(&arguments.folders)?;

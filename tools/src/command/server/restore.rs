@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ringraft_engine::config::{ConfigError, NodeArgs, NodeConfig, ValidNodeConfig};
+use ringraft_engine::config::{NodeArgs, NodeConfig, NodeConfigError, ValidNodeConfig};
 use ringraft_engine::host::restore;
 
 use super::node::{exit_code, load};
@@ -37,7 +37,7 @@ pub(crate) struct Restore {
 }
 
 /// Without a setting the new cluster has the groups of the old one, so that keys that shared a group still do.
-fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, ConfigError> {
+fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError> {
     let config = load(&arguments.node)?;
     let is_set = arguments.node.resolve()?.origins.contains_key("groups");
     match arguments.backups.first().filter(|_| !is_set).and_then(|backup| restore::groups_of(backup)) {

@@ -65,8 +65,8 @@ fn profile(duration: Duration, stop: &AtomicBool) -> Result<CpuProfile> {
     Ok(CpuProfile { stacks: stacks.on_cpu.into_iter().collect(), period_ns, duration: stacks.duration })
 }
 
-fn change(change: &host::Change) -> ReplicaChange {
-    let host::Change { transition, since, at } = *change;
+fn change(change: &host::RoleChange) -> ReplicaChange {
+    let host::RoleChange { transition, since, at } = *change;
     ReplicaChange {
         group: transition.group,
         term: transition.term,

@@ -14,7 +14,7 @@ pub(crate) enum Then {
     /// It tells the versions of keys that are watched.
     Watch,
     /// It is the next part of a scan, of the group at `cursor`; the group behind it begins at `next`.
-    Scan { cursor: Cursor, next: Option<Cursor> },
+    Scan { cursor: ScanCursor, next: Option<ScanCursor> },
     /// Others belong to it.
     Part(Whole),
     /// It is the last one that belongs to a reply.
@@ -34,7 +34,7 @@ pub(crate) enum Whole {
 
 /// Where a scan goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cursor {
+pub(crate) struct ScanCursor {
     pub(crate) group: u32,
     /// Within the group, below 2^28.
     pub(crate) position: u64,
@@ -43,7 +43,7 @@ pub(crate) struct Cursor {
 /// Bits of a position. With the group before them a cursor is below 2^53: some clients count in floats.
 const POSITION_BITS: u32 = 28;
 
-impl Cursor {
+impl ScanCursor {
     /// What a client sent back.
     pub(crate) fn of(number: u64) -> Self {
         let group = u32::try_from(number >> POSITION_BITS).unwrap_or(u32::MAX);
@@ -103,15 +103,20 @@ fn bytes_of(value: &Value) -> Option<&[u8]> {
 }
 
 /// The reply to a `SCAN` from what the group said: a position of its own, and keys.
-pub(super) fn scanned(answer: &[u8], (cursor, next): (Cursor, Option<Cursor>), version: Version, out: &mut Vec<u8>) {
+pub(super) fn scanned(
+    answer: &[u8],
+    (cursor, next): (ScanCursor, Option<ScanCursor>),
+    version: Version,
+    out: &mut Vec<u8>,
+) {
     let Some(Value::List(parts)) = Value::parse(answer) else { return reply::translated(out, answer, version) };
     let position = parts.first().and_then(bytes_of).and_then(|text| std::str::from_utf8(text).ok()?.parse().ok());
     let next = match position {
-        Some(position) if position != 0 => Some(Cursor { position, ..cursor }),
+        Some(position) if position != 0 => Some(ScanCursor { position, ..cursor }),
         _ => next,
     };
     reply::array(out, 2);
-    reply::bulk(out, next.map_or(0, Cursor::number).to_string().as_bytes());
+    reply::bulk(out, next.map_or(0, ScanCursor::number).to_string().as_bytes());
     let keys = if let Some(Value::List(keys)) = parts.get(1) { &keys[..] } else { &[] };
     reply::array(out, keys.len());
     keys.iter().filter_map(bytes_of).for_each(|key| reply::bulk(out, key));
@@ -137,17 +142,17 @@ mod tests {
 
     #[test]
     fn a_scan_goes_on_in_its_group_and_then_in_the_next() {
-        let cursor = Cursor { group: 16_383, position: 7 };
-        assert_eq!(Cursor::of(cursor.number()), cursor);
+        let cursor = ScanCursor { group: 16_383, position: 7 };
+        assert_eq!(ScanCursor::of(cursor.number()), cursor);
         assert!(cursor.number() < 1 << 53);
-        let next = Cursor { group: 3, position: 0 };
+        let next = ScanCursor { group: 3, position: 0 };
         let told = |answer: &[u8], next| {
             let mut out = Vec::new();
             scanned(answer, (cursor, next), Version::Two, &mut out);
             let Some(Value::List(parts)) = Value::parse(&out) else { panic!("{out:?}") };
-            Cursor::of(std::str::from_utf8(bytes_of(&parts[0]).unwrap()).unwrap().parse().unwrap())
+            ScanCursor::of(std::str::from_utf8(bytes_of(&parts[0]).unwrap()).unwrap().parse().unwrap())
         };
-        assert_eq!(told(b"*2\r\n$1\r\n9\r\n*0\r\n", Some(next)), Cursor { position: 9, ..cursor });
+        assert_eq!(told(b"*2\r\n$1\r\n9\r\n*0\r\n", Some(next)), ScanCursor { position: 9, ..cursor });
         assert_eq!(told(b"*2\r\n$1\r\n0\r\n*0\r\n", Some(next)), next);
         assert_eq!(told(b"*2\r\n$1\r\n0\r\n*0\r\n", None).number(), 0);
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Failed, Keyspace, View, is, numbers};
+use super::{Failed, Keyspace, KeyspaceView, is, numbers};
 
 /// Members that a command with a negative count tells at most: it may tell one many times.
 const REPEATED_MAX: u64 = 16_384;
@@ -20,7 +20,7 @@ impl Dice {
     }
 
     /// For a command that only reads: others get other members.
-    pub(super) fn of_read(view: View<'_>) -> Self {
+    pub(super) fn of_read(view: KeyspaceView<'_>) -> Self {
         Self(view.now_ms.wrapping_add(view.store.count_choice().wrapping_mul(SPREAD)))
     }
 
@@ -47,13 +47,13 @@ impl Dice {
 }
 
 /// `[count [WITHVALUES | WITHSCORES]]` from the words behind the key.
-pub(super) struct Choice {
+pub(super) struct RandomChoice {
     /// `None`: one member, not in a list.
     pub(super) count: Option<i64>,
     pub(super) has_values: bool,
 }
 
-impl Choice {
+impl RandomChoice {
     pub(super) fn read<'a>(mut words: impl ExactSizeIterator<Item = &'a [u8]>, option: &str) -> Result<Self, Failed> {
         let count = words.next().map(numbers::integer).transpose()?;
         let has_values = words.next().map(|word| if is(word, option) { Ok(true) } else { Err(Failed::syntax()) });

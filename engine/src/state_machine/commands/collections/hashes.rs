@@ -6,13 +6,13 @@ use ringraft_net::redis::collection::{Built, Kind};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::{Failed, Keyspace, View, bulk_or_null, integer, numbers, ok};
-use super::choice::{Choice, Dice};
+use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
+use super::choice::{Dice, RandomChoice};
 use super::{scan, word};
 
 type Field<'a> = (&'a [u8], &'a [u8]);
 
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let fields = view.parts(word(words, 1), Kind::Hash)?.pairs();
     let value_of = |wanted: &[u8]| fields.clone().find(|(field, _)| *field == wanted).map(|(_, value)| value);
     match verb {
@@ -45,8 +45,8 @@ pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<
 }
 
 /// `HRANDFIELD key [count [WITHVALUES]]`
-fn choose(view: View<'_>, fields: &[Field<'_>], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let choice = Choice::read(words.from(2), "WITHVALUES")?;
+fn choose(view: KeyspaceView<'_>, fields: &[Field<'_>], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+    let choice = RandomChoice::read(words.from(2), "WITHVALUES")?;
     let places = choice.places(&mut Dice::of_read(view), fields.len());
     match (choice.count, choice.has_values) {
         (None, _) => return bulk_or_null(places.first().map(|place| fields[*place].0), view, out),

@@ -4,10 +4,10 @@ use ringraft_net::redis::collection::{Built, Kind};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::{Failed, Keyspace, View, bulk_or_null, integer, numbers, ok};
+use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 use super::{is, span, word};
 
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let mut members = view.parts(word(words, 1), Kind::List)?;
     match verb {
         Verb::LLen => integer(members.count() as i64, out),

@@ -16,12 +16,12 @@ use ringraft_net::redis::collection::{Built, Kind, Parts};
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::redis::{WRONG_TYPE, Words, reply};
 
-use super::{Content, Failed, Keyspace, View, numbers};
+use super::{Content, Failed, Keyspace, KeyspaceView, numbers};
 
 /// Bytes of collections that one request may read, and write anew: each of its commands may do that with all of a value.
 const WORK_BYTES_MAX: usize = 16 << 20;
 
-impl<'a> View<'a> {
+impl<'a> KeyspaceView<'a> {
     /// The value of a key that is a string.
     pub(super) fn text(&self, key: &[u8]) -> Result<Option<&'a [u8]>, Failed> {
         let value = self.store.get(key);
@@ -85,7 +85,7 @@ impl Keyspace<'_> {
 }
 
 /// Carries out a command that reads collections.
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     use Verb as V;
     match verb {
         V::HExists | V::HGet | V::HGetAll | V::HKeys | V::HLen | V::HMGet => hashes::read(view, verb, words, out),
@@ -121,11 +121,11 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
 }
 
 /// Bytes that a member takes in a reply beside its own, with a score.
-const TOLD_BYTES: usize = 48;
+const REPLY_OVERHEAD_BYTES: usize = 48;
 
 /// Whether members fit in one reply. To be asked before they are taken away: the reply is kept, and must fit in a snapshot.
 fn check_reply<'a>(reply_bytes_max: usize, members: impl Iterator<Item = &'a [u8]>) -> Result<(), Failed> {
-    let bytes: usize = members.map(|member| member.len() + TOLD_BYTES).sum();
+    let bytes: usize = members.map(|member| member.len() + REPLY_OVERHEAD_BYTES).sum();
     let text = "ERR the reply is too long: ask for fewer members at once";
     if bytes <= reply_bytes_max { Ok(()) } else { Err(Failed::new(text)) }
 }

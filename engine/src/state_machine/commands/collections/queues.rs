@@ -9,12 +9,12 @@ use super::{check_reply, count, count_option, counted_keys, is, word};
 
 /// An end of a list.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum End {
+enum ListEnd {
     Left,
     Right,
 }
 
-impl End {
+impl ListEnd {
     fn read(word: &[u8]) -> Result<Self, Failed> {
         match word {
             word if is(word, "LEFT") => Ok(Self::Left),
@@ -59,7 +59,7 @@ pub(super) fn push(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: 
     if length == 0 && matches!(verb, Verb::LPushX | Verb::RPushX) {
         return integer(0, out);
     }
-    let end = if matches!(verb, Verb::LPush | Verb::LPushX) { End::Left } else { End::Right };
+    let end = if matches!(verb, Verb::LPush | Verb::LPushX) { ListEnd::Left } else { ListEnd::Right };
     let new: Vec<&[u8]> = words.from(2).collect();
     let built = end.add(members, new.iter().copied());
     keys.admit(&[&built])?;
@@ -77,7 +77,8 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     let count = count(words, 2)?;
     let members = keys.view().parts(key, Kind::List)?;
     let is_there = members.clone().next().is_some();
-    let (rest, taken) = if verb == Verb::LPop { End::Left } else { End::Right }.take(members, count.unwrap_or(1));
+    let (rest, taken) =
+        if verb == Verb::LPop { ListEnd::Left } else { ListEnd::Right }.take(members, count.unwrap_or(1));
     check_reply(keys.reply_bytes_max, taken.iter().copied())?;
     match (count, taken.first()) {
         (None, _) if !is_there => reply::null(out, Version::Three),
@@ -99,7 +100,7 @@ pub(super) fn pop_first(
     words: &Words<'_>,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
-    let end = if verb == Verb::BLPop { End::Left } else { End::Right };
+    let end = if verb == Verb::BLPop { ListEnd::Left } else { ListEnd::Right };
     for key in words.from(1).take(words.len() - 2) {
         let (rest, taken) = end.take(keys.view().parts(key, Kind::List)?, 1);
         if let Some(member) = taken.first() {
@@ -127,8 +128,8 @@ pub(super) fn move_one(
 ) -> Result<(), Failed> {
     let (source, destination) = (word(words, 1), word(words, 2));
     let (from, to) = match verb {
-        Verb::RPopLPush | Verb::BRPopLPush => (End::Right, End::Left),
-        _ => (End::read(word(words, 3))?, End::read(word(words, 4))?),
+        Verb::RPopLPush | Verb::BRPopLPush => (ListEnd::Right, ListEnd::Left),
+        _ => (ListEnd::read(word(words, 3))?, ListEnd::read(word(words, 4))?),
     };
     let (rest, taken) = from.take(keys.view().parts(source, Kind::List)?, 1);
     let Some(member) = taken.first().copied() else {
@@ -156,7 +157,7 @@ pub(super) fn pop_any(
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
     let (names, behind) = counted_keys(words, place)?;
-    let end = End::read(word(words, behind))?;
+    let end = ListEnd::read(word(words, behind))?;
     let wanted = count_option(words, behind + 1)?;
     for key in names {
         let members = keys.view().parts(key, Kind::List)?;

@@ -8,14 +8,14 @@ use ringraft_net::redis::collection::{Built, Kind};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
-use super::super::{Failed, Keyspace, View, bulk_or_null, integer};
-use super::choice::{Choice, Dice};
+use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
+use super::choice::{Dice, RandomChoice};
 use super::{check_reply, count, counted_keys, is, scan, word};
 
 /// Members to look for. Nothing depends on their order.
-type Members<'a> = HashSet<&'a [u8], FixedState>;
+type MemberSet<'a> = HashSet<&'a [u8], FixedState>;
 
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     match verb {
         Verb::SDiff | Verb::SInter | Verb::SUnion => {
             let members = combine(view, verb, words.from(1))?;
@@ -49,7 +49,7 @@ pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<
         }
         Verb::SScan => scan(members.map(|member| (member, None)), words, <[u8]>::to_vec, out),
         Verb::SRandMember => {
-            let (choice, members) = (Choice::read(words.from(2), "")?, members.collect::<Vec<_>>());
+            let (choice, members) = (RandomChoice::read(words.from(2), "")?, members.collect::<Vec<_>>());
             let places = choice.places(&mut Dice::of_read(view), members.len());
             if choice.count.is_none() {
                 return bulk_or_null(places.first().map(|place| members[*place]), view, out);
@@ -71,20 +71,24 @@ fn tell<'a>(members: impl Iterator<Item = &'a [u8]> + Clone, out: &mut Vec<u8>) 
 
 /// The members that the sets have together, that they share, or that only the first one has: in the order in which they
 /// stand there.
-fn combine<'a, 'k>(view: View<'a>, verb: Verb, keys: impl Iterator<Item = &'k [u8]>) -> Result<Vec<&'a [u8]>, Failed> {
+fn combine<'a, 'k>(
+    view: KeyspaceView<'a>,
+    verb: Verb,
+    keys: impl Iterator<Item = &'k [u8]>,
+) -> Result<Vec<&'a [u8]>, Failed> {
     let sets = keys.map(|key| view.parts(key, Kind::Set)).collect::<Result<Vec<_>, _>>()?;
     let Some((first, others)) = sets.split_first() else { return Ok(Vec::new()) };
     Ok(match verb {
         Verb::SUnion => {
-            let mut known = Members::default();
+            let mut known = MemberSet::default();
             sets.iter().copied().flatten().filter(|member| known.insert(*member)).collect()
         }
         Verb::SDiff => {
-            let gone: Members<'_> = others.iter().copied().flatten().collect();
+            let gone: MemberSet<'_> = others.iter().copied().flatten().collect();
             first.filter(|member| !gone.contains(member)).collect()
         }
         _ => others.iter().fold(first.collect(), |mut found: Vec<&[u8]>, other| {
-            let other: Members<'_> = other.collect();
+            let other: MemberSet<'_> = other.collect();
             found.retain(|member| other.contains(member));
             found
         }),

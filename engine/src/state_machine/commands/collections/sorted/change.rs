@@ -7,11 +7,11 @@ use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::super::{Failed, Keyspace, integer};
 use super::super::{check_reply, count, count_option, counted_keys, is, word};
-use super::{Entry, NO_FLOAT, Range, build, entries, score, sort, tell};
+use super::{NO_FLOAT, Range, ScoredMember, build, entries, score, sort, tell};
 
 /// The options of `ZADD`.
 #[derive(Clone, Copy, Default)]
-struct Options {
+struct AddOptions {
     only_new: bool,
     only_old: bool,
     only_greater: bool,
@@ -21,7 +21,7 @@ struct Options {
     adds: bool,
 }
 
-impl Options {
+impl AddOptions {
     /// Those of a command, and the place of its first score.
     fn read(words: &Words<'_>) -> Result<(Self, usize), Failed> {
         let (mut options, mut place) = (Self::default(), 2);
@@ -68,11 +68,11 @@ impl Options {
 /// `ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]`, `ZINCRBY key increment member`
 pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (options, place) = match verb {
-        Verb::ZIncrBy => (Options { adds: true, ..Options::default() }, 2),
-        _ => Options::read(words)?,
+        Verb::ZIncrBy => (AddOptions { adds: true, ..AddOptions::default() }, 2),
+        _ => AddOptions::read(words)?,
     };
     let given = words.from(place).step_by(2).zip(words.from(place + 1).step_by(2));
-    let given = given.map(|(text, member)| Ok(Entry { member, score: score(text, NO_FLOAT)? }));
+    let given = given.map(|(text, member)| Ok(ScoredMember { member, score: score(text, NO_FLOAT)? }));
     let given = given.collect::<Result<Vec<_>, Failed>>()?;
     let key = word(words, 1);
     let mut entries = entries(keys.view(), key)?;
@@ -80,7 +80,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     let places = (0..).zip(&entries).filter(|(_, entry)| named.contains(entry.member));
     let mut places: BTreeMap<&[u8], usize> = places.map(|(place, entry)| (entry.member, place)).collect();
     let (mut added, mut changed, mut last) = (0, 0, None);
-    for Entry { member, score } in given {
+    for ScoredMember { member, score } in given {
         let place = places.get(member).copied();
         let before = place.map(|place| entries[place].score);
         last = options.score(before, score)?;
@@ -93,7 +93,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
             (None, Some(score)) => {
                 added += 1;
                 places.insert(member, entries.len());
-                entries.push(Entry { member, score });
+                entries.push(ScoredMember { member, score });
             }
         }
     }
@@ -134,7 +134,7 @@ fn take(
     keys: &mut Keyspace<'_>,
     key: &[u8],
     (is_lowest, count): (bool, usize),
-    mut tell: impl FnMut(Vec<Entry<'_>>),
+    mut tell: impl FnMut(Vec<ScoredMember<'_>>),
 ) -> Result<bool, Failed> {
     let entries = entries(keys.view(), key)?;
     let count = count.min(entries.len());
@@ -173,7 +173,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
 }
 
 /// A member and its score, behind other words of the same list.
-fn tell_one(before: &[&[u8]], taken: &[Entry<'_>], out: &mut Vec<u8>) {
+fn tell_one(before: &[&[u8]], taken: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, before.len() + 2);
     before.iter().for_each(|word| reply::bulk(out, word));
     for entry in taken {
@@ -226,7 +226,7 @@ pub(super) fn pop_any(
 }
 
 /// Members with their scores, in lists of two for every client.
-fn tell_lists(entries: &[Entry<'_>], out: &mut Vec<u8>) {
+fn tell_lists(entries: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, entries.len());
     entries.iter().for_each(|entry| tell_one(&[], std::slice::from_ref(entry), out));
 }

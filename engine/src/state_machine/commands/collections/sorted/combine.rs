@@ -6,9 +6,9 @@ use ringraft_net::redis::Words;
 use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 
-use super::super::super::{Failed, Keyspace, View, integer, numbers};
+use super::super::super::{Failed, Keyspace, KeyspaceView, integer, numbers};
 use super::super::{counted_keys, word};
-use super::{Entry, build, score, score_of, sort, store, tell};
+use super::{ScoredMember, build, score, score_of, sort, store, tell};
 
 /// What becomes of the scores that a member has.
 #[derive(Clone, Copy)]
@@ -44,12 +44,12 @@ impl Aggregate {
 
 /// `numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM|MIN|MAX] [WITHSCORES] [LIMIT limit]`
 struct Combined<'a> {
-    entries: Vec<Entry<'a>>,
+    entries: Vec<ScoredMember<'a>>,
     has_scores: bool,
     limit: usize,
 }
 
-fn combine<'a>(view: View<'a>, verb: Verb, words: &Words<'_>, place: usize) -> Result<Combined<'a>, Failed> {
+fn combine<'a>(view: KeyspaceView<'a>, verb: Verb, words: &Words<'_>, place: usize) -> Result<Combined<'a>, Failed> {
     let (keys, behind) = counted_keys(words, place)?;
     let (mut weights, mut aggregate, mut has_scores, mut limit) = (vec![1.0; keys.len()], Aggregate::Sum, false, 0);
     let (is_difference, is_stored) = (matches!(verb, Verb::ZDiff | Verb::ZDiffStore), place > 1);
@@ -81,7 +81,7 @@ fn combine<'a>(view: View<'a>, verb: Verb, words: &Words<'_>, place: usize) -> R
     // Of each member the score so far, and in how many of the sets it is. They are sorted later.
     let (mut found, count) = (HashMap::<&[u8], (f64, usize), FixedState>::default(), keys.len());
     for (place, (key, weight)) in keys.zip(weights).enumerate() {
-        for Entry { member, score } in members(view, key)? {
+        for ScoredMember { member, score } in members(view, key)? {
             let weighted = score * weight;
             let weighted = if weighted.is_nan() { 0.0 } else { weighted };
             if place == 0 || is_union {
@@ -96,21 +96,21 @@ fn combine<'a>(view: View<'a>, verb: Verb, words: &Words<'_>, place: usize) -> R
     }
     let is_wanted = |sets: usize| is_union || sets == if is_difference { 1 } else { count };
     let wanted = found.into_iter().filter(|(_, (_, sets))| is_wanted(*sets));
-    let mut entries: Vec<_> = wanted.map(|(member, (score, _))| Entry { member, score }).collect();
+    let mut entries: Vec<_> = wanted.map(|(member, (score, _))| ScoredMember { member, score }).collect();
     sort(&mut entries);
     Ok(Combined { entries, has_scores, limit })
 }
 
 /// The members of a sorted set, or of a set, where each has the score 1.
-fn members<'a>(view: View<'a>, key: &[u8]) -> Result<Vec<Entry<'a>>, Failed> {
+fn members<'a>(view: KeyspaceView<'a>, key: &[u8]) -> Result<Vec<ScoredMember<'a>>, Failed> {
     if view.store.get(key).and_then(Kind::of) == Some(Kind::Set) {
-        return Ok(view.parts(key, Kind::Set)?.map(|member| Entry { member, score: 1.0 }).collect());
+        return Ok(view.parts(key, Kind::Set)?.map(|member| ScoredMember { member, score: 1.0 }).collect());
     }
     let pairs = view.parts(key, Kind::Sorted)?.pairs();
-    Ok(pairs.map(|(member, score)| Entry { member, score: score_of(score) }).collect())
+    Ok(pairs.map(|(member, score)| ScoredMember { member, score: score_of(score) }).collect())
 }
 
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let Combined { entries, has_scores, limit } = combine(view, verb, words, 1)?;
     if verb == Verb::ZInterCard {
         return integer(if limit == 0 { entries.len() } else { entries.len().min(limit) } as i64, out);

@@ -11,21 +11,21 @@ use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use self::range::Range;
-use super::super::{Failed, Keyspace, View, bulk_or_null, integer};
-use super::choice::{Choice, Dice};
+use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
+use super::choice::{Dice, RandomChoice};
 use super::{check_reply, is, scan, word};
 
 /// A member with its score.
 #[derive(Clone, Copy, Debug)]
-struct Entry<'a> {
+struct ScoredMember<'a> {
     member: &'a [u8],
     score: f64,
 }
 
 /// The members of a sorted set, in their order.
-fn entries<'a>(view: View<'a>, key: &[u8]) -> Result<Vec<Entry<'a>>, Failed> {
+fn entries<'a>(view: KeyspaceView<'a>, key: &[u8]) -> Result<Vec<ScoredMember<'a>>, Failed> {
     let pairs = view.parts(key, Kind::Sorted)?.pairs();
-    Ok(pairs.map(|(member, score)| Entry { member, score: score_of(score) }).collect())
+    Ok(pairs.map(|(member, score)| ScoredMember { member, score: score_of(score) }).collect())
 }
 
 fn score_of(bytes: &[u8]) -> f64 {
@@ -34,7 +34,7 @@ fn score_of(bytes: &[u8]) -> f64 {
 }
 
 /// Brings members in their order. Scores are numbers, so they can be compared.
-fn sort(entries: &mut [Entry<'_>]) {
+fn sort(entries: &mut [ScoredMember<'_>]) {
     entries.sort_by(|left, right| {
         let by_score = left.score.partial_cmp(&right.score).unwrap_or(std::cmp::Ordering::Equal);
         by_score.then_with(|| left.member.cmp(right.member))
@@ -42,7 +42,7 @@ fn sort(entries: &mut [Entry<'_>]) {
 }
 
 /// The collection of members that stand in their order.
-fn build<'a>(entries: impl IntoIterator<Item = &'a Entry<'a>>) -> Built {
+fn build<'a>(entries: impl IntoIterator<Item = &'a ScoredMember<'a>>) -> Built {
     let mut built = Built::new(Kind::Sorted);
     for entry in entries {
         built.push(entry.member);
@@ -64,7 +64,7 @@ fn score(text: &[u8], error: &str) -> Result<f64, Failed> {
 const NO_FLOAT: &str = "ERR value is not a valid float";
 
 /// Tells members, with their scores if they are asked for.
-fn tell<'a>(entries: impl ExactSizeIterator<Item = Entry<'a>>, has_scores: bool, out: &mut Vec<u8>) {
+fn tell<'a>(entries: impl ExactSizeIterator<Item = ScoredMember<'a>>, has_scores: bool, out: &mut Vec<u8>) {
     if has_scores {
         reply::pairs(out, entries.len());
     } else {
@@ -85,7 +85,7 @@ fn double_or_null(score: Option<f64>, out: &mut Vec<u8>) {
     }
 }
 
-pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     if matches!(verb, Verb::ZDiff | Verb::ZInter | Verb::ZInterCard | Verb::ZUnion) {
         return combine::read(view, verb, words, out);
     }
@@ -117,7 +117,7 @@ pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<
         }
         Verb::ZRank | Verb::ZRevRank => rank(&entries, verb, words, out),
         Verb::ZRandMember => {
-            let choice = Choice::read(words.from(2), "WITHSCORES")?;
+            let choice = RandomChoice::read(words.from(2), "WITHSCORES")?;
             let places = choice.places(&mut Dice::of_read(view), entries.len());
             if choice.count.is_none() {
                 return bulk_or_null(places.first().map(|place| entries[*place].member), view, out);
@@ -134,7 +134,7 @@ pub(super) fn read(view: View<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<
 }
 
 /// `ZRANK key member [WITHSCORE]`, `ZREVRANK`
-fn rank(entries: &[Entry<'_>], verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+fn rank(entries: &[ScoredMember<'_>], verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let has_score = match words.len() {
         3 => false,
         4 if is(word(words, 3), "WITHSCORE") => true,

@@ -5,7 +5,7 @@ use ringraft_net::redis::commands::Verb;
 
 use super::super::super::{Failed, numbers};
 use super::super::{span, word};
-use super::{Entry, score};
+use super::{ScoredMember, score};
 
 /// One end of a range of scores.
 #[derive(Clone, Copy, Debug)]
@@ -79,7 +79,7 @@ impl<'a> Name<'a> {
 
 /// What a range goes by, before its ends are read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Order {
+enum RangeOrder {
     Rank,
     Score,
     Name,
@@ -89,12 +89,12 @@ impl<'a> Range<'a> {
     /// The range that a command names; `None`: it names none.
     pub(super) fn of(verb: Verb, words: &Words<'a>) -> Result<Option<Self>, Failed> {
         let (mut order, mut is_reverse) = match verb {
-            Verb::ZRange | Verb::ZRangeStore | Verb::ZRemRangeByRank => (Order::Rank, false),
-            Verb::ZRevRange => (Order::Rank, true),
-            Verb::ZRangeByScore | Verb::ZCount | Verb::ZRemRangeByScore => (Order::Score, false),
-            Verb::ZRevRangeByScore => (Order::Score, true),
-            Verb::ZRangeByLex | Verb::ZLexCount | Verb::ZRemRangeByLex => (Order::Name, false),
-            Verb::ZRevRangeByLex => (Order::Name, true),
+            Verb::ZRange | Verb::ZRangeStore | Verb::ZRemRangeByRank => (RangeOrder::Rank, false),
+            Verb::ZRevRange => (RangeOrder::Rank, true),
+            Verb::ZRangeByScore | Verb::ZCount | Verb::ZRemRangeByScore => (RangeOrder::Score, false),
+            Verb::ZRevRangeByScore => (RangeOrder::Score, true),
+            Verb::ZRangeByLex | Verb::ZLexCount | Verb::ZRemRangeByLex => (RangeOrder::Name, false),
+            Verb::ZRevRangeByLex => (RangeOrder::Name, true),
             _ => return Ok(None),
         };
         let first = if verb == Verb::ZRangeStore { 3 } else { 2 };
@@ -102,8 +102,8 @@ impl<'a> Range<'a> {
         let takes_all = matches!(verb, Verb::ZRange | Verb::ZRangeStore);
         while let Some(option) = options.next() {
             match option.to_ascii_uppercase().as_slice() {
-                b"BYSCORE" if takes_all => order = Order::Score,
-                b"BYLEX" if takes_all => order = Order::Name,
+                b"BYSCORE" if takes_all => order = RangeOrder::Score,
+                b"BYLEX" if takes_all => order = RangeOrder::Name,
                 b"REV" if takes_all => is_reverse = true,
                 b"WITHSCORES" if verb != Verb::ZRangeStore => has_scores = true,
                 b"LIMIT" => {
@@ -116,25 +116,25 @@ impl<'a> Range<'a> {
                 _ => return Err(Failed::syntax()),
             }
         }
-        if limit.is_some() && order == Order::Rank {
+        if limit.is_some() && order == RangeOrder::Rank {
             let text = "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX";
             return Err(Failed::new(text));
         }
-        if has_scores && order == Order::Name {
+        if has_scores && order == RangeOrder::Name {
             return Err(Failed::new("ERR syntax error, WITHSCORES not supported in combination with BYLEX"));
         }
-        let is_swapped = is_reverse && order != Order::Rank;
+        let is_swapped = is_reverse && order != RangeOrder::Rank;
         let (low, high) = if is_swapped { (first + 1, first) } else { (first, first + 1) };
         let (low, high) = (word(words, low), word(words, high));
         let by = match order {
-            Order::Rank => By::Rank(numbers::integer(low)?, numbers::integer(high)?),
-            Order::Score => By::Score(Limit::read(low)?, Limit::read(high)?),
-            Order::Name => By::Name(Name::read(low)?, Name::read(high)?),
+            RangeOrder::Rank => By::Rank(numbers::integer(low)?, numbers::integer(high)?),
+            RangeOrder::Score => By::Score(Limit::read(low)?, Limit::read(high)?),
+            RangeOrder::Name => By::Name(Name::read(low)?, Name::read(high)?),
         };
         Ok(Some(Self { by, is_reverse, limit, has_scores }))
     }
 
-    fn has(&self, entry: &Entry<'_>) -> bool {
+    fn has(&self, entry: &ScoredMember<'_>) -> bool {
         match self.by {
             By::Rank(..) => true,
             By::Score(low, high) => {
@@ -146,7 +146,7 @@ impl<'a> Range<'a> {
     }
 
     /// The members that it has, in its order.
-    pub(super) fn select<'e>(&self, entries: &[Entry<'e>]) -> Vec<Entry<'e>> {
+    pub(super) fn select<'e>(&self, entries: &[ScoredMember<'e>]) -> Vec<ScoredMember<'e>> {
         let mut found: Vec<_> = entries.iter().filter(|entry| self.has(entry)).copied().collect();
         if self.is_reverse {
             found.reverse();

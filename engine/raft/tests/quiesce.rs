@@ -4,9 +4,9 @@
 
 mod common;
 
-use common::{Cluster, doze};
+use common::{Cluster, quiesce};
 use proptest::prelude::*;
-use ringraft_raft::{Dozed, Message, NodeId, RaftCore};
+use ringraft_raft::{Message, NodeId, QuiescedStep, RaftCore};
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -56,38 +56,38 @@ fn idle() -> Cluster {
 
 /// Takes the events awake and dozing until one wakes the sleeper; how many it slept through.
 fn sleep(core: &RaftCore, events: &[Event]) -> usize {
-    let (mut awake, mut doze, mut ticks) = (core.clone(), core.doze().expect("it is idle"), 0);
+    let (mut awake, mut quiesced, mut ticks) = (core.clone(), core.quiesce().expect("it is idle"), 0);
     for (place, event) in events.iter().enumerate() {
-        let (mut heard, before) = (Vec::new(), (awake.clone(), ticks));
+        let (mut received, before) = (Vec::new(), (awake.clone(), ticks));
         let now_us = 10 * place as u64;
-        let dozes = match message(*event) {
+        let quiesced_cores = match message(*event) {
             None => {
                 ticks += 1;
                 awake.tick();
-                let dozes = doze.tick(ticks, now_us, |to, message| heard.push((to, message)));
-                if !heard.is_empty() {
+                let quiesced_cores = quiesced.tick(ticks, now_us, |to, message| received.push((to, message)));
+                if !received.is_empty() {
                     awake.observe_time(now_us); // what is not said needs no time
                 }
-                assert!(!dozes || doze.due() > ticks, "what was due is done");
-                dozes
+                assert!(!quiesced_cores || quiesced.due() > ticks, "what was due is done");
+                quiesced_cores
             }
             Some((from, message)) => {
                 awake.step(from, message);
-                let dozed = doze.step(ticks, from, &message);
-                heard.extend(if let Dozed::Says(answer) = dozed { Some((from, answer)) } else { None });
-                dozed != Dozed::Wakes
+                let step = quiesced.step(ticks, from, &message);
+                received.extend(if let QuiescedStep::Reply(answer) = step { Some((from, answer)) } else { None });
+                step != QuiescedStep::Wake
             }
         };
-        if !dozes {
+        if !quiesced_cores {
             let mut slept = core.clone();
-            slept.wake(&doze, before.1);
+            slept.wake(&quiesced, before.1);
             compare(before.0, slept);
             return place;
         }
-        assert_eq!(doze::said(&mut awake), heard);
+        assert_eq!(quiesce::said(&mut awake), received);
     }
     let mut slept = core.clone();
-    slept.wake(&doze, ticks);
+    slept.wake(&quiesced, ticks);
     compare(awake, slept);
     events.len()
 }
@@ -96,7 +96,7 @@ fn sleep(core: &RaftCore, events: &[Event]) -> usize {
 fn compare(mut awake: RaftCore, mut slept: RaftCore) {
     awake.observe_time(1 << 40);
     slept.observe_time(1 << 40);
-    doze::assert_same(awake, slept);
+    quiesce::assert_same(awake, slept);
 }
 
 proptest! {
@@ -128,7 +128,7 @@ fn a_leader_sees_who_answers_again() {
     for _ in 0..40 {
         core.tick();
         core.step(NodeId(2), Message::HeartbeatResponse { term: 1, read_sequence: 0, sent_us: 0, shield_us: 0 });
-        doze::said(&mut core);
+        quiesce::said(&mut core);
     }
     assert!(!core.has_caught_up(NodeId(3), 0), "it was silent");
     assert_eq!(sleep(&core, &[answer]), 0, "a core that slept on would show it as silent");

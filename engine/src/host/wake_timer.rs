@@ -11,9 +11,9 @@ use glommio::timer::sleep;
 const PERIOD: Duration = Duration::from_millis(20);
 
 /// Ticks until it is dropped.
-pub(super) struct Pulse(JoinHandle<()>);
+pub(super) struct WakeTimer(JoinHandle<()>);
 
-impl Pulse {
+impl WakeTimer {
     pub(super) fn begin() -> Self {
         let ticks = async {
             loop {
@@ -24,7 +24,7 @@ impl Pulse {
     }
 }
 
-impl Drop for Pulse {
+impl Drop for WakeTimer {
     fn drop(&mut self) {
         self.0.cancel();
     }

@@ -4,7 +4,7 @@
 //!
 //! Deliberately absent: long sleeps (`tests/doze.rs`); the cluster's own cores stay awake.
 
-use ringraft_raft::{Dozed, Message, NodeId, RaftCore, Ready};
+use ringraft_raft::{Message, NodeId, QuiescedStep, RaftCore, Ready};
 
 /// What a core says, in a `ready` that may say nothing else.
 pub fn said(core: &mut RaftCore) -> Vec<(NodeId, Message)> {
@@ -29,12 +29,12 @@ fn is_picked(core: &RaftCore) -> bool {
 }
 
 pub fn tick(core: &mut RaftCore) {
-    if let Some(mut doze) = core.doze().filter(|_| is_picked(core)) {
-        let (mut awake, mut slept, mut heard) = (core.clone(), core.clone(), Vec::new());
+    if let Some(mut quiesced) = core.quiesce().filter(|_| is_picked(core)) {
+        let (mut awake, mut slept, mut received) = (core.clone(), core.clone(), Vec::new());
         awake.tick();
-        if doze.tick(1, 0, |to, message| heard.push((to, message))) {
-            slept.wake(&doze, 1);
-            assert_eq!(said(&mut awake), heard);
+        if quiesced.tick(1, 0, |to, message| received.push((to, message))) {
+            slept.wake(&quiesced, 1);
+            assert_eq!(said(&mut awake), received);
             assert_same(awake, slept);
         }
     }
@@ -42,17 +42,17 @@ pub fn tick(core: &mut RaftCore) {
 }
 
 pub fn step(core: &mut RaftCore, from: NodeId, message: Message) {
-    if let Some(mut doze) = core.doze().filter(|_| is_picked(core)) {
+    if let Some(mut quiesced) = core.quiesce().filter(|_| is_picked(core)) {
         let (mut awake, mut slept) = (core.clone(), core.clone());
         awake.step(from, message);
-        let heard = match doze.step(0, from, &message) {
-            Dozed::Wakes => None,
-            Dozed::Quiet => Some(Vec::new()),
-            Dozed::Says(answer) => Some(vec![(from, answer)]),
+        let received = match quiesced.step(0, from, &message) {
+            QuiescedStep::Wake => None,
+            QuiescedStep::Handled => Some(Vec::new()),
+            QuiescedStep::Reply(answer) => Some(vec![(from, answer)]),
         };
-        if let Some(heard) = heard {
-            slept.wake(&doze, 0);
-            assert_eq!(said(&mut awake), heard);
+        if let Some(received) = received {
+            slept.wake(&quiesced, 0);
+            assert_eq!(said(&mut awake), received);
             assert_same(awake, slept);
         }
     }

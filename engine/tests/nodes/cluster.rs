@@ -39,7 +39,7 @@ pub(crate) struct Node {
     starts: u64,
 }
 
-pub(crate) struct Town {
+pub(crate) struct TestCluster {
     pub(crate) nodes: Vec<Node>,
     answers: Answers,
     /// What was acknowledged.
@@ -130,12 +130,12 @@ impl Node {
     }
 }
 
-impl Town {
+impl TestCluster {
     pub(crate) fn new(count: u64) -> Self {
         let nodes = (1..=count).map(|node| (NodeId(node), addresses(node)));
         let topology = Arc::new(Topology::initial(nodes, GROUPS, SHARDS, 3).expect("a topology"));
         let node = |id| Node::new(id, topology.memberships(), Arc::clone(&topology));
-        let mut town = Self {
+        let mut cluster = Self {
             nodes: (1..=count).map(node).collect(),
             answers: Answers::default(),
             acknowledged: BTreeMap::new(),
@@ -145,8 +145,8 @@ impl Town {
             asleep: None,
             deaf: None,
         };
-        town.nodes.iter_mut().for_each(Node::start);
-        town
+        cluster.nodes.iter_mut().for_each(Node::start);
+        cluster
     }
 
     pub(crate) fn node(&mut self, id: u64) -> &mut Node {
@@ -276,8 +276,8 @@ impl Town {
         let replied: Vec<_> = std::iter::from_fn(|| machine.next_replied()).collect();
         moved |= !sent.is_empty() || !replied.is_empty();
         for (to, bytes) in sent {
-            let hears = |id| self.asleep != Some(id) && self.deaf != Some((id, number));
-            let target = self.nodes.iter_mut().find(|node| node.id == to.0 && hears(to.0));
+            let receives = |id| self.asleep != Some(id) && self.deaf != Some((id, number));
+            let target = self.nodes.iter_mut().find(|node| node.id == to.0 && receives(to.0));
             let Some(process) = target.and_then(|node| node.process.as_mut()) else { continue };
             match process.shards[number].shard.peer_bytes(NodeId(from), &bytes) {
                 Ok(taken) => assert_eq!(taken, bytes.len(), "whole frames"),

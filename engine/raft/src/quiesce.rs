@@ -15,24 +15,24 @@ use crate::{
     ids::{Index, NodeId, Term},
     message::Message,
     pace,
-    progress::Heard,
+    progress::HeartbeatAck,
     role::{Leader, RoleState},
     rules,
 };
 
 /// Leaders with more other members do not doze.
-pub const DOZE_PEERS_MAX: usize = 4;
+pub const QUIESCED_PEERS_MAX: usize = 4;
 
 /// The words.
 #[derive(Clone, Copy, Debug)]
-pub struct Doze {
+pub struct Quiesced {
     term: Term,
     commit_index: Index,
-    part: Part,
+    role: QuiescedRole,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Part {
+enum QuiescedRole {
     Follower(Following),
     Leader(Leading),
 }
@@ -45,7 +45,7 @@ struct Following {
     acknowledged: Index,
     shield_us: u64,
     /// The tick of its last heartbeat.
-    heard: Option<u64>,
+    heartbeat_tick: Option<u64>,
     /// The tick of the election timeout if none is heard.
     due: u64,
     election_timeout: u32,
@@ -60,13 +60,13 @@ struct Leading {
     heartbeat_ticks: u32,
     patience: u32,
     count: usize,
-    peers: [Peer; DOZE_PEERS_MAX],
+    peers: [Peer; QUIESCED_PEERS_MAX],
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Peer {
     id: NodeId,
-    heard: Heard,
+    ack: HeartbeatAck,
     /// Ticks of silence when the core fell asleep.
     silent: u32,
     /// The tick of its last answer since.
@@ -76,36 +76,36 @@ struct Peer {
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
-pub enum Dozed {
+pub enum QuiescedStep {
     /// It is for the core itself, which is to be woken.
-    Wakes,
+    Wake,
     /// It was taken.
-    Quiet,
+    Handled,
     /// It was taken, and this is the answer.
-    Says(Message),
+    Reply(Message),
 }
 
 impl RaftCore {
     /// What sleeps in the place of this core, if it is idle: to be asked for when a `ready` was taken. Until
     /// [`RaftCore::wake`] nothing else may be done with the core; it may be looked at, and shows what it knew.
     #[must_use]
-    pub fn doze(&self) -> Option<Doze> {
+    pub fn quiesce(&self) -> Option<Quiesced> {
         let (term, commit_index) = (self.hard_state.current_term, self.commit_index);
-        let part = match &self.role {
+        let role = match &self.role {
             _ if !self.term_is_durable() || !self.outbox.is_empty() => return None,
             RoleState::Follower(_) if self.asked_for_vote => return None, // the leader's next message settles that
-            RoleState::Follower(follower) => Part::Follower(Following {
+            RoleState::Follower(follower) => QuiescedRole::Follower(Following {
                 leader: follower.leader?,
                 acknowledged: follower.acknowledged,
                 shield_us: self.shield_us(),
-                heard: None,
+                heartbeat_tick: None,
                 due: u64::from(self.election_timeout.saturating_sub(self.election_elapsed)).max(1),
                 election_timeout: self.election_timeout,
             }),
-            RoleState::Leader(leader) => Part::Leader(self.leading(leader)?),
+            RoleState::Leader(leader) => QuiescedRole::Leader(self.leading(leader)?),
             RoleState::PreCandidate(_) | RoleState::Candidate(_) => return None,
         };
-        Some(Doze { term, commit_index, part })
+        Some(Quiesced { term, commit_index, role })
     }
 
     /// A leader dozes when every member has everything and answered the last read round.
@@ -113,15 +113,15 @@ impl RaftCore {
         let Leader { peers, heartbeat_elapsed, reads, .. } = leader;
         if !rules::leader_is_idle(self, leader)
             || *heartbeat_elapsed != self.heartbeat_phase()
-            || peers.len() > DOZE_PEERS_MAX
+            || peers.len() > QUIESCED_PEERS_MAX
         {
             return None;
         }
-        let nobody = Peer { id: self.config.id, heard: Heard::default(), silent: 0, answered: None };
-        let mut found = [nobody; DOZE_PEERS_MAX];
+        let nobody = Peer { id: self.config.id, ack: HeartbeatAck::default(), silent: 0, answered: None };
+        let mut found = [nobody; QUIESCED_PEERS_MAX];
         for (place, peer) in found.iter_mut().zip(peers) {
-            let silent = u32::try_from(self.now - peer.heard_tick).ok()?;
-            *place = Peer { id: peer.id, heard: peer.heard, silent, answered: None };
+            let silent = u32::try_from(self.now - peer.contact_tick).ok()?;
+            *place = Peer { id: peer.id, ack: peer.ack, silent, answered: None };
         }
         Some(Leading {
             closed_sequence: reads.closed_sequence,
@@ -135,33 +135,33 @@ impl RaftCore {
     }
 
     /// Ends the sleep of a core that fell asleep `ticks` ago.
-    pub fn wake(&mut self, doze: &Doze, ticks: u64) {
-        let fell_asleep = self.now;
+    pub fn wake(&mut self, quiesced: &Quiesced, ticks: u64) {
+        let quiesced_tick = self.now;
         self.now += ticks;
         let phase = self.heartbeat_phase();
-        match (&doze.part, &mut self.role) {
-            (Part::Follower(following), RoleState::Follower(follower)) => {
+        match (&quiesced.role, &mut self.role) {
+            (QuiescedRole::Follower(following), RoleState::Follower(follower)) => {
                 follower.acknowledged = following.acknowledged;
-                let slept = ticks - following.heard.unwrap_or(0);
-                match following.heard {
-                    Some(heard) => {
-                        self.heard_tick = Some(fell_asleep + heard);
+                let slept = ticks - following.heartbeat_tick.unwrap_or(0);
+                match following.heartbeat_tick {
+                    Some(tick) => {
+                        self.contact_tick = Some(quiesced_tick + tick);
                         self.election_elapsed = slept as u32;
                     }
                     None => self.election_elapsed += slept as u32,
                 }
             }
-            (Part::Leader(leading), RoleState::Leader(leader)) => {
+            (QuiescedRole::Leader(leading), RoleState::Leader(leader)) => {
                 self.observed_us = self.observed_us.max(leading.observed_us);
                 leader.heartbeat_elapsed = phase;
                 for tick in 1..=ticks.min(pace::TICKS_TO_REST) {
-                    leader.tick_pace(fell_asleep + tick, &self.log, self.commit_index, &self.config);
+                    leader.tick_pace(quiesced_tick + tick, &self.log, self.commit_index, &self.config);
                 }
                 for (peer, slept) in leader.peers.iter_mut().zip(leading.peers) {
-                    peer.heard = slept.heard;
+                    peer.ack = slept.ack;
                     if let Some(answered) = slept.answered {
-                        peer.heard_tick = fell_asleep + answered;
-                        peer.answered_heartbeat(peer.heard_tick);
+                        peer.contact_tick = quiesced_tick + answered;
+                        peer.answered_heartbeat(peer.contact_tick);
                     }
                 }
             }
@@ -171,16 +171,16 @@ impl RaftCore {
     }
 }
 
-impl Doze {
+impl Quiesced {
     /// The tick, counted from the one the core fell asleep with, that has to be told by [`Doze::tick`]; none before it has.
     #[must_use]
     pub fn due(&self) -> u64 {
-        match &self.part {
-            Part::Follower(following) => match following.heard {
-                Some(heard) => heard + u64::from(following.election_timeout),
+        match &self.role {
+            QuiescedRole::Follower(following) => match following.heartbeat_tick {
+                Some(tick) => tick + u64::from(following.election_timeout),
                 None => following.due,
             },
-            Part::Leader(leading) => leading.due.min(leading.silence()),
+            QuiescedRole::Leader(leading) => leading.due.min(leading.silence()),
         }
     }
 
@@ -190,7 +190,7 @@ impl Doze {
         if ticks < self.due() {
             return true;
         }
-        let Part::Leader(leading) = &mut self.part else { return false };
+        let QuiescedRole::Leader(leading) = &mut self.role else { return false };
         if ticks >= leading.silence() {
             return false;
         }
@@ -205,32 +205,40 @@ impl Doze {
     }
 
     /// A message came, `ticks` after the core fell asleep.
-    pub fn step(&mut self, ticks: u64, from: NodeId, message: &Message) -> Dozed {
+    pub fn step(&mut self, ticks: u64, from: NodeId, message: &Message) -> QuiescedStep {
         let term = self.term;
-        match (&mut self.part, *message) {
-            (Part::Follower(following), Message::Heartbeat { term: of, leader_commit, read_sequence, sent_us })
-                if of == term && following.leader == from && leader_commit <= self.commit_index =>
-            {
+        match (&mut self.role, *message) {
+            (
+                QuiescedRole::Follower(following),
+                Message::Heartbeat { term: of, leader_commit, read_sequence, sent_us },
+            ) if of == term && following.leader == from && leader_commit <= self.commit_index => {
                 following.acknowledged = following.acknowledged.max(leader_commit);
-                following.heard = Some(ticks);
-                Dozed::Says(Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us: following.shield_us })
+                following.heartbeat_tick = Some(ticks);
+                QuiescedStep::Reply(Message::HeartbeatResponse {
+                    term,
+                    read_sequence,
+                    sent_us,
+                    shield_us: following.shield_us,
+                })
             }
             // Every round was answered: an answer confirms nothing.
-            (Part::Leader(leading), Message::HeartbeatResponse { term: of, sent_us, shield_us, .. }) if of == term => {
+            (QuiescedRole::Leader(leading), Message::HeartbeatResponse { term: of, sent_us, shield_us, .. })
+                if of == term =>
+            {
                 let (observed_us, patience) = (leading.observed_us, u64::from(leading.patience));
                 let Some(peer) = leading.peers[..leading.count].iter_mut().find(|peer| peer.id == from) else {
-                    return Dozed::Wakes;
+                    return QuiescedStep::Wake;
                 };
                 if peer.answered.is_none() && u64::from(peer.silent) + ticks >= patience {
-                    return Dozed::Wakes; // or the core would go on showing it as silent
+                    return QuiescedStep::Wake; // or the core would go on showing it as silent
                 }
                 peer.answered = Some(ticks);
-                if sent_us > peer.heard.sent_us && sent_us <= observed_us {
-                    peer.heard = Heard { sent_us, shield_us };
+                if sent_us > peer.ack.sent_us && sent_us <= observed_us {
+                    peer.ack = HeartbeatAck { sent_us, shield_us };
                 }
-                Dozed::Quiet
+                QuiescedStep::Handled
             }
-            _ => Dozed::Wakes,
+            _ => QuiescedStep::Wake,
         }
     }
 }

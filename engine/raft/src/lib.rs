@@ -176,7 +176,6 @@ mod log;
 mod loss;
 mod membership;
 mod message;
-pub mod mutants;
 mod pace;
 mod prng;
 mod progress;

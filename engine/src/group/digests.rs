@@ -1,10 +1,12 @@
 //! Checkpoints of the rolling state hash, compared between replicas at equal index.
 //!
-//! One comparison and, at a checkpoint, one store per entry.
+//! An applied entry costs one comparison, and one store if it is a checkpoint.
 //! Invariant: two replicas of a group that applied the same index have the same hash; if not, one of them is wrong and
 //! the follower stops (etcd 3.5 postmortem: detection is always on).
 
-use ringraft_raft::Index;
+use ringraft_raft::{GroupId, Index};
+
+use crate::ports::fatal::Fatal;
 
 /// Entries between two checkpoints.
 pub(crate) const CHECKPOINT_ENTRIES: u64 = 64;
@@ -28,29 +30,31 @@ impl Digests {
     /// Notes the hash after `index` was applied, if it is a checkpoint.
     pub(crate) fn note(&mut self, index: Index, hash: u64) {
         if index.is_multiple_of(CHECKPOINT_ENTRIES) {
-            self.ring[place(index)] = (index, hash);
+            self.ring[slot(index)] = (index, hash);
             self.newest = index;
         }
     }
 
     /// The newest checkpoint.
     pub(crate) fn newest(&self) -> Option<(Index, u64)> {
-        (self.newest > 0).then(|| self.ring[place(self.newest)])
+        (self.newest > 0).then(|| self.ring[slot(self.newest)])
     }
 
-    /// The hash noted in the place of `index`.
-    pub(crate) fn at(&self, index: Index) -> u64 {
-        self.ring[place(index)].1
-    }
-
-    /// Compares with another replica's checkpoint; `None` when this one does not have that index (yet, or any more).
-    pub(crate) fn agrees(&self, index: Index, hash: u64) -> Option<bool> {
-        let (own_index, own_hash) = self.ring[place(index)];
-        (own_index == index && index > 0).then_some(own_hash == hash)
+    /// Compares the leader's checkpoint with the local one. Returns `false` if there is no local one at `index`.
+    ///
+    /// # Errors
+    /// The hashes differ.
+    pub(crate) fn compare(&self, group: GroupId, index: Index, there: u64) -> Result<bool, Fatal> {
+        let (own_index, here) = self.ring[slot(index)];
+        let is_comparable = own_index == index && index > 0;
+        if is_comparable && here != there {
+            return Err(Fatal::Diverged { group: group.0, index, here, there });
+        }
+        Ok(is_comparable)
     }
 }
 
-fn place(index: Index) -> usize {
+fn slot(index: Index) -> usize {
     (index / CHECKPOINT_ENTRIES) as usize % CHECKPOINTS
 }
 
@@ -62,14 +66,17 @@ mod tests {
     fn only_equal_indexes_are_compared() {
         let mut digests = Digests::default();
         assert_eq!(digests.newest(), None);
-        assert_eq!(digests.agrees(0, 0), None);
+        assert_eq!(digests.compare(GroupId(1), 0, 0), Ok(false));
         for index in 1..=CHECKPOINT_ENTRIES * 2 {
             digests.note(index, index * 3);
         }
         let index = CHECKPOINT_ENTRIES * 2;
         assert_eq!(digests.newest(), Some((index, index * 3)));
-        assert_eq!(digests.agrees(index, index * 3), Some(true));
-        assert_eq!(digests.agrees(index, 1), Some(false));
-        assert_eq!(digests.agrees(index + CHECKPOINT_ENTRIES, 1), None, "not applied yet");
+        assert_eq!(digests.compare(GroupId(1), index, index * 3), Ok(true));
+        assert_eq!(
+            digests.compare(GroupId(1), index, 1),
+            Err(Fatal::Diverged { group: 1, index, here: index * 3, there: 1 })
+        );
+        assert_eq!(digests.compare(GroupId(1), index + CHECKPOINT_ENTRIES, 1), Ok(false), "not applied yet");
     }
 }

@@ -1,251 +1,324 @@
-//! The one function that orders persist, send, apply and reply for a group.
+//! The order in which the parts of a replica run: after an event, in a turn, in a tick, and at the end.
 //!
 //! Data path 4/9 to 9/9.
-//! Invariants: hard state stands in the WAL before any record of its term and before any message that depends on it;
-//! what a `Ready` puts in `after_flush` leaves after everything of the group accepted until then is durable;
-//! an entry is applied only when committed, a reply leaves only after apply.
+//! [`Group::advance`] is the one function that orders persist, send, apply and reply.
+//!
+//! Invariants:
+//! - The hard state is in the WAL before any record of its term, and before any message that depends on it.
+//! - A message of `Ready::after_flush` leaves only when all earlier records of the replica are durable.
+//! - An entry is applied only when it is committed, and its replies leave only after that.
 
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_raft::{EntryId, HardState, Membership, Message, NodeId, Role};
-use ringraft_wal::{Disk, SnapshotMark, record};
+use ringraft_raft::{Index, Membership, Ready};
+use ringraft_wal::{Disk, SnapshotMark};
 
-use super::requests::NextEntry;
-use super::{AfterFlush, Group};
-use crate::payload::request_prefix;
-use crate::ports::fatal::Fatal;
-use crate::ports::io::{Io, Proposed};
+use super::Group;
+use super::leadership::LeaderChange;
+use super::membership::driver::{MembershipAction, epoch_write};
+use super::replication::EntrySize;
+use super::rules::{self, WriteStage};
+use super::snapshots::receive::Installed;
+use super::writes::LogFull;
+use crate::ports::clients::Requester;
+use crate::ports::io::Io;
+use crate::topology::CONTROL_GROUP;
 
-/// What gave the group reason to advance, with the records it brings.
+/// The records that come with a call of [`Group::advance`].
 #[derive(Clone, Copy)]
-pub(crate) enum Input<'a> {
-    /// The core was stepped, ticked or told of a flush.
+pub(super) enum Input<'a> {
+    /// None. The core was stepped, ticked or told of a flush.
     Nothing,
-    /// Records of a leader that the core has just accepted, verbatim.
+    /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
-    /// Requests that wait to become entries.
+    /// The queued writes.
     Proposals,
-    /// A leader's snapshot that the core has just taken in the place of its log.
+    /// The mark of a leader's snapshot that has just replaced the log.
     Installed(&'a SnapshotMark),
     /// A configuration that this leader proposes.
     Membership(&'a Membership),
 }
 
+/// The shard's decisions for one turn. They hold for all its groups (`ports/rounds.rs`).
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TurnPlan {
+    /// A commit round begins.
+    pub(crate) may_propose: bool,
+    /// The round in flight takes too long, so the followers that were left out of it should help.
+    pub(crate) is_late: bool,
+    /// The new round uses the same quorum as the last one.
+    pub(crate) keeps_quorum: bool,
+    /// Received entries go to the disk first. Applying waits for the next turn.
+    pub(crate) flushes_first: bool,
+}
+
 impl Group {
-    /// Takes the core's output and does it: persist, send, apply, reply, in this order.
-    pub(crate) fn advance<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
-        if let Input::Proposals = input {
-            self.persist_proposals(io);
-            io.rounds.quorum_turn().into_iter().for_each(|turn| self.core.send_to_quorum(turn));
-        }
-        if let Input::Membership(membership) = input {
-            self.persist_membership(membership, io);
-        }
-        self.core.observe_time(io.now_us);
-        self.core.ready(&mut self.ready);
-        let says_little = self.ready.has_only_messages() && self.ready.after_flush.is_empty();
-        self.settled &= says_little && matches!(input, Input::Nothing);
-        if self.settled {
-            return self.send_messages(io); // nothing else is under way
+    /// Carries out the output of the core: persist, send, apply, reply, in this order.
+    pub(super) fn advance<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
+        self.propose(input, io);
+        self.replication.core.observe_time(io.now_us);
+        self.replication.core.ready(&mut self.ready);
+        self.idle &=
+            matches!(input, Input::Nothing) && self.ready.has_only_messages() && self.ready.after_flush.is_empty();
+        if self.idle {
+            return self.replication.send_ready(&mut self.ready, &mut io.storage, &mut io.peers);
         }
         let mut ready = std::mem::take(&mut self.ready);
+        let Self { replication, state, writes, stats, .. } = self;
 
-        // Persist. All of it joins the open flush batch, in this order.
+        // Persist. The records join the WAL's open batch in this order.
         if let Some(hard_state) = ready.hard_state {
-            self.persist_hard_state(hard_state, io);
+            replication.append_hard_state(hard_state, &mut io.storage);
         }
-        self.note_losses(&mut ready, io);
+        replication.note_losses(&mut ready, &mut io.storage, &mut io.losses, &mut io.counters);
         if let Some(noop) = ready.noop {
-            self.persist_entry(noop, NextEntry { count: 0, payload_bytes: 0 }, io);
+            writes.append_entry(noop, EntrySize::default(), replication, &mut io.append_port(&mut stats.tally));
+        }
+        match input {
+            Input::Records(records) => replication.append_records(records, &mut io.append_port(&mut stats.tally)),
+            Input::Installed(mark) => rules::persist_install(*mark, replication, &mut io.storage),
+            Input::Nothing | Input::Proposals | Input::Membership(_) => {}
+        }
+
+        // Send. A leader's entries leave in parallel with its own flush (thesis 10.2.1). Promises wait for the flush.
+        replication.send_ready(&mut ready, &mut io.storage, &mut io.peers);
+
+        // Apply, and reply to writes. After a leader's records the turn does this, perhaps after it has started their flush.
+        if let Some(commit_index) = ready.commit_index {
+            stats.count_commits(commit_index, state.is_serving(), &mut io.metrics);
         }
         if let Input::Records(records) = input {
-            self.persist_records(records, io);
+            io.rounds.received(records.len());
+        } else {
+            let (storage, mut replies) = io.storage_and_replies(&mut stats.tally);
+            match state.apply_committed(&replication.core, &mut writes.waiters, storage, &mut replies) {
+                Ok(has_more) => io.more_work |= has_more,
+                Err(fatal) => storage.fail(fatal),
+            }
         }
-        if let Input::Installed(mark) = input
-            && !is_active(Mutant::InstallWithoutMark)
-        {
-            self.persist_mark(mark, io);
-        }
+        state.update_serving();
 
-        // Send: at once what a leader may send beside its own flush, after the flush what promises durability.
-        for (to, message) in ready.messages.drain(..) {
-            self.send_once_noted(to, message, io);
+        // Reply to reads, and react to the rest of the output.
+        self.serve_reads(&mut ready, io);
+        if ready.role.is_some() {
+            self.on_role_changed(io);
         }
-        for (to, message) in ready.after_flush.drain(..) {
-            self.queue_after_flush(to, message);
+        let (core, applied) = (&mut self.replication.core, self.state.last_applied());
+        if let Some((requester, reply)) = self.leadership.take_result(core) {
+            io.reply_admin(requester, &reply);
         }
-        self.release_after_flush(io);
-
-        // Apply and reply.
-        self.count_commits(ready.commit_index, io);
-        self.apply_after(input, io);
-        for read in ready.reads.drain(..) {
-            self.reads.confirm(read.context, read.index);
-            self.answer_questions(read, io);
-        }
-        self.serve_reads(io); // what is confirmed in this very output stays valid
-        if ready.reads_failed {
-            self.fail_reads(io);
-        }
-        self.serve_questions(io);
-        if let Some((role, leader, term)) = ready.role {
-            self.count_role(role, leader, term, io);
-            self.fail_questions(io); // the leader may be another
-            self.on_role(role, io);
-        }
-        self.settle_transfer(io);
         for node in ready.snapshots.drain(..) {
-            self.begin_sending(node, io);
+            self.snapshots.start_sending(node, core, applied, &mut io.snapshot_port());
         }
         let due = ready.membership_due.take();
         self.ready = ready;
         if let Some(membership) = due {
-            self.advance(Input::Membership(&membership), io); // asked for again with the next tick, not before
+            self.advance(Input::Membership(&membership), io); // if this fails, the core asks again at the next tick
         }
     }
 
-    /// Applies what is committed. After a leader's records a turn does that, perhaps only when their flush has begun.
-    fn apply_after<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
+    /// Proposes and appends the entries that `input` asks for, so that the next output of the core sends them.
+    fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         match input {
-            Input::Records(records) => io.rounds.received(records.len()),
-            _ => self.apply_committed(io),
-        }
-        self.note_serving();
-    }
-
-    fn send_messages<D: Disk>(&mut self, io: &mut Io<D>) {
-        for place in 0..self.ready.messages.len() {
-            let (to, message) = self.ready.messages[place];
-            self.send(to, message, io);
-        }
-    }
-
-    fn persist_hard_state<D: Disk>(&mut self, hard_state: HardState, io: &mut Io<D>) {
-        let voted_for = hard_state.voted_for.map(|node| node.0);
-        match io.wal.append_hard_state(self.id.0, hard_state.current_term, voted_for, &mut io.disk) {
-            Ok(accepted) => self.flush_mark = accepted.sequence,
-            Err(error) => io.fail(Fatal::Wal(error.to_string())),
-        }
-    }
-
-    fn persist_mark<D: Disk>(&mut self, mark: &SnapshotMark, io: &mut Io<D>) {
-        match io.wal.append_snapshot_mark(self.id.0, *mark, &mut io.disk) {
-            Ok(accepted) => self.flush_mark = accepted.sequence,
-            Err(error) => io.fail(Fatal::Wal(error.to_string())),
-        }
-    }
-
-    fn persist_records<D: Disk>(&mut self, records: &[u8], io: &mut Io<D>) {
-        let mut offset = 0;
-        while offset < records.len() {
-            let length = record::padded_record_length(&records[offset..]);
-            let bytes = &records[offset..offset + length];
-            io.metrics.timeline.begun(self.id.0, record::header(bytes).index, io.now_us);
-            match io.wal.append_record(bytes, &mut io.disk) {
-                Ok(accepted) => self.flush_mark = accepted.sequence,
-                Err(error) => return io.fail(Fatal::Wal(error.to_string())),
-            }
-            io.metrics.timeline.joined(self.flush_mark);
-            self.count_entry(io);
-            offset += length;
-        }
-    }
-
-    /// Makes entries of the waiting requests, as many as the core's bounds admit.
-    fn persist_proposals<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.core.role() != Role::Leader {
-            return self.refuse_proposals(io);
-        }
-        self.queue_time(io);
-        while !self.proposals.is_empty() {
-            let next = self.proposals.next_entry(self.entry_bytes_max);
-            let length = record::padded_length(next.payload_bytes);
-            if !io.wal.has_room(length) {
-                return self.refuse_full(io);
-            }
-            match self.core.propose(length as u32) {
-                Ok(id) => {
-                    self.time.proposed(id.index);
-                    self.persist_entry(id, next, io);
+            Input::Proposals if self.is_leader() => {
+                self.queue_clock(io);
+                let Self { replication, writes, stats, .. } = self;
+                if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
+                    writes.refuse_full(full, self.state.position(), &mut io.replies(&mut stats.tally));
+                    if full == LogFull::DiskFull {
+                        self.leadership.on_disk_full();
+                    }
                 }
-                Err(_) => return, // uncommitted bytes are at their bound: they wait for a commit
+                if let Some(turn) = io.rounds.quorum_turn() {
+                    replication.core.send_to_quorum(turn);
+                }
+            }
+            Input::Proposals => {
+                let (position, leader) = (self.state.position(), self.core().leader());
+                self.writes.abandon(WriteStage::Queued, position, leader, &mut io.replies(&mut self.stats.tally));
+            }
+            Input::Membership(membership) => {
+                let port = &mut io.append_port(&mut self.stats.tally);
+                if let Some((id, proposed)) = self.replication.append_membership(membership, port) {
+                    self.writes.waiters.open(id, proposed);
+                }
+            }
+            Input::Nothing | Input::Records(_) | Input::Installed(_) => {}
+        }
+    }
+
+    /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
+    fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
+        let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
+        self.writes.queue_clock(clock_ms, self.reads.need_log_time(machine.now_ms(), clock_ms), machine, io.now_us)
+    }
+
+    /// Answers the reads whose wait is over. Those that `ready` confirms stay valid even if it also ends the leadership.
+    fn serve_reads<D: Disk>(&mut self, ready: &mut Ready, io: &mut Io<D>) {
+        let term = self.core().term();
+        for read in ready.reads.drain(..) {
+            self.reads.confirm(read.context, read.index, term, &mut io.peers);
+        }
+        if ready.reads_failed {
+            self.reads.refuse_followers(term, &mut io.peers);
+        }
+        self.follow_log_time(io);
+        if self.reads.len() > 0 {
+            let mut reads = self.read_server(io);
+            reads.serve_leader_reads();
+            if ready.reads_failed {
+                reads.fail_leader_reads();
+            }
+            reads.serve_follower_reads();
+        }
+    }
+
+    /// Answers the reads that waited for the log time. If more keys are due than one entry has removed, queues another.
+    fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
+        self.state.track_log_time(io.now_us);
+        if self.reads.len() > 0 {
+            self.read_server(io).serve_expiry_reads();
+        }
+        if self.writes.clock_index() == self.state.last_applied() && self.is_leader() {
+            io.more_work |= self.queue_clock(io);
+        }
+    }
+
+    /// Tells the parts that the role, the leader or the term has changed.
+    fn on_role_changed<D: Disk>(&mut self, io: &mut Io<D>) {
+        self.stats.count_role(self.id(), &self.replication.core, &mut io.metrics, io.now_us);
+        self.read_server(io).fail_unconfirmed_follower_reads();
+        if self.is_leader() {
+            self.state.on_elected(self.core().last().index);
+            self.leadership.on_elected();
+            self.members.on_elected();
+        } else {
+            self.stop_leading(io);
+        }
+    }
+
+    /// Ends everything that only a leader can finish.
+    fn stop_leading<D: Disk>(&mut self, io: &mut Io<D>) {
+        let (position, leader) = (self.state.position(), self.core().leader());
+        for stage in [WriteStage::Proposed, WriteStage::Queued] {
+            self.writes.abandon(stage, position, leader, &mut io.replies(&mut self.stats.tally));
+        }
+        self.replication.drop_backlogs();
+        self.snapshots.stop_sending(|_| true, &mut io.snapshots);
+        self.reads.refuse_followers(self.core().term(), &mut io.peers);
+        self.read_server(io).fail_leader_reads();
+    }
+
+    /// Persists the result of a snapshot transfer, and then answers the leader.
+    pub(super) fn finish_install<D: Disk>(&mut self, installed: Installed, io: &mut Io<D>) {
+        if let Some(mark) = &installed.mark {
+            self.watches.on_snapshot_installed(mark.index, &mut io.clients);
+        }
+        self.advance(installed.mark.as_ref().map_or(Input::Nothing, Input::Installed), io);
+        installed.end_transfer(self.id(), self.core().term(), &mut io.peers);
+    }
+
+    /// Does the work that the events since the last turn have left, and one slice of each long task.
+    pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+        let round_skips_group = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
+        if plan.may_propose && self.writes.has_queued() {
+            self.advance(Input::Proposals, io);
+        } else if (plan.is_late || round_skips_group) && self.core().leaves_out_any() {
+            self.replication.core.send_to_all(); // no new entry brings the followers that were left out up to date
+            self.advance(Input::Nothing, io);
+        }
+        if self.reads.need_quorum() {
+            self.advance(Input::Nothing, io); // sends one round of heartbeats for all reads of this turn
+        }
+        if self.reads.send_request(&self.replication.core, &mut io.peers, io.now_us).is_err() {
+            self.read_server(io).fail_unconfirmed_follower_reads();
+        }
+        if !plan.flushes_first && self.state.can_apply(self.core()) {
+            self.advance(Input::Nothing, io);
+        }
+        if self.reads.need_key_order() {
+            if self.state.machine.build_order() {
+                self.read_server(io).serve_ranges();
+            } else {
+                io.more_work = true;
             }
         }
+        io.more_work |= self.state.machine.has_leftovers() && self.state.machine.give_back();
+        io.more_work |= self.watches.send_changes(self.state.machine(), &mut io.replies(&mut self.stats.tally));
+        self.snapshots.turn(&mut self.replication, &mut self.state, &mut io.snapshot_port());
     }
 
-    /// Writes one entry of this leader's term: the next `next.count` requests, byte for byte.
-    fn persist_entry<D: Disk>(&mut self, id: EntryId, next: NextEntry, io: &mut Io<D>) {
-        let begun = io.wal.begin_entry(self.id.0, id.term, id.index, next.payload_bytes, &mut io.disk);
-        if let Err(error) = begun {
-            return io.fail(Fatal::Wal(error.to_string()));
+    /// Counts one tick in all parts, or in the core alone if the replica is idle.
+    pub(crate) fn tick<D: Disk>(&mut self, io: &mut Io<D>) {
+        if self.idle {
+            self.replication.core.tick();
+            return self.advance(Input::Nothing, io);
         }
-        if let Some(arrived_us) = self.proposals.oldest_us().filter(|_| next.count > 0) {
-            io.metrics.proposed(next.count, arrived_us, io.now_us);
+        self.read_server(io).tick_follower_reads();
+        if self.is_leader() {
+            self.queue_clock(io);
         }
-        let number = io.metrics.timeline.begun(self.id.0, id.index, io.now_us);
-        self.waiters.open(id, Proposed { at_us: io.now_us, number });
-        for proposal in self.proposals.drain(next.count) {
-            let bytes = proposal.bytes();
-            io.wal.put(&request_prefix(bytes.len(), proposal.is_new));
-            io.wal.put(bytes);
-            self.waiters.push(proposal.requester, proposal.cost_bytes);
+        self.reads.tick_expiry();
+        self.follow_log_time(io);
+
+        self.replication.append_loss_note(&mut io.storage);
+        self.replication.withdraw_if_full(&io.storage);
+        if self.leadership.tick(&self.replication.core, || io.storage.wal.stats().disk_full) {
+            self.change_leader(LeaderChange::HandOver, io);
         }
-        self.flush_mark = io.wal.finish_entry(next.count as u16).sequence;
-        io.metrics.timeline.joined(self.flush_mark);
-        self.count_entry(io);
-        io.counters.entries_proposed += 1;
-        io.counters.requests_proposed += next.count as u64;
+        self.replication.tick(&io.storage);
+
+        self.tick_snapshots(io);
+        self.advance(Input::Nothing, io);
+        self.watches.tick(self.core().has_live_leader(), &mut io.clients);
+        self.tick_members(io);
+
+        let keys_will_expire = self.is_leader() && self.state.machine.next_due_ms().is_some();
+        self.idle = self.replication.is_idle(&io.storage)
+            && self.leadership.is_idle(self.core())
+            && self.reads.are_idle()
+            && self.members.is_idle()
+            && self.snapshots.are_idle(&self.state, &io.storage)
+            && self.watches.are_idle()
+            && self.state.is_serving()
+            && !keys_will_expire
+            && !self.wants_turn();
     }
 
-    /// Queues a message until the group's newest record is durable. The latest acknowledgement to a leader replaces
-    /// an earlier one of the same batch: one response per group and flush.
-    pub(super) fn queue_after_flush(&mut self, to: NodeId, message: Message) {
-        let sequence = self.flush_mark;
-        if let Some(last) = self.after_flush.back_mut() {
-            let both_appends = matches!(last.message, Message::AppendEntriesResponse { .. })
-                && matches!(message, Message::AppendEntriesResponse { .. });
-            if both_appends && last.to == to && last.sequence == sequence && supersedes(&message, &last.message) {
-                last.message = message;
-                return;
-            }
-        }
-        self.after_flush.push_back(AfterFlush { sequence, to, message });
-    }
-
-    /// Sends what waited for flushes that are done.
-    pub(super) fn release_after_flush<D: Disk>(&mut self, io: &mut Io<D>) {
-        let durable = io.wal.durable_sequence();
-        while let Some(first) = self.after_flush.front()
-            && first.sequence <= durable
+    fn tick_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
+        self.snapshots.tick_timeouts(&mut self.replication.core, &mut io.snapshots);
+        if let Some(installed) = self.snapshots.install(&mut self.replication, &mut self.state, &mut io.snapshot_port())
         {
-            if let Some(AfterFlush { to, message, .. }) = self.after_flush.pop_front() {
-                self.send(to, message, io);
-            }
+            self.finish_install(installed, io); // it had to wait for room in the log
+        }
+        let durable = io.storage.snapshot_index(self.id());
+        self.snapshots.tick_operators(durable, &mut io.replies(&mut self.stats.tally));
+        self.snapshots.tick_files(&mut self.replication, &mut self.state, &mut io.snapshot_port());
+    }
+
+    fn tick_members<D: Disk>(&mut self, io: &mut Io<D>) {
+        self.replication.forget_former_members();
+        let core = &mut self.replication.core;
+        self.snapshots.stop_sending(|node| !core.membership().contains(node), &mut io.snapshots);
+        match self.members.tick(core, &self.state, &io.peers) {
+            // The control group holds the topology itself, and its epoch with it.
+            Some(MembershipAction::LogEpoch(_))
+                if self.id() == CONTROL_GROUP || self.writes.contains(Requester::EPOCH) => {}
+            Some(MembershipAction::LogEpoch(epoch)) => self.writes.push(epoch_write(epoch, &self.state, io.now_us)),
+            Some(MembershipAction::HandOver) => self.advance(Input::Nothing, io),
+            Some(MembershipAction::Propose(membership)) => self.advance(Input::Membership(&membership), io),
+            None => {}
         }
     }
 
-    fn on_role<D: Disk>(&mut self, role: Role, io: &mut Io<D>) {
-        match role {
-            Role::Leader => {
-                self.serve_from = Some(self.core.last().index);
-                (self.attempts, self.full_pause_ticks) = (0, 0);
-                self.drive.reset();
-            }
-            Role::Follower | Role::PreCandidate | Role::Candidate => {}
+    /// Answers all requesters and stops all work, because the node drops this replica. Returns the indexes of its finished
+    /// snapshot files.
+    pub(crate) fn close<D: Disk>(&mut self, io: &mut Io<D>) -> Vec<Index> {
+        self.stop_leading(io);
+        self.read_server(io).close();
+        if let Some((requester, reply)) = self.leadership.close() {
+            io.reply_admin(requester, &reply);
         }
-        if role != Role::Leader {
-            self.lose_leadership(io);
-        }
-    }
-}
-
-/// Whether the later acknowledgement says all that the earlier said: same term, both accepted.
-fn supersedes(later: &Message, earlier: &Message) -> bool {
-    use ringraft_raft::AppendResult::Accepted;
-    match (later, earlier) {
-        (
-            Message::AppendEntriesResponse { term: later_term, result: Accepted { match_index: later_match } },
-            Message::AppendEntriesResponse { term: earlier_term, result: Accepted { match_index: earlier_match } },
-        ) => later_term == earlier_term && later_match >= earlier_match,
-        _ => false,
+        self.watches.end_all("this node is giving up its replica of the group; ask another node", &mut io.clients);
+        self.snapshots.close_operators(&mut io.replies(&mut self.stats.tally));
+        self.snapshots.close_files(&mut self.state, &mut io.snapshot_port())
     }
 }

@@ -1,90 +1,29 @@
-//! What a group says about itself, and the exchange of state digests.
+//! Read-only reports on a replica: for operators, for metrics, for other nodes and for the simulator's checkers.
 
-use ringraft_raft::{EntryId, Index, Membership, Memberships, NodeId, Quiesced, Role, Term};
-use ringraft_wal::Disk;
+use ringraft_raft::{EntryId, GroupId, Index, NodeId, ProgressState, RaftCore, Role};
 
-use super::Group;
-use crate::ports::fatal::Fatal;
-use crate::ports::io::Io;
-use crate::ports::views::{GroupView, MembershipView};
+use super::apply::AppliedState;
+use super::membership::driver::MembershipDriver;
+use super::stats::{ReplicaStats, reported_role};
+use crate::metrics::sample::{FollowerSample, GroupSample, GroupSums};
+use crate::ports::views::{FollowerStatus, GroupStatus, GroupView, MembershipView, TargetStatus};
 
-/// Replication of one follower, as its leader sees it.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct FollowerStatus {
-    /// The follower's node.
-    pub node: u64,
-    /// Highest entry known to be durable there.
-    pub match_index: Index,
-    /// Next entry to send.
-    pub next_index: Index,
+/// A read-only view of a replica, from which the reports are built.
+pub(crate) struct Inspector<'a> {
+    pub(super) id: GroupId,
+    pub(super) core: &'a RaftCore,
+    pub(super) state: &'a AppliedState,
+    pub(super) members: &'a MembershipDriver,
+    pub(super) stats: &'a ReplicaStats,
+    pub(super) durable_index: Index,
+    pub(super) snapshot_state: u64,
+    pub(super) waiting: usize,
 }
 
-/// The state of one replica.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct GroupStatus {
-    /// The group.
-    pub group: u32,
-    /// `follower`, `pre_candidate`, `candidate` or `leader`.
-    pub role: &'static str,
-    /// Current term.
-    pub term: u64,
-    /// The leader as far as this replica knows.
-    pub leader: Option<u64>,
-    /// Since when it knows this leader: microseconds of its node's clock, see `ShardStatus::now_us`.
-    pub leader_since_us: Option<u64>,
-    /// Whether this replica has applied what was committed before its start.
-    pub serving: bool,
-    /// Highest committed entry known here.
-    pub commit_index: Index,
-    /// Highest applied entry.
-    pub last_applied: Index,
-    /// First and last entry of the log.
-    pub first_index: Index,
-    /// See `first_index`.
-    pub last_index: Index,
-    /// Highest own entry on this disk.
-    pub durable_index: Index,
-    /// The last entry in the newest durable snapshot; 0 without one.
-    pub snapshot_index: Index,
-    /// Keys in the state machine, the cluster's own not among them.
-    pub keys: u64,
-    /// Open client sessions.
-    pub sessions: u64,
-    /// Rolling state hash at `last_applied`, in hexadecimal.
-    pub state_hash: String,
-    /// Requests waiting.
-    pub waiting: usize,
-    /// Elections started here.
-    pub elections: u64,
-    /// Who has a vote, by the last configuration of the log; empty: not known yet.
-    pub voters: Vec<u64>,
-    /// Who has one until a change is over.
-    pub outgoing: Vec<u64>,
-    /// Who has the data without a vote.
-    pub learners: Vec<u64>,
-    /// The entry that brought this configuration; 0: it is older than the log.
-    pub membership_index: Index,
-    /// The members the group is to have, as far as this replica was told.
-    pub target: Option<TargetStatus>,
-    /// On a leader that has a target: `settled`, `committing`, `catching_up`, `handing_over`, `joint`, or `outdated` while this
-    /// node does not know the newest topology that the group has acted on; else `idle`.
-    pub change: &'static str,
-    /// On a leader: the other members.
-    pub followers: Vec<FollowerStatus>,
-}
-
-/// The members a group is to have.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct TargetStatus {
-    /// Who is to have a vote.
-    pub voters: Vec<u64>,
-    /// Who is to have the data without a vote.
-    pub learners: Vec<u64>,
-}
-
-impl Group {
-    pub(crate) fn status<D: Disk>(&self, io: &Io<D>) -> GroupStatus {
-        let leader = self.is_leader();
+impl Inspector<'_> {
+    /// The report for operators. `snapshot_index` is that of the newest durable snapshot.
+    pub(crate) fn status(&self, snapshot_index: Index) -> GroupStatus {
+        let leader = self.core.role() == Role::Leader;
         let progress = self.core.progress().filter(|_| leader);
         let me = self.core.config().id;
         let followers = progress
@@ -93,9 +32,8 @@ impl Group {
             .collect();
         let membership = self.core.membership();
         let target = self
-            .drive
-            .target
-            .as_ref()
+            .members
+            .target()
             .map(|target| TargetStatus { voters: numbers(target.voters()), learners: numbers(target.learners()) });
         GroupStatus {
             group: self.id.0,
@@ -107,35 +45,35 @@ impl Group {
             },
             term: self.core.term(),
             leader: self.core.leader().map(|node| node.0),
-            leader_since_us: self.leader_since_us(),
-            serving: self.serving,
+            leader_since_us: self.core.leader().map(|_| self.stats.leader_since_us),
+            serving: self.state.is_serving(),
             commit_index: self.core.commit_index(),
-            last_applied: self.machine.last_applied(),
+            last_applied: self.state.machine.last_applied(),
             first_index: self.core.first_index(),
             last_index: self.core.last().index,
-            durable_index: self.durable_index(),
-            snapshot_index: self.snapshot_index(io),
-            keys: self.machine.key_count() as u64,
-            sessions: self.machine.session_count() as u64,
-            state_hash: format!("{:016x}", self.machine.digest().hash),
-            waiting: self.waiting(),
-            elections: self.tally.elections,
+            durable_index: self.durable_index,
+            snapshot_index,
+            keys: self.state.machine.key_count() as u64,
+            sessions: self.state.machine.session_count() as u64,
+            state_hash: format!("{:016x}", self.state.machine.digest().hash),
+            waiting: self.waiting,
+            elections: self.stats.tally.elections,
             voters: numbers(membership.voters()),
             outgoing: numbers(membership.outgoing()),
             learners: numbers(membership.learners()),
             membership_index: self.core.memberships().last_index(),
             target,
-            change: self.drive.stage.name(),
+            change: self.members.stage_name(),
             followers,
         }
     }
 
-    /// Who the members are, for reports to other nodes.
+    /// The report on the members, for other nodes.
     pub(crate) fn membership(&self) -> MembershipView {
         let commit_index = self.core.commit_index();
         MembershipView {
             group: self.id.0,
-            leads: self.is_leader(),
+            leads: self.core.role() == Role::Leader,
             term: self.core.term(),
             members: self.core.membership().clone(),
             index: self.core.memberships().last_index(),
@@ -143,28 +81,7 @@ impl Group {
         }
     }
 
-    /// What its log must reach before it votes.
-    pub(crate) fn votes_withheld_until(&self) -> EntryId {
-        self.core.votes_withheld_until()
-    }
-
-    /// The configurations of its log.
-    pub(crate) fn memberships(&self) -> &Memberships {
-        self.core.memberships()
-    }
-
-    /// The members by the newest configuration that is known to be committed.
-    pub(crate) fn committed_members(&self) -> &Membership {
-        self.core.memberships().at(self.core.commit_index())
-    }
-
-    /// Members that have not caught up, as this leader sees them.
-    pub(crate) fn behind(&self) -> Vec<NodeId> {
-        let others = self.core.membership().members().into_iter().filter(|node| *node != self.core.config().id);
-        others.filter(|node| !self.core.has_caught_up(*node, self.catch_up_bytes)).collect()
-    }
-
-    /// The same for checkers: without text, and with what is on disk.
+    /// The report for checkers. It also says what is durable.
     pub(crate) fn view(&self) -> GroupView {
         GroupView {
             group: self.id.0,
@@ -173,54 +90,65 @@ impl Group {
             hard_state: self.core.hard_state(),
             durable_hard_state: self.core.durable_hard_state(),
             commit_index: self.core.commit_index(),
-            last_applied: self.machine.last_applied(),
+            last_applied: self.state.machine.last_applied(),
             base: self.core.base(),
             last: self.core.last(),
-            durable_index: self.durable_index(),
-            state_hash: self.machine.digest().hash,
-            waiting: self.waiting(),
-            serving: self.serving,
+            durable_index: self.durable_index,
+            state_hash: self.state.machine.digest().hash,
+            waiting: self.waiting,
+            serving: self.state.is_serving(),
         }
     }
 
-    /// Whether it holds a lease when its node's clock shows `now_us`; `slept`: its doze, and for how many ticks.
-    pub(crate) fn holds_lease(&self, slept: Option<(Quiesced, u64)>, now_us: u64) -> bool {
-        let mut core = self.core.clone();
-        if let Some((quiesced, ticks)) = slept {
-            core.wake(&quiesced, ticks);
-        }
-        core.holds_lease_at(now_us)
-    }
-
-    /// The term of an entry of the log.
-    pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
-        self.core.term_at(index)
-    }
-
-    /// Sends the newest checkpoint of the state hash to the followers.
-    pub(crate) fn send_digest<D: Disk>(&self, io: &mut Io<D>) {
-        if let Some((index, hash)) = self.digests.newest() {
-            io.peers.send_digest(self.id, index, hash);
-        }
-    }
-
-    /// Compares a leader's checkpoint with the own one; a difference is fatal.
-    pub(crate) fn on_digest<D: Disk>(&self, index: Index, there: u64, io: &mut Io<D>) {
-        match self.digests.agrees(index, there) {
-            Some(false) => {
-                let here = self.digests.at(index);
-                io.fail(Fatal::Diverged { group: self.id.0, index, here, there });
-            }
-            Some(true) => io.counters.digests_compared += 1,
-            None => {}
+    /// The report for metrics.
+    pub(crate) fn sample(&self, snapshot_index: Index) -> GroupSample {
+        GroupSample {
+            group: self.id.0,
+            state: reported_role(self.core),
+            term: self.core.term(),
+            leader: self.core.leader().map_or(0, |node| node.0),
+            first_index: self.core.first_index(),
+            last_index: self.core.last().index,
+            durable_index: self.durable_index,
+            commit_index: self.core.commit_index(),
+            applied_index: self.state.machine.last_applied(),
+            snapshot_index,
+            snapshot_state: self.snapshot_state,
+            waiting: self.waiting as u64,
+            keys: self.state.machine.key_count() as u64,
+            sessions: self.state.machine.session_count() as u64,
+            tally: self.stats.tally,
+            followers: self.follower_samples().collect(),
         }
     }
 
-    /// Goes on with applying when a slice ended early.
-    pub(crate) fn continue_apply<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.machine.last_applied() < self.core.commit_index() && self.applying.is_none() {
-            self.advance(super::Input::Nothing, io);
-        }
+    /// Adds the replica to the sums of its shard.
+    pub(crate) fn count_in(&self, sums: &mut GroupSums) {
+        sums.states[reported_role(self.core) as usize] += 1;
+        sums.without_leader += u64::from(self.core.leader().is_none());
+        sums.not_serving += u64::from(!self.state.is_serving());
+        sums.waiting += self.waiting as u64;
+        sums.keys += self.state.machine.key_count() as u64;
+        sums.sessions += self.state.machine.session_count() as u64;
+        let apply_lag = self.core.commit_index().saturating_sub(self.state.machine.last_applied());
+        sums.apply_lag_max = sums.apply_lag_max.max(apply_lag);
+        let lag = self.follower_samples().map(|follower| follower.lag).max();
+        sums.follower_lag_max = sums.follower_lag_max.max(lag.unwrap_or(0));
+    }
+
+    /// The other members, as this leader sees them.
+    fn follower_samples(&self) -> impl Iterator<Item = FollowerSample> {
+        let (last_index, me, leads) = (self.core.last().index, self.core.config().id, self.core.role() == Role::Leader);
+        let others = self.core.progress().filter(move |(node, ..)| leads && *node != me);
+        others.map(move |(node, match_index, _, state)| FollowerSample {
+            node: node.0,
+            lag: last_index.saturating_sub(match_index),
+            state: match state {
+                ProgressState::Probe => 0,
+                ProgressState::Replicate => 1,
+                ProgressState::Snapshot => 2,
+            },
+        })
     }
 }
 

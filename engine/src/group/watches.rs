@@ -1,45 +1,45 @@
-//! Those who watch a group: told what changes as it is applied, at any replica, as far as their connections take it.
+//! The watches on a replica. Any replica sends them the changes that it applies, as fast as their connections take them.
 //!
-//! Nothing waits for them.
-//! Invariants: a watch is told every change from where it began, in order, each once, or that it is over; what it was not
-//! told yet waits in the machine's latest changes (`state_machine::recent`), so a slow connection costs no memory of its
-//! own, and a watch that falls out of them is ended; what is told is committed; however many watch, a turn spends a bounded
-//! time on them, and they take turns.
+//! This part may read the state machine and write to clients. Nothing waits for it.
 //!
 //! ```text
-//!   Watch ──▶ At(cursor) ── turn: more was applied ──▶ Changes, up to WATCH_QUEUE_BYTES unsent ──▶ the rest with a tick
-//!        │                                         └──▶ TURN_BYTES were looked at ──▶ the rest with the next turn
-//!        └──▶ Ahead(index): not applied here yet        forgotten ──▶ Ended TooSlow
-//!                            no leader heard, replica or node goes ──▶ Ended Unavailable: others know more
+//!   watch ──▶ At(cursor) ── a turn after more was applied ──▶ Changes
+//!     │          ├── the connection is full ──▶ continues after the next tick
+//!     │          ├── its share of the turn is used ──▶ continues in the next turn
+//!     │          └── the next change is no longer kept ──▶ Ended: TooSlow
+//!     └─────▶ Ahead(index): the first entry is not applied here yet
+//!   no contact with a leader, or the replica goes away ──▶ Ended: Unavailable
 //! ```
-//! It does not count connections and watches: `shard::clients` does.
+//! Invariants:
+//! - A watch gets every committed change from its start on, in order and once, until it is told that it has ended.
+//! - Unsent changes stay in the state machine's ring (`state_machine/recent.rs`). So a slow connection costs no memory.
+//! - A turn spends a bounded time on watches, and visits them round robin. `ports/clients.rs` bounds their number.
 
 use ringraft_net::limits::{WATCH_BYTES_MAX, WATCH_EVENTS_MAX};
 use ringraft_net::wire::{WatchEnd, WatchEventRef, WatchRequest};
-use ringraft_raft::Index;
-use ringraft_wal::Disk;
+use ringraft_raft::{GroupId, Index};
 
-use super::Group;
+use super::apply::AppliedState;
 use crate::ports::clients::{Clients, Requester};
-use crate::ports::io::Io;
-use crate::state_machine::{ChangeCursor, PortionBounds, Recent};
+use crate::ports::io::Replies;
+use crate::state_machine::{ChangeCursor, PortionBounds, Recent, StateMachine};
 
-/// Unsent bytes of a connection above which it is told nothing more.
+/// A connection with more unsent bytes than this gets no further changes.
 const WATCH_QUEUE_BYTES: usize = 512 << 10;
 
-/// Bytes of changes that a turn of a shard looks at for all its watches, and copies at most; each watch has an equal part.
+/// The most bytes of changes that a shard scans in one turn. Each watch has an equal share.
 const TURN_BYTES: usize = 256 << 10;
-/// One visit of a watch costs as much as so many bytes.
+/// The fixed cost of visiting a watch, counted in bytes.
 const VISIT_BYTES: usize = 128;
-/// Bytes that one watch looks at before the next one has its turn, if that is not more than the part of its group.
+/// The most bytes that one visit scans.
 const VISIT_BYTES_MAX: usize = 32 << 10;
 
-/// Where a watch stands.
+/// The position of a watch in the stream of changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
-    /// Before a change, or behind all of them.
+enum WatchPosition {
+    /// It is before a change, or after the last one.
     At(ChangeCursor),
-    /// It begins with an entry that is not applied here.
+    /// It starts with an entry that is not applied here.
     Ahead(Index),
 }
 
@@ -47,97 +47,96 @@ enum Place {
 struct Watcher {
     requester: Requester,
     prefix: Box<[u8]>,
-    place: Place,
-    /// Bytes of others' changes since it was told something.
+    position: WatchPosition,
+    /// The bytes of changes that were scanned since the last event was sent.
     passed_bytes: usize,
-    /// It has not been told anything.
+    /// No event was sent yet.
     is_new: bool,
-    /// Its connection was full when it was last visited.
+    /// The connection was full at the last visit.
     is_behind: bool,
 }
 
-/// What became of telling a watch.
-enum Told {
+/// The result of visiting a watch.
+enum WatchVisit {
+    /// The watch has all changes.
     Everything,
-    /// It has looked at as much as a visit may.
+    /// The visit has scanned as much as it may.
     More,
     /// The connection is full.
     Behind,
+    /// The connection is closed.
     Closed,
+    /// The next change is no longer kept.
     Forgotten,
 }
 
+/// One pass over the watches of a replica.
+struct WatchPass<'a> {
+    group: u32,
+    recent: &'a Recent,
+    last_applied: Index,
+    now_us: u64,
+    /// The bytes that the pass may scan.
+    share: usize,
+    /// The bytes that it has scanned so far.
+    spent: usize,
+}
+
 /// All watches of a replica.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Watches {
+    group: u32,
     watchers: Vec<Watcher>,
-    /// What was applied when all were told.
-    told_index: Index,
-    /// Some have not been told everything, since their connections are full.
+    /// The last applied index at the last pass.
+    sent_index: Index,
+    /// Some watches lack changes because their connections are full.
     behind: bool,
-    /// Some have not been told everything, since it was too much for one turn.
+    /// Some watches lack changes because the last pass used up its share.
     unfinished: bool,
-    /// The next one to visit.
+    /// The next watch to visit.
     next: usize,
 }
 
-impl Watches {
-    /// Whether a turn has something to tell.
-    pub(crate) fn want_turn(&self, last_applied: Index) -> bool {
-        !self.watchers.is_empty() && (self.unfinished || self.told_index != last_applied)
-    }
-
-    /// Whether a tick has something to tell.
-    pub(crate) fn are_behind(&self) -> bool {
-        self.behind
-    }
-}
-
 impl Watcher {
-    /// Tells what its connection takes, as far as a visit of a group whose part of the turn is `share` goes. Adds what it
-    /// cost to `spent`.
-    fn tell(
-        &mut self,
-        group: u32,
-        (recent, last_applied): (&Recent, Index),
-        clients: &mut Clients,
-        now_us: u64,
-        (share, spent): (usize, &mut usize),
-    ) -> Told {
-        *spent += VISIT_BYTES;
+    /// Sends changes until the connection is full or the visit has used its share.
+    fn visit(&mut self, pass: &mut WatchPass<'_>, clients: &mut Clients) -> WatchVisit {
+        let WatchPass { group, recent, last_applied, now_us, share, .. } = *pass;
+        pass.spent += VISIT_BYTES;
         let mut left = share.min(VISIT_BYTES_MAX);
         loop {
             match clients.takes_more(self.requester.connection, WATCH_QUEUE_BYTES) {
-                None => return Told::Closed,
-                Some(false) => return Told::Behind,
-                Some(true) if clients.has_to_wait(self.requester.connection, now_us) => return Told::Behind,
+                None => return WatchVisit::Closed,
+                Some(false) => return WatchVisit::Behind,
+                Some(true) if clients.has_to_wait(self.requester.connection, now_us) => return WatchVisit::Behind,
                 Some(true) => {}
             }
-            let cursor = match self.place {
-                Place::At(cursor) => Some(cursor),
-                Place::Ahead(index) if index > last_applied => {
+            let cursor = match self.position {
+                WatchPosition::At(cursor) => Some(cursor),
+                WatchPosition::Ahead(index) if index > last_applied => {
                     if self.is_new {
                         self.send(group, index, &[], clients);
                     }
-                    return Told::Everything;
+                    return WatchVisit::Everything;
                 }
-                Place::Ahead(index) => recent.seek(index),
+                WatchPosition::Ahead(index) => recent.seek(index),
             };
-            let Some(cursor) = cursor else { return Told::Forgotten };
+            let Some(cursor) = cursor else { return WatchVisit::Forgotten };
             if recent.is_end(cursor) && !self.is_new {
-                return Told::Everything;
+                return WatchVisit::Everything;
             }
             if left == 0 {
-                return Told::More;
+                return WatchVisit::More;
             }
             let mut items = Vec::new();
             let bounds =
                 PortionBounds { changes_max: WATCH_EVENTS_MAX, bytes_max: WATCH_BYTES_MAX, passed_bytes_max: left };
-            let Some(read) = recent.read(cursor, &self.prefix, &bounds, &mut items) else { return Told::Forgotten };
-            self.place = Place::At(read.cursor);
+            let Some(read) = recent.read(cursor, &self.prefix, &bounds, &mut items) else {
+                return WatchVisit::Forgotten;
+            };
+            self.position = WatchPosition::At(read.cursor);
             self.passed_bytes += read.passed_bytes;
             left = left.saturating_sub(read.passed_bytes);
-            *spent += read.passed_bytes;
+            pass.spent += read.passed_bytes;
             if !items.is_empty() || self.is_new || self.passed_bytes > recent.news_bytes() {
                 self.send(group, read.next.unwrap_or(last_applied + 1), &items, clients);
                 clients.note_bytes(self.requester.connection, items.len(), now_us);
@@ -157,7 +156,7 @@ impl Watcher {
     }
 }
 
-/// Says that a watch is over.
+/// Tells a client that its watch has ended.
 pub(crate) fn end_watch(
     requester: Requester,
     group: u32,
@@ -170,31 +169,46 @@ pub(crate) fn end_watch(
     WatchEventRef::Ended { group, end, index, message }.append_frame(out, requester.correlation);
 }
 
-impl Group {
-    /// Keeps so many bytes of the latest changes from now on, for those who watch.
-    pub(crate) fn keep_recent(&mut self, bytes_max: usize) {
-        self.recent_bytes = bytes_max;
-        self.machine.keep_recent(bytes_max);
+impl Watches {
+    pub(super) fn new(group: GroupId) -> Self {
+        Self { group: group.0, watchers: Vec::new(), sent_index: 0, behind: false, unfinished: false, next: 0 }
     }
 
-    /// Whether a connection watches here under this correlation.
-    pub(crate) fn watches(&self, requester: Requester) -> bool {
-        self.watches.watchers.iter().any(|watcher| watcher.requester == requester)
+    /// Whether a turn has changes to send.
+    pub(super) fn want_turn(&self, last_applied: Index) -> bool {
+        !self.watchers.is_empty() && (self.unfinished || self.sent_index != last_applied)
     }
 
-    /// A client wants to hear the changes of this group.
-    pub(crate) fn watch<D: Disk>(&mut self, request: WatchRequest, requester: Requester, io: &mut Io<D>) {
-        let group = self.id.0;
-        let clients = &mut io.clients;
-        self.watches.watchers.retain(|watcher| clients.takes_more(watcher.requester.connection, 1).is_some());
-        let Some(recent) = self.machine.recent().filter(|_| self.serving && self.core.has_live_leader()) else {
+    /// Whether no watch waits for the next tick.
+    pub(super) fn are_idle(&self) -> bool {
+        !self.behind
+    }
+
+    /// Whether this requester has a watch here.
+    pub(crate) fn contains(&self, requester: Requester) -> bool {
+        self.watchers.iter().any(|watcher| watcher.requester == requester)
+    }
+
+    /// Starts a watch, or tells the client why not. `has_leader` says that the replica leads or is in contact with a leader.
+    pub(crate) fn add(
+        &mut self,
+        request: WatchRequest,
+        requester: Requester,
+        state: &AppliedState,
+        has_leader: bool,
+        clients: &mut Clients,
+    ) {
+        let (group, machine) = (self.group, state.machine());
+        self.watchers.retain(|watcher| clients.takes_more(watcher.requester.connection, 1).is_some());
+        let Some(recent) = machine.recent().filter(|_| state.is_serving() && has_leader) else {
             let message = "this replica cannot tell how current it is; ask another node, or try again";
             return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
         };
-        let next = self.machine.last_applied() + 1;
+        let next = machine.last_applied() + 1;
         let from = if request.from == 0 { next } else { request.from };
-        let place = if from > next { Some(Place::Ahead(from)) } else { recent.seek(from).map(Place::At) };
-        let Some(place) = place else {
+        let position =
+            if from > next { Some(WatchPosition::Ahead(from)) } else { recent.seek(from).map(WatchPosition::At) };
+        let Some(position) = position else {
             let first = recent.first_index();
             let message = format!("changes before index {first} of group {group} are no longer kept");
             return end_watch(requester, group, WatchEnd::Compacted, first, &message, clients);
@@ -204,118 +218,106 @@ impl Group {
             return end_watch(requester, group, WatchEnd::Overloaded, 0, message, clients);
         }
         let prefix = request.prefix.into_boxed_slice();
-        self.watches.watchers.push(Watcher {
-            requester,
-            prefix,
-            place,
-            passed_bytes: 0,
-            is_new: true,
-            is_behind: false,
-        });
-        self.watches.unfinished = true;
+        self.watchers.push(Watcher { requester, prefix, position, passed_bytes: 0, is_new: true, is_behind: false });
+        self.unfinished = true;
     }
 
-    /// A client does not want to hear more.
-    pub(crate) fn unwatch<D: Disk>(&mut self, requester: Requester, io: &mut Io<D>) {
-        self.watches.watchers.retain(|watcher| {
+    /// Removes the watch of this requester.
+    pub(crate) fn remove(&mut self, requester: Requester, clients: &mut Clients) {
+        self.watchers.retain(|watcher| {
             let stays = watcher.requester != requester;
             if !stays {
-                io.clients.end_watch(requester.connection);
+                clients.end_watch(requester.connection);
             }
             stays
         });
     }
 
-    /// A turn: tells those who watch what was applied since they were told, as far as their connections take it and the
-    /// part of the turn goes that is theirs.
-    pub(crate) fn tell_watchers<D: Disk>(&mut self, io: &mut Io<D>) {
-        if !self.watches.want_turn(self.machine.last_applied()) {
-            return;
-        }
-        let Some(recent) = self.machine.recent() else { return };
-        let (group, last_applied) = (self.id.0, self.machine.last_applied());
-        let (watches, clients, now_us) = (&mut self.watches, &mut io.clients, io.now_us);
-        let count = watches.watchers.len();
+    /// Sends the newly applied changes, within this replica's share of the turn. Returns whether another turn is needed.
+    pub(super) fn send_changes(&mut self, machine: &StateMachine, replies: &mut Replies<'_>) -> bool {
+        let (group, last_applied, count) = (self.group, machine.last_applied(), self.watchers.len());
+        let Some(recent) = machine.recent().filter(|_| self.want_turn(last_applied)) else { return false };
+        let clients = &mut *replies.clients;
         let share = (TURN_BYTES / clients.watches().max(1)).max(VISIT_BYTES) * count;
-        let mut spent = 0;
-        (watches.told_index, watches.unfinished) = (last_applied, false);
+        let mut pass = WatchPass { group, recent, last_applied, now_us: replies.now.clock_us, share, spent: 0 };
+        (self.sent_index, self.unfinished) = (last_applied, false);
         let mut over = Vec::new();
         for _ in 0..count {
-            if spent >= share {
-                watches.unfinished = true;
+            if pass.spent >= share {
+                self.unfinished = true;
                 break;
             }
-            let at = watches.next % count;
-            watches.next = at + 1;
-            let watcher = &mut watches.watchers[at];
-            let told = watcher.tell(group, (recent, last_applied), clients, now_us, (share, &mut spent));
-            watcher.is_behind = matches!(told, Told::Behind);
-            match told {
-                Told::Everything | Told::Behind => {}
-                Told::More => watches.unfinished = true,
-                Told::Closed => over.push(at),
-                Told::Forgotten => {
+            let at = self.next % count;
+            self.next = at + 1;
+            let watcher = &mut self.watchers[at];
+            let visit = watcher.visit(&mut pass, clients);
+            watcher.is_behind = matches!(visit, WatchVisit::Behind);
+            match visit {
+                WatchVisit::Everything | WatchVisit::Behind => {}
+                WatchVisit::More => self.unfinished = true,
+                WatchVisit::Closed => over.push(at),
+                WatchVisit::Forgotten => {
                     let message = "the next changes are no longer kept: the client read too slowly";
                     watcher.end(group, WatchEnd::TooSlow, 0, message, clients);
                     over.push(at);
                 }
             }
         }
-        io.counters.watch_bytes += spent as u64;
+        replies.counters.watch_bytes += pass.spent as u64;
         over.sort_unstable();
         for at in over.into_iter().rev() {
-            watches.watchers.remove(at);
-            watches.next -= usize::from(at < watches.next);
+            self.watchers.remove(at);
+            self.next -= usize::from(at < self.next);
         }
-        watches.behind = watches.watchers.iter().any(|watcher| watcher.is_behind);
-        io.more_work |= watches.unfinished;
+        self.behind = self.watchers.iter().any(|watcher| watcher.is_behind);
+        self.unfinished
     }
 
-    /// A tick: goes on with those whose connections were full; a replica that hears no leader may miss what others know.
-    pub(super) fn tick_watches<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.watches.watchers.is_empty() {
+    /// Retries the watches whose connections were full. Without a leader it ends all watches: they could miss changes.
+    pub(super) fn tick(&mut self, has_leader: bool, clients: &mut Clients) {
+        if self.watchers.is_empty() {
             return;
         }
-        if !self.core.has_live_leader() {
-            return self.end_watches("this replica has no contact with a leader; ask another node", io);
+        if !has_leader {
+            return self.end_all("this replica has no contact with a leader; ask another node", clients);
         }
-        self.watches.unfinished |= self.watches.behind;
+        self.unfinished |= self.behind;
     }
 
-    /// Whether somebody watches here who may not any more.
-    pub(crate) fn has_denied_watch(&self, clients: &Clients) -> bool {
+    /// Whether the user of a watch has lost the right to it.
+    pub(crate) fn any_denied(&self, clients: &Clients) -> bool {
         let is_denied =
             |watcher: &Watcher| clients.caller(watcher.requester.connection).check_watch(&watcher.prefix).is_err();
-        self.watches.watchers.iter().any(is_denied)
+        self.watchers.iter().any(is_denied)
     }
 
-    /// Ends the watches of those who may not hear these changes any more.
-    pub(crate) fn end_denied_watches<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.watches.watchers.retain(|watcher| {
-            let denied = io.clients.caller(watcher.requester.connection).check_watch(&watcher.prefix).err();
+    /// Ends the watches whose users have lost the right to them.
+    pub(crate) fn end_denied(&mut self, clients: &mut Clients) {
+        self.watchers.retain(|watcher| {
+            let denied = clients.caller(watcher.requester.connection).check_watch(&watcher.prefix).err();
             if let Some(denied) = &denied {
-                watcher.end(self.id.0, WatchEnd::BadRequest, 0, &denied.to_string(), &mut io.clients);
+                watcher.end(self.group, WatchEnd::BadRequest, 0, &denied.to_string(), clients);
             }
             denied.is_none()
         });
     }
 
-    /// Nobody is told anything here any more: the replica or the node goes away.
-    pub(crate) fn end_watches<D: Disk>(&mut self, message: &str, io: &mut Io<D>) {
-        for watcher in std::mem::take(&mut self.watches.watchers) {
-            watcher.end(self.id.0, WatchEnd::Unavailable, 0, message, &mut io.clients);
+    /// Ends all watches, so that their clients move to another node.
+    pub(crate) fn end_all(&mut self, message: &str, clients: &mut Clients) {
+        for watcher in std::mem::take(&mut self.watchers) {
+            watcher.end(self.group, WatchEnd::Unavailable, 0, message, clients);
         }
-        self.watches.behind = false;
+        self.behind = false;
     }
 
-    /// A leader's snapshot took the place of the state: what it changed nobody can be told.
-    pub(super) fn compact_watches<D: Disk>(&mut self, io: &mut Io<D>) {
-        let (group, first) = (self.id.0, self.machine.last_applied() + 1);
+    /// Ends the watches that need changes up to `last_index`. A snapshot does not say what those changes were.
+    pub(super) fn on_snapshot_installed(&mut self, last_index: Index, clients: &mut Clients) {
+        let (group, first) = (self.group, last_index + 1);
         let message = format!("changes before index {first} of group {group} are in a snapshot");
-        self.watches.watchers.retain(|watcher| {
-            let stays = matches!(watcher.place, Place::Ahead(index) if index >= first);
+        self.watchers.retain(|watcher| {
+            let stays = matches!(watcher.position, WatchPosition::Ahead(index) if index >= first);
             if !stays {
-                watcher.end(group, WatchEnd::Compacted, first, &message, &mut io.clients);
+                watcher.end(group, WatchEnd::Compacted, first, &message, clients);
             }
             stays
         });

@@ -1,18 +1,25 @@
-//! What a shard's groups share: the WAL and its disk, the links to peers, the client connections, counters.
+//! The resources that the groups of a shard share, and the narrow ports through which a part of a group reaches them.
 //!
-//! Every stage of the data path goes through here.
-//! Invariant: after a `Fatal` nothing more is sent or answered; the host ends the process.
+//! Only the shard and `Group` see all of [`Io`]. A part of a group gets one port:
+//!
+//! | port | storage | peers | clients |
+//! |---|---|---|---|
+//! | [`AppendPort`] | yes | no | no |
+//! | [`SnapshotPort`] | yes | yes | no |
+//! | [`Replies`] | no | no | yes |
+//!
+//! Invariant: after a fatal error nothing more is sent or answered. The host ends the process.
 
-use ringraft_net::wire;
-use ringraft_raft::{EntryId, GroupId, Term};
-use ringraft_wal::{Disk, Wal};
+use ringraft_net::wire::{self, OutcomeRef, Position};
+use ringraft_raft::{GroupId, NodeId, Term};
+use ringraft_wal::Disk;
 
 use super::clients::{Clients, Requester};
-use super::fatal::Fatal;
 use super::losses::Losses;
 use super::peers::Peers;
 use super::rounds::Rounds;
 use super::settings::SnapshotSettings;
+use super::storage::Storage;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::state_machine::Applied;
@@ -20,152 +27,222 @@ use crate::state_machine::Applied;
 /// How long a client should wait after `Overloaded`, in microseconds.
 pub(crate) const RETRY_AFTER_US: u64 = 2_000;
 
-/// What the groups of a shard may still do for snapshots in this tick.
+/// The snapshot work that the groups of a shard may still do in this tick.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Budget {
     pub(crate) write_bytes: u64,
     pub(crate) send_bytes: u64,
-    /// Snapshots that are being sent.
+    /// The number of snapshots that are being sent.
     pub(crate) streams: usize,
-    /// The group that is taking a snapshot: only one in each shard at a time.
+    /// The group that is taking a snapshot. A shard takes one at a time.
     pub(crate) taking: Option<GroupId>,
 }
 
 impl Budget {
-    /// A tick begins. What was overdrawn by the last chunk of a tick is not counted.
+    /// Starts a tick. The last chunk of a tick may exceed the budget; the excess is not carried over.
     pub(crate) fn refill(&mut self, settings: &SnapshotSettings) {
         self.write_bytes = settings.write_bytes_per_tick;
         self.send_bytes = settings.send_bytes_per_tick;
     }
 }
 
-/// What the two clocks of a machine show at one moment. Neither is worked out from the other: in a long pause they drift apart,
-/// and somebody may set the calendar.
+/// One reading of both clocks of a machine. Neither is derived from the other: they drift apart in a long pause, and an
+/// operator may set the wall clock.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Now {
-    /// One that never goes back, goes on while the process is paused, and is above 0, in microseconds; 0: the host has none.
+    /// The monotonic clock, in microseconds. It keeps running while the process is paused. 0 means that the host has none.
     pub clock_us: u64,
-    /// The calendar, in milliseconds since 1970, which may jump; 0: the host has none.
+    /// The wall clock, in milliseconds since 1970. It may jump. 0 means that the host has none.
     pub unix_ms: u64,
 }
 
-/// What is noted of an entry when it is proposed.
+/// The timing data of an entry that this replica proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Proposed {
-    /// When that was.
+    /// When the entry was proposed.
     pub(crate) at_us: u64,
     /// Its number in the shard's timeline.
     pub(crate) number: u64,
 }
 
-/// The shared part of a shard.
+/// Everything that the groups of a shard share.
 pub(crate) struct Io<D: Disk> {
-    pub(crate) wal: Wal<D>,
-    pub(crate) disk: D,
+    pub(crate) storage: Storage<D>,
     pub(crate) clients: Clients,
     pub(crate) peers: Peers,
     pub(crate) counters: Counters,
     pub(crate) metrics: Recorder,
-    /// When waiting requests become entries.
+    /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
     pub(crate) snapshots: Budget,
     pub(crate) losses: Losses,
-    pub(crate) fatal: Option<Fatal>,
-    /// The host's clock, when it showed it last; 0: it has none.
+    /// The latest [`Now::clock_us`] that the host reported.
     pub(crate) now_us: u64,
-    /// Its calendar at that moment, in milliseconds since 1970; 0: it has none.
+    /// The latest [`Now::unix_ms`] that the host reported.
     pub(crate) unix_ms: u64,
-    /// A slice of work ended before the work did: the host gives another turn soon.
+    /// Some work did not fit into this turn, so the host must give another turn soon.
     pub(crate) more_work: bool,
 }
 
 impl<D: Disk> Io<D> {
-    /// Stops the node; the first reason stands.
-    pub(crate) fn fail(&mut self, fatal: Fatal) {
-        self.fatal.get_or_insert(fatal);
+    /// The latest time that the host reported.
+    pub(crate) fn now(&self) -> Now {
+        Now { clock_us: self.now_us, unix_ms: self.unix_ms }
     }
 
-    /// Answers a request that is not done.
-    pub(crate) fn refuse(&mut self, requester: Requester, position: wire::Position, outcome: wire::Outcome) {
+    /// Refuses a request that no replica has taken.
+    pub(crate) fn refuse(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
         wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(requester, reply));
     }
 
-    /// The same with the next tick, for whoever has to wait anyway.
-    pub(crate) fn refuse_late(&mut self, requester: Requester, position: wire::Position, outcome: wire::Outcome) {
+    /// Refuses a request at the next tick. This slows down a client that has to wait anyway.
+    pub(crate) fn refuse_late(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
         self.counters.replies += 1;
         wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer_late(requester, reply));
     }
 
-    /// Answers a request with an outcome that needs no state.
-    pub(crate) fn reply(&mut self, requester: Requester, position: wire::Position, outcome: wire::OutcomeRef<'_>) {
-        self.counters.replies += 1;
-        self.clients.answer(requester, wire::ReplyRef { position, outcome, term: 0 });
-    }
-
-    /// Answers an operator.
+    /// Replies to an operator.
     pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &wire::AdminReply) {
         self.counters.replies += 1;
         reply.append_frame(self.clients.outgoing(requester.connection), requester.correlation);
     }
 
-    /// Answers a read; the place is the position and the term.
-    pub(crate) fn reply_applied(
-        &mut self,
-        requester: Requester,
-        (position, term): (wire::Position, Term),
-        outcome: Applied<'_>,
-    ) {
+    /// The port for appending entries. `tally` holds the counts of the replica.
+    pub(crate) fn append_port<'a>(&'a mut self, tally: &'a mut Tally) -> AppendPort<'a, D> {
+        let Self { storage, counters, metrics, now_us, .. } = self;
+        AppendPort { storage, counters, metrics, tally, now_us: *now_us }
+    }
+
+    /// The port for taking, sending and receiving snapshots.
+    pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_, D> {
+        let Self { storage, peers, snapshots, counters, more_work, .. } = self;
+        SnapshotPort { storage, peers, budget: snapshots, counters, more_work }
+    }
+
+    /// The port for replying to clients. `tally` holds the counts of the replica.
+    pub(crate) fn replies<'a>(&'a mut self, tally: &'a mut Tally) -> Replies<'a> {
+        self.storage_and_replies(tally).1
+    }
+
+    /// The ports for applying entries: replies are written while the bytes of an entry are borrowed from the WAL.
+    pub(crate) fn storage_and_replies<'a>(&'a mut self, tally: &'a mut Tally) -> (&'a mut Storage<D>, Replies<'a>) {
+        let now = self.now();
+        let Self { storage, clients, counters, metrics, rounds, .. } = self;
+        (storage, Replies { clients, counters, metrics, rounds, tally, now })
+    }
+}
+
+/// Lets a replica append entries to the log and count them.
+pub(crate) struct AppendPort<'a, D: Disk> {
+    pub(crate) storage: &'a mut Storage<D>,
+    pub(crate) counters: &'a mut Counters,
+    pub(crate) metrics: &'a mut Recorder,
+    tally: &'a mut Tally,
+    pub(crate) now_us: u64,
+}
+
+impl<D: Disk> AppendPort<'_, D> {
+    /// Starts to time an entry.
+    pub(crate) fn entry_begun(&mut self, group: GroupId, index: u64) -> Proposed {
+        Proposed { at_us: self.now_us, number: self.metrics.timeline.begun(group.0, index, self.now_us) }
+    }
+
+    /// Counts the entry that was begun last. It is part of the WAL batch `sequence`.
+    pub(crate) fn entry_appended(&mut self, sequence: u64) {
+        self.metrics.timeline.joined(sequence);
+        self.tally.entries += 1;
+        self.metrics.tally.entries += 1;
+    }
+}
+
+/// Lets a replica move snapshots between its disk and its peers, within the budget of the shard.
+pub(crate) struct SnapshotPort<'a, D: Disk> {
+    pub(crate) storage: &'a mut Storage<D>,
+    pub(crate) peers: &'a mut Peers,
+    pub(crate) budget: &'a mut Budget,
+    pub(crate) counters: &'a mut Counters,
+    /// See [`Io::more_work`].
+    pub(crate) more_work: &'a mut bool,
+}
+
+/// Lets a replica reply to clients. It counts every reply.
+pub(crate) struct Replies<'a> {
+    pub(crate) clients: &'a mut Clients,
+    pub(crate) counters: &'a mut Counters,
+    metrics: &'a mut Recorder,
+    rounds: &'a mut Rounds,
+    tally: &'a mut Tally,
+    pub(crate) now: Now,
+}
+
+impl Replies<'_> {
+    /// Replies to a write that was applied. `term` is the term of the entry at `position`.
+    pub(crate) fn written(&mut self, requester: Requester, position: Position, term: Term, outcome: Applied<'_>) {
+        self.counters.replies += 1;
+        let is_sent = self.clients.answer_write(requester, wire::ReplyRef { position, outcome, term });
+        self.counters.replies_put_off += u64::from(!is_sent);
+    }
+
+    /// Replies to a read. `term` is the current term of the replica.
+    pub(crate) fn read(&mut self, requester: Requester, position: Position, term: Term, outcome: Applied<'_>) {
         self.counters.replies += 1;
         self.counters.reads += 1;
         self.clients.answer(requester, wire::ReplyRef { position, outcome, term });
     }
-}
 
-/// Where the answers of applied requests go: the part of [`Io`] that may change while the WAL's bytes are borrowed.
-pub(crate) struct Replies<'a> {
-    pub(crate) clients: &'a mut Clients,
-    pub(crate) counters: &'a mut Counters,
-    pub(crate) metrics: &'a mut Recorder,
-    pub(crate) rounds: &'a mut Rounds,
-    /// Of the group.
-    pub(crate) tally: &'a mut Tally,
-    pub(crate) group: GroupId,
-    pub(crate) now_us: u64,
-}
-
-impl Replies<'_> {
-    /// Answers a write that was applied; the place is the position and the term of the entry there.
-    pub(crate) fn applied(
-        &mut self,
-        requester: Requester,
-        (position, term): (wire::Position, Term),
-        outcome: Applied<'_>,
-    ) {
-        self.counters.replies += 1;
-        let is_told = self.clients.answer_write(requester, wire::ReplyRef { position, outcome, term });
-        self.counters.replies_put_off += u64::from(!is_told);
-    }
-
-    /// An entry was applied; `proposed`: what was noted of it, if this replica proposed it and still leads.
+    /// Counts an applied entry. `proposed` is present if this replica proposed the entry and still leads.
     pub(crate) fn entry_applied(&mut self, proposed: Option<Proposed>) {
         self.tally.applied += 1;
         self.metrics.tally.applied += 1;
         if let Some(Proposed { at_us, number }) = proposed {
-            let took_us = self.now_us.saturating_sub(at_us);
+            let took_us = self.now.clock_us.saturating_sub(at_us);
             self.metrics.latencies.commit.record(took_us);
-            self.metrics.timeline.applied(number, self.now_us);
+            self.metrics.timeline.applied(number, self.now.clock_us);
             self.rounds.applied(took_us);
         }
     }
 
-    /// Answers a request whose entry was replaced by another leader's: it certainly did not happen.
-    pub(crate) fn lost(&mut self, requester: Requester, replaced_by: EntryId) {
+    /// Replies with an error, and does not count a rejection.
+    pub(crate) fn error(&mut self, requester: Requester, position: Position, outcome: OutcomeRef<'_>) {
         self.counters.replies += 1;
-        self.tally.reject(Rejection::Replaced);
-        self.metrics.tally.reject(Rejection::Replaced);
-        let position = wire::Position { group: self.group.0, index: replaced_by.index, position: u32::MAX };
-        let outcome = wire::OutcomeRef::NotLeader { group: self.group.0, leader: None };
         self.clients.answer(requester, wire::ReplyRef { position, outcome, term: 0 });
+    }
+
+    /// Rejects a request. The request has no effect, now or later.
+    pub(crate) fn reject(&mut self, requester: Requester, position: Position, why: Rejection, outcome: OutcomeRef<'_>) {
+        self.count_rejection(why);
+        self.error(requester, position, outcome);
+    }
+
+    /// Rejects a request that only the leader can take, and names the leader if it is known.
+    pub(crate) fn not_leader(&mut self, requester: Requester, position: Position, leader: Option<NodeId>) {
+        let outcome = OutcomeRef::NotLeader { group: position.group, leader: leader.map(|node| node.0) };
+        self.reject(requester, position, Rejection::NotLeader, outcome);
+    }
+
+    /// Rejects a request that its user has no right to make.
+    pub(crate) fn deny(&mut self, requester: Requester, position: Position, outcome: wire::Outcome) {
+        self.count_rejection(Rejection::Denied);
+        self.counters.replies += 1;
+        wire::Reply { position, outcome, term: 0 }.with_ref(|reply| self.clients.answer(requester, reply));
+    }
+
+    /// Replies that a write may or may not take effect.
+    pub(crate) fn outcome_unknown(&mut self, requester: Requester, position: Position) {
+        self.tally.unknown += 1;
+        self.metrics.tally.unknown += 1;
+        self.error(requester, position, OutcomeRef::OutcomeUnknown);
+    }
+
+    /// Replies to an operator.
+    pub(crate) fn admin(&mut self, requester: Requester, reply: &wire::AdminReply) {
+        self.counters.replies += 1;
+        reply.append_frame(self.clients.outgoing(requester.connection), requester.correlation);
+    }
+
+    fn count_rejection(&mut self, why: Rejection) {
+        self.tally.reject(why);
+        self.metrics.tally.reject(why);
     }
 }

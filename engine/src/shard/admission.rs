@@ -13,8 +13,8 @@ use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::Frame;
 use ringraft_net::slots;
 use ringraft_net::wire::{
-    self, AdminRefusal, AdminReply, AdminRequest, ArchivedRequest, Consistency, OperationRef, Outcome, OutcomeRef,
-    Position, RequestClass,
+    self, AdminRefusal, AdminReply, AdminRequest, ArchivedRequest, Consistency, OperationRef, Outcome, Position,
+    RequestClass,
 };
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
@@ -23,7 +23,7 @@ use super::control::TopologyChange;
 use super::rules;
 use super::{Shard, ShardSettings};
 use crate::group::Group;
-use crate::group::requests::Proposal;
+use crate::group::writes::Proposal;
 use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
@@ -84,38 +84,37 @@ impl<D: Disk> Shard<D> {
             class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
         if asks_leader && !replica.is_leader() {
             // However many wait here: who is told to ask again later would not learn who leads.
-            return Err(Outcome::NotLeader { group: group.0, leader: replica.leader().map(|node| node.0) }.into());
+            return Err(
+                Outcome::NotLeader { group: group.0, leader: replica.core().leader().map(|node| node.0) }.into()
+            );
         }
         let waiting = replica.waiting();
         self.io.metrics.waiting.observe(waiting as u64 + 1);
         let is_command = class == RequestClass::Write && request.has_commands();
-        let adds_to_costly_work = is_command && replica.has_costly_work();
+        let adds_to_costly_work = is_command && replica.writes.are_costly();
         if rules::is_overloaded(waiting, self.settings.live.proposals_max, adds_to_costly_work) {
             self.io.counters.overloaded += 1;
             return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
         }
         match class {
             RequestClass::Read => {
-                let io = &mut self.io;
-                io.rounds.read(io.now_us);
-                match (consistency, request.max_staleness_ms()) {
-                    (Consistency::Linearizable, _) => replica.read(parsed.head, requester, io),
-                    (Consistency::Lease, _) => replica.read_leased(parsed.head, requester, io),
-                    (Consistency::Follower, _) => replica.read_here(parsed.head, requester, io),
-                    (Consistency::Stale, None) => replica.read_stale(parsed.head, requester, io),
-                    (Consistency::Stale, Some(bound_ms)) => replica.read_bounded(parsed.head, bound_ms, requester, io),
-                }
+                self.io.rounds.read(self.io.now_us);
+                replica.read_server(&mut self.io).take(request, parsed.head, requester);
             }
             RequestClass::OpenSession => {
                 let random = self.settings.security.random;
-                replica.request(open_session(group, random.map_or(0, |random| random()), requester, &self.io));
+                replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, &self.io));
             }
             RequestClass::Write => {
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
                 let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
                 let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
                 let proposal = if is_new { proposal.in_new_form() } else { proposal };
-                if is_command { replica.request_command(proposal) } else { replica.request(proposal) }
+                if is_command {
+                    replica.writes.push_commands(proposal, replica.state.machine())
+                } else {
+                    replica.writes.push(proposal)
+                }
             }
         }
         Ok(())
@@ -127,7 +126,11 @@ impl<D: Disk> Shard<D> {
         if !request.is_new() {
             return Ok(false);
         }
-        let members = self.groups.get(group).filter(|replica| replica.is_leader()).map(Group::members);
+        let members = self
+            .groups
+            .get(group)
+            .filter(|replica| replica.is_leader())
+            .map(|replica| replica.core().membership().members());
         let older = members.into_iter().flatten().find(|node| self.io.peers.speaks_older(*node));
         older.map_or(Ok(true), |node| Err(Outcome::Unavailable { message: older_message(node) }.into()))
     }
@@ -169,13 +172,13 @@ impl<D: Disk> Shard<D> {
     pub(super) fn answer_held(&mut self) {
         while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
-                Some(replica) if replica.last_applied() >= applied => {
-                    replica.answer_read_now(&request, requester, &mut self.io);
+                Some(replica) if replica.state.last_applied() >= applied => {
+                    replica.read_server(&mut self.io).resume(&request, requester);
                 }
                 _ => {
                     let message = format!("this node no longer has a replica of group {group}; ask another node");
                     let position = Position { group: group.0, index: 0, position: u32::MAX };
-                    self.io.reply(requester, position, OutcomeRef::Unavailable { message: &message });
+                    self.io.refuse(requester, position, Outcome::Unavailable { message });
                 }
             }
         }
@@ -188,7 +191,7 @@ impl<D: Disk> Shard<D> {
         let request = wire::view_request(parsed.head).ok();
         let group = request.and_then(|request| wire::group_of_request(request, self.settings.groups).ok());
         if let Some(replica) = group.and_then(|group| self.groups.get_mut(GroupId(group))) {
-            replica.note_rejected(reason);
+            replica.stats.count_rejected(reason);
         }
     }
 
@@ -214,17 +217,23 @@ impl<D: Disk> Shard<D> {
             AdminRequest::Transfer { group, to } => {
                 let is_known = to == 0 || self.settings.topology.node(NodeId(to)).is_some();
                 self.ask_replica(group, is_known.then_some(to).ok_or(to), requester, |replica, io| {
-                    replica.transfer(to, requester, io);
+                    replica.transfer(to, requester, io)
                 });
             }
             AdminRequest::Snapshot { group } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| replica.take_for(None, requester, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| {
+                    replica.snapshots.request(None, requester, replica.state.last_applied(), &io.storage)
+                });
             }
             AdminRequest::ReadSnapshot { group, index: 0, offset } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| replica.take_for(Some(offset), requester, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| {
+                    replica.snapshots.request(Some(offset), requester, replica.state.last_applied(), &io.storage)
+                });
             }
             AdminRequest::ReadSnapshot { group, index, offset } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| replica.read_for(index, offset, requester, io));
+                self.ask_replica(group, Ok(0), requester, |replica, io| {
+                    replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port())
+                });
             }
             AdminRequest::Topology => {
                 let reply = self.topology_reply();
@@ -255,7 +264,7 @@ impl<D: Disk> Shard<D> {
         group: u32,
         node: Result<u64, u64>,
         requester: Requester,
-        ask: impl FnOnce(&mut Group, &mut Io<D>),
+        ask: impl FnOnce(&mut Group, &mut Io<D>) -> Result<(), AdminReply>,
     ) {
         let refused = |code, message| Err(AdminReply::Refused { code, message });
         let settings = &self.settings;
@@ -270,10 +279,13 @@ impl<D: Disk> Shard<D> {
             Err(AdminReply::Moved { group, shard: slots::shard_of_group(group, settings.shards) })
         };
         let leader = lives_here.is_ok().then(|| self.leader_hint(GroupId(group))).flatten();
-        match (lives_here, self.groups.get_mut(GroupId(group))) {
+        let taken = match (lives_here, self.groups.get_mut(GroupId(group))) {
             (Ok(()), Some(replica)) => ask(replica, &mut self.io),
-            (Ok(()), None) => self.io.reply_admin(requester, &AdminReply::NotLeader { group, leader }),
-            (Err(reply), _) => self.io.reply_admin(requester, &reply),
+            (Ok(()), None) => Err(AdminReply::NotLeader { group, leader }),
+            (Err(reply), _) => Err(reply),
+        };
+        if let Err(reply) = taken {
+            self.io.reply_admin(requester, &reply);
         }
     }
 
@@ -295,7 +307,7 @@ fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &I
 
 /// A stopping node takes no requests: they go to the next leader as soon as it is known.
 fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
-    match replica.leader().filter(|leader| *leader != settings.node) {
+    match replica.core().leader().filter(|leader| *leader != settings.node) {
         Some(leader) => Outcome::NotLeader { group: replica.id().0, leader: Some(leader.0) },
         None => Outcome::Unavailable { message: String::from("this node is stopping; ask another node") },
     }

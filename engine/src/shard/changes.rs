@@ -115,13 +115,14 @@ impl<D: Disk> Shard<D> {
 }
 
 fn look<D: Disk>(replica: &Group, told: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
-    let (group, term) = (replica.id().0, replica.term());
-    let (members, snapshot_index) = (replica.committed_members(), replica.snapshot_index(io));
+    let (group, term) = (replica.id().0, replica.core().term());
+    let (members, snapshot_index) =
+        (replica.core().memberships().at(replica.core().commit_index()), io.storage.snapshot_index(replica.id()));
     let told = told.get_or_insert_with(|| {
         let (members, behind) = (members.clone(), Vec::new());
         ReportedState { led: None, members, snapshot_index, behind, looks: 0 }
     });
-    let led = replica.leader().map(|leader| (term, leader));
+    let led = replica.core().leader().map(|leader| (term, leader));
     if led != told.led {
         changes.push(match led {
             Some((term, leader)) => GroupChange::Led { group, term, leader: leader.0 },
@@ -143,7 +144,7 @@ fn look<D: Disk>(replica: &Group, told: &mut Option<ReportedState>, changes: &mu
         (told.behind, told.looks) = (Vec::new(), 0);
         return;
     }
-    let behind = replica.behind();
+    let behind = replica.members.lagging(replica.core());
     told.looks = if behind == told.behind { 0 } else { told.looks + 1 };
     if told.looks == LOOKS {
         let new = behind.iter().filter(|node| !told.behind.contains(node));

@@ -8,6 +8,7 @@ use ringraft_wal::Disk;
 use super::introductions::Introductions;
 use super::{Shard, ShardSettings};
 use crate::group::Group;
+use crate::group::leadership::LeaderChange;
 
 /// How far the node is.
 #[derive(Clone, Debug)]
@@ -51,11 +52,11 @@ impl<D: Disk> Shard<D> {
             return;
         }
         for group in self.groups.ids() {
-            let is_ours = |group: &Group| group.term() == 0 && preferred(&self.settings, group);
+            let is_ours = |group: &Group| group.core().term() == 0 && preferred(&self.settings, group);
             if self.groups.get(group).is_some_and(is_ours)
                 && let Some(group) = self.groups.get_mut(group)
             {
-                group.campaign(&mut self.io);
+                group.change_leader(LeaderChange::Campaign, &mut self.io);
             }
         }
     }
@@ -63,6 +64,6 @@ impl<D: Disk> Shard<D> {
 
 /// The node that should lead a brand-new group, so that first leaders are spread over the nodes.
 fn preferred(settings: &ShardSettings, group: &Group) -> bool {
-    let voters = group.voters();
+    let voters = group.core().membership().voters();
     !voters.is_empty() && voters[group.id().0 as usize % voters.len()] == settings.node
 }

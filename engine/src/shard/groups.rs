@@ -43,7 +43,7 @@ impl GroupCell {
     fn awake(&mut self, now: u64) -> Option<&mut Group> {
         let replica = self.replica.as_deref_mut()?;
         if let Some(quiesced) = self.quiesced.take() {
-            replica.wake(&quiesced, now - self.ticked);
+            replica.replication.wake(&quiesced, now - self.ticked);
             self.ticked = now;
         }
         Some(replica)
@@ -108,7 +108,7 @@ impl Groups {
             }
         }
         let replica = found.awake(self.now)?;
-        replica.unsettle();
+        replica.mark_busy();
         Some(replica)
     }
 
@@ -141,7 +141,7 @@ impl Groups {
 
     fn count(&mut self, place: usize) {
         let found = &mut self.places[place];
-        let now = found.replica.as_ref().map_or(Open::NONE, |replica| replica.open_writes());
+        let now = found.replica.as_ref().map_or(Open::NONE, |replica| replica.writes.open());
         self.open.replace(std::mem::replace(&mut found.counted, now), now);
     }
 
@@ -194,7 +194,7 @@ impl Groups {
             }
             let Some(replica) = found.awake(self.now) else { continue };
             if replica.wants_turn() {
-                replica.unsettle();
+                replica.mark_busy();
                 go_on(replica);
             }
             self.settle(place);
@@ -212,8 +212,11 @@ impl Groups {
     /// Whether a group's replica holds a lease when the clock shows `now_us`.
     pub(crate) fn holds_lease(&self, group: GroupId, now_us: u64) -> bool {
         let Some(found) = self.place(group).map(|place| &self.places[place]) else { return false };
-        let slept = found.quiesced.map(|quiesced| (quiesced, self.now - found.ticked));
-        found.replica.as_ref().is_some_and(|replica| replica.holds_lease(slept, now_us))
+        let Some(mut core) = found.replica.as_ref().map(|replica| replica.core().clone()) else { return false };
+        if let Some(quiesced) = &found.quiesced {
+            core.wake(quiesced, self.now - found.ticked);
+        }
+        core.holds_lease_at(now_us)
     }
 
     /// The replicas in the order of their groups, to look at.

@@ -53,13 +53,13 @@ pub fn configuration_of(bytes: &[u8]) -> Result<Option<Membership>, Configuratio
 impl<D: Disk> Shard<D> {
     /// Every replica hosted here, by group.
     pub fn group_views(&self) -> impl Iterator<Item = GroupView> + '_ {
-        self.groups.iter().map(crate::group::Group::view)
+        self.groups.iter().map(|replica| replica.inspect().view())
     }
 
     /// The term of a group's entry, or of its base; `None`: no such group here, or no such entry.
     #[must_use]
     pub fn term_at(&self, group: u32, index: Index) -> Option<Term> {
-        self.groups.get(GroupId(group))?.term_at(index)
+        self.groups.get(GroupId(group))?.core().term_at(index)
     }
 
     /// Whether a group's replica holds a lease when this node's clock shows `now_us`.
@@ -71,9 +71,9 @@ impl<D: Disk> Shard<D> {
     /// The record of a group's entry; `None`: the log does not hold it.
     #[must_use]
     pub fn entry(&self, group: u32, index: Index) -> Option<EntryRecord<'_>> {
-        match self.io.wal.entry_bytes(group, index) {
+        match self.io.storage.wal.entry_bytes(group, index) {
             EntryBytes::Cached(record) => Some(EntryRecord::Cached(record)),
-            EntryBytes::OnDisk => self.io.wal.entry_place(group, index).map(EntryRecord::OnDisk),
+            EntryBytes::OnDisk => self.io.storage.wal.entry_place(group, index).map(EntryRecord::OnDisk),
             EntryBytes::Missing => None,
         }
     }
@@ -81,31 +81,31 @@ impl<D: Disk> Shard<D> {
     /// Who the members of a group are, as the replica here knows them.
     #[must_use]
     pub fn membership(&self, group: u32) -> Option<MembershipView> {
-        self.groups.get(GroupId(group)).map(crate::group::Group::membership)
+        self.groups.get(GroupId(group)).map(|replica| replica.inspect().membership())
     }
 
     /// The configurations of a group's log, as the replica here holds them.
     #[must_use]
     pub fn memberships(&self, group: u32) -> Option<&Memberships> {
-        self.groups.get(GroupId(group)).map(crate::group::Group::memberships)
+        self.groups.get(GroupId(group)).map(|replica| replica.core().memberships())
     }
 
     /// What the log of a group's replica must reach before it votes, since an earlier one was given up.
     #[must_use]
     pub fn votes_withheld_until(&self, group: u32) -> Option<EntryId> {
-        self.groups.get(GroupId(group)).map(crate::group::Group::votes_withheld_until)
+        self.groups.get(GroupId(group)).map(|replica| replica.core().votes_withheld_until())
     }
 
     /// What a group's replica was told that its disk had lost, since it was started, once it is noted for good.
     #[must_use]
     pub fn lost(&self, group: u32) -> Option<Loss> {
-        self.groups.get(GroupId(group))?.lost(&self.io)
+        self.groups.get(GroupId(group))?.replication.lost(&self.io.storage)
     }
 
     /// The cursors of the log.
     #[must_use]
     pub fn log_cursors(&self) -> LogCursors {
-        let wal = &self.io.wal;
+        let wal = &self.io.storage.wal;
         LogCursors {
             accepted: wal.accepted_sequence(),
             submitted: wal.submitted_sequence(),

@@ -61,7 +61,10 @@ impl<D: Disk> Shard<D> {
         self.settings.live = *live;
         self.io.rounds.set_delay_max(live.commit_delay_max_us);
         self.io.clients.set_bounds(live.connections_max, live.reply_bytes_max);
-        self.groups.for_each(|group| group.take_live(live));
+        self.groups.for_each(|group| {
+            group.members.set_catch_up_bytes(live.catch_up_bytes);
+            group.snapshots.set_settings(live.snapshots);
+        });
     }
 }
 

@@ -17,10 +17,15 @@ impl<D: Disk> Shard<D> {
     /// This shard as it is.
     #[must_use]
     pub fn sample(&self) -> ShardSample {
-        let (io, stats) = (&self.io, self.io.wal.stats());
+        let (io, stats) = (&self.io, self.io.storage.wal.stats());
         let mut sums = GroupSums::default();
-        self.groups.iter().for_each(|group| group.count_in(&mut sums));
-        let groups = self.groups.iter().take(GROUPS_MAX).map(|group| group.sample(io)).collect();
+        self.groups.iter().for_each(|group| group.inspect().count_in(&mut sums));
+        let groups = self
+            .groups
+            .iter()
+            .take(GROUPS_MAX)
+            .map(|group| group.inspect().sample(io.storage.snapshot_index(group.id())))
+            .collect();
         ShardSample {
             node: self.settings.node.0,
             shard: self.settings.shard,
@@ -32,7 +37,7 @@ impl<D: Disk> Shard<D> {
             waiting_max: io.metrics.waiting.clone(),
             wal: self.wal_status(),
             wal_cache_bytes: stats.cache_bytes as u64,
-            flushes_in_flight: io.wal.in_flight() as u64,
+            flushes_in_flight: io.storage.wal.in_flight() as u64,
             clients: io.clients.open_count() as u64,
             peers_connected: io.peers.nodes().filter(|node| io.peers.is_connected(*node)).count() as u64,
             peer_queue_bytes: io.peers.longest_queue_bytes() as u64,

@@ -25,6 +25,7 @@ pub mod restore;
 mod rules;
 mod settings;
 pub mod status;
+mod stop;
 pub(crate) mod unpin;
 mod watches;
 
@@ -47,6 +48,9 @@ use self::live::Reloads;
 use self::replicas::Dropped;
 use self::status::error_json;
 use crate::group::Group;
+use crate::group::leadership::LeaderChange;
+use crate::group::ordering::TurnPlan;
+use crate::group::reads::ReadIndexId;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::Recorder;
 use crate::ports::clients::{Clients, ConnectionId, Path, Requester};
@@ -56,6 +60,7 @@ use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::rounds::Rounds;
+use crate::ports::storage::Storage;
 
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
@@ -109,8 +114,7 @@ impl<D: Disk> Shard<D> {
             reloads: Reloads::default(),
             frame_limits,
             io: Io {
-                wal,
-                disk,
+                storage: Storage::new(wal, disk),
                 clients,
                 peers,
                 counters,
@@ -118,7 +122,6 @@ impl<D: Disk> Shard<D> {
                 rounds,
                 snapshots: Budget::default(),
                 losses: Losses::default(),
-                fatal: None,
                 now_us: 0,
                 unix_ms: 0,
                 more_work: false,
@@ -142,7 +145,7 @@ impl<D: Disk> Shard<D> {
     /// Why the node must stop, once something fatal has happened.
     #[must_use]
     pub fn fatal(&self) -> Option<&Fatal> {
-        self.io.fatal.as_ref()
+        self.io.storage.fatal()
     }
 
     /// Ticks since it was made.
@@ -163,7 +166,7 @@ impl<D: Disk> Shard<D> {
 
     /// The disk, for the host.
     pub fn disk(&mut self) -> &mut D {
-        &mut self.io.disk
+        &mut self.io.storage.disk
     }
 
     /// What the host's clocks show. To be told before every event, after what the event brings was received: leases and the
@@ -184,12 +187,12 @@ impl<D: Disk> Shard<D> {
         self.io.clients.send_late();
         self.tick_blocked();
         self.tick_scripts();
-        self.io.wal.tick(&mut self.io.disk);
+        self.io.storage.wal.tick(&mut self.io.storage.disk);
         self.watch_disk();
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
             // No heartbeats and no candidacy while our own flushes do not end, or before this node takes part.
-            return self.groups.for_each(|group| group.tick_questions(io));
+            return self.groups.for_each(|group| group.read_server(io).tick_follower_reads());
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
         self.unpin_log();
@@ -198,7 +201,11 @@ impl<D: Disk> Shard<D> {
         self.groups.tick(io);
         self.first_elections();
         if self.ticks.is_multiple_of(u64::from(self.settings.live.digest_ticks.max(1))) {
-            self.groups.iter().filter(|group| group.is_leader()).for_each(|group| group.send_digest(&mut self.io));
+            for group in self.groups.iter().filter(|group| group.is_leader()) {
+                if let Some((index, hash)) = group.state.digests().newest() {
+                    self.io.peers.send_digest(group.id(), index, hash);
+                }
+            }
         }
     }
 
@@ -206,11 +213,11 @@ impl<D: Disk> Shard<D> {
     /// whatever the disk says (etcd #15247).
     fn watch_disk(&mut self) {
         // A log that is full until a segment is made hangs with the making of it.
-        let full = || self.io.wal.is_making_segment() && !crate::group::has_room_to_lead(&self.io);
-        if self.io.wal.in_flight() == 0 && !full() {
+        let full = || self.io.storage.wal.is_making_segment() && !self.io.storage.has_room_to_lead();
+        if self.io.storage.wal.in_flight() == 0 && !full() {
             self.flush_progress_tick = self.ticks;
         }
-        if self.io.wal.reads_in_flight() == 0 {
+        if self.io.storage.wal.reads_in_flight() == 0 {
             self.read_progress_tick = self.ticks;
         }
         let waited = self.ticks - self.flush_progress_tick.min(self.read_progress_tick);
@@ -220,7 +227,7 @@ impl<D: Disk> Shard<D> {
             let io = &mut self.io;
             self.groups.for_each(|group| {
                 if group.is_leader() {
-                    group.give_up(io);
+                    group.change_leader(LeaderChange::StepDown, io);
                 }
             });
         }
@@ -364,7 +371,12 @@ impl<D: Disk> Shard<D> {
             }
             FrameKind::Digest => {
                 let digest = wire::view_digest(parsed.head).map_err(|error| error.to_string())?;
-                self.with_replica(GroupId(digest.group), |replica, io| replica.on_digest(digest.index, digest.hash, io))
+                self.with_replica(GroupId(digest.group), |replica, io| {
+                    match replica.state.digests().compare(replica.id(), digest.index, digest.hash) {
+                        Ok(is_compared) => io.counters.digests_compared += u64::from(is_compared),
+                        Err(fatal) => io.storage.fail(fatal),
+                    }
+                })
             }
             FrameKind::Snapshot => {
                 let piece = wire::view_snapshot_piece(parsed.head).map_err(|error| error.to_string())?;
@@ -405,11 +417,12 @@ impl<D: Disk> Shard<D> {
         let group = GroupId(message.group);
         match message.body {
             PeerBody::ReadIndex { incarnation, question } => {
-                self.with_replica(group, |replica, io| replica.on_question(from, incarnation, question, io))?;
+                let id = ReadIndexId { incarnation, number: question };
+                self.with_replica(group, |replica, io| replica.on_read_index(from, id, io))?;
             }
             PeerBody::ReadIndexResponse { incarnation, question, index, confirmed } => {
-                let index = confirmed.then_some(index);
-                self.with_replica(group, |replica, io| replica.on_answer(from, (incarnation, question), index, io))?;
+                let (id, index) = (ReadIndexId { incarnation, number: question }, confirmed.then_some(index));
+                self.with_replica(group, |replica, io| replica.on_read_index_response(from, id, index, io))?;
             }
             _ => return Ok(false),
         }
@@ -426,7 +439,7 @@ impl<D: Disk> Shard<D> {
     /// The link to `node` broke.
     pub fn peer_disconnected(&mut self, node: NodeId) {
         self.io.peers.disconnected(node);
-        self.groups.for_each(|group| group.unreachable(node, &mut self.io));
+        self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
     }
 
     /// A disk operation ended.
@@ -434,24 +447,25 @@ impl<D: Disk> Shard<D> {
         self.io.metrics.timeline.caused_by(0);
         let mut durables = std::mem::take(&mut self.durables);
         durables.clear();
-        match self.io.wal.complete(completion, &mut durables, &mut self.io.disk) {
+        match self.io.storage.wal.complete(completion, &mut durables, &mut self.io.storage.disk) {
             Ok(Some(Completed::Read(read))) => {
                 self.read_progress_tick = self.ticks;
                 self.read_done(&read);
             }
             Ok(Some(Completed::Snapshot(done))) => {
                 self.read_progress_tick = self.ticks;
-                if let Some(group) = self.groups.get_mut(GroupId(done.snapshot.group)) {
-                    group.on_snapshot_done(&done, &mut self.io);
+                let owner = self.io.storage.take_file_owner(done.ticket);
+                if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(done.snapshot.group)), owner) {
+                    group.on_file_done(owner, &done, &mut self.io);
                 }
             }
             Ok(None) => {}
-            Err(error) => self.io.fail(Fatal::Wal(error.to_string())),
+            Err(error) => self.io.storage.fail(Fatal::Wal(error.to_string())),
         }
         if !durables.is_empty() {
             self.flush_progress_tick = self.ticks;
         }
-        self.io.metrics.durable(self.io.wal.durable_sequence(), self.io.now_us);
+        self.io.metrics.durable(self.io.storage.wal.durable_sequence(), self.io.now_us);
         for durable in &durables {
             if let Some(group) = self.groups.get_mut(GroupId(durable.group)) {
                 group.on_durable(durable, &mut self.io);
@@ -461,13 +475,14 @@ impl<D: Disk> Shard<D> {
     }
 
     fn read_done(&mut self, read: &ringraft_wal::ReadDone) {
+        let owner = self.io.storage.take_read_owner(read.ticket);
         match &read.result {
             Ok(records) => {
-                if let Some(group) = self.groups.get_mut(GroupId(read.group)) {
-                    group.on_read(read.ticket, records, &mut self.io);
+                if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(read.group)), owner) {
+                    group.on_log_read(owner, read.ticket, records, &mut self.io);
                 }
             }
-            Err(error) => self.io.fail(Fatal::Wal(error.to_string())),
+            Err(error) => self.io.storage.fail(Fatal::Wal(error.to_string())),
         }
     }
 
@@ -477,34 +492,19 @@ impl<D: Disk> Shard<D> {
         self.io.counters.turns += 1;
         self.io.more_work = false;
         while let Some(node) = self.io.peers.next_lost() {
-            self.groups.for_each(|group| group.unreachable(node, &mut self.io));
+            self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
         }
         self.io.clients.begin_slice();
         self.answer_held();
         // While as many flushes as allowed are in flight, requests gather; and a little longer when more are expected.
-        let (open, can_flush) = (self.groups.open_writes(), self.io.wal.can_submit());
+        let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let is_late = self.io.rounds.is_late(self.io.now_us);
         let may_propose = self.io.rounds.begins(self.io.now_us, open, can_flush);
         let keeps_quorum = self.io.rounds.keeps_quorum();
         let flushes_first = self.io.rounds.flushes_first(can_flush);
         self.io.more_work |= flushes_first;
-        let io = &mut self.io;
-        self.groups.turn(|group| {
-            if may_propose && group.has_proposals() {
-                group.propose(io);
-            } else if is_late || (may_propose && (!keeps_quorum || group.open_writes().proposed > 0)) {
-                group.send_to_all(io); // this round brings nothing of this group to those who were left out
-            }
-            group.confirm_reads(io);
-            group.ask_leader(io);
-            if !flushes_first {
-                group.continue_apply(io);
-            }
-            group.continue_ranges(io);
-            group.give_back(io);
-            group.tell_watchers(io);
-            group.continue_snapshots(io);
-        });
+        let plan = TurnPlan { may_propose, is_late, keeps_quorum, flushes_first };
+        self.groups.turn(|group| group.turn(plan, &mut self.io));
         self.wake_blocked(false);
         self.repeat_scripts();
         self.io.peers.end_turn();
@@ -514,12 +514,12 @@ impl<D: Disk> Shard<D> {
 
     /// Hands what waits for the disk over, and notes when.
     fn submit(&mut self) {
-        let before = self.io.wal.submitted_sequence();
-        if let Err(error) = self.io.wal.submit(&mut self.io.disk) {
-            self.io.fail(Fatal::Wal(error.to_string()));
+        let before = self.io.storage.wal.submitted_sequence();
+        if let Err(error) = self.io.storage.wal.submit(&mut self.io.storage.disk) {
+            self.io.storage.fail(Fatal::Wal(error.to_string()));
         }
-        for sequence in before + 1..=self.io.wal.submitted_sequence() {
-            if let Some(size) = self.io.wal.batch_size(sequence) {
+        for sequence in before + 1..=self.io.storage.wal.submitted_sequence() {
+            if let Some(size) = self.io.storage.wal.batch_size(sequence) {
                 self.io.metrics.submitted(sequence, size, self.io.now_us);
             }
         }
@@ -566,32 +566,6 @@ impl<D: Disk> Shard<D> {
             }
             None => true,
         });
-    }
-
-    /// Refuses new requests from now on and hands leadership over.
-    pub fn begin_stop(&mut self) {
-        if !std::mem::replace(&mut self.stopping, true) {
-            self.groups.for_each(|group| {
-                group.hand_over(&mut self.io);
-                group.end_watches("this node is stopping; ask another node", &mut self.io);
-            });
-        }
-    }
-
-    /// Whether nobody waits for an answer, no leadership is on its way, and everything accepted is durable.
-    #[must_use]
-    pub fn is_drained(&self) -> bool {
-        let waiting: usize = self.groups.iter().map(Group::waiting).sum();
-        let handed_over = !self.groups.iter().any(Group::is_handing_over);
-        let is_answered = waiting == 0 && !self.io.clients.has_relieved();
-        is_answered && handed_over && self.io.wal.durable_sequence() >= self.io.wal.accepted_sequence()
-    }
-
-    /// Whether the end of the log is marked as durable as often as it is going to be. A log that is still written to, as
-    /// a follower's is for as long as its leader sends, does not come to that.
-    #[must_use]
-    pub fn is_marked(&self) -> bool {
-        !self.io.wal.wants_mark()
     }
 }
 

@@ -17,7 +17,6 @@ use super::restore::{floor, make_group};
 use super::rules;
 use crate::group::Group;
 use crate::group::membership::plan::Target;
-use crate::group::snapshots::Snapshots;
 use crate::ports::fatal::Fatal;
 
 /// Why a replica was not made or given up.
@@ -73,11 +72,11 @@ pub(super) struct Dropped {
 impl<D: Disk> Shard<D> {
     /// Tells the replica of a group, if there is one, which members the group is to have.
     pub fn set_target(&mut self, group: u32, target: Target) {
-        let is_news = |replica: &Group| replica.target() != Some(&target);
+        let is_news = |replica: &Group| replica.members.target() != Some(&target);
         if self.groups.get(GroupId(group)).is_some_and(is_news)
             && let Some(replica) = self.groups.get_mut(GroupId(group))
         {
-            replica.set_target(target);
+            replica.members.set_target(target);
         }
     }
 
@@ -87,7 +86,7 @@ impl<D: Disk> Shard<D> {
         peers.sort_unstable();
         peers.dedup();
         for gone in self.io.peers.set(&peers) {
-            self.groups.for_each(|group| group.unreachable(gone, &mut self.io));
+            self.groups.for_each(|group| group.on_unreachable(gone, &mut self.io));
         }
     }
 
@@ -111,23 +110,21 @@ impl<D: Disk> Shard<D> {
         if self.dropped.iter().any(|dropped| dropped.group == id) {
             return Err(ReplicaError::Busy(group));
         }
-        let before = floor(self.io.wal.beginning(group));
+        let before = floor(self.io.storage.wal.beginning(group));
         let beginning = Beginning { held: true, term: before.term, index: before.index, is_first: false };
         let sequence = self.begin_anew(group, beginning)?;
         let mut found = RecoveredGroup::default();
-        found.hard_state = self.io.wal.hard_state(group);
+        found.hard_state = self.io.storage.wal.hard_state(group);
         found.beginning = Some(beginning);
-        let snapshots = Snapshots::new(self.settings.live.snapshots, self.settings.limits.digest(), Vec::new());
-        let made = make_group(&self.settings, id, &found, None, snapshots);
+        let made = make_group(&self.settings, id, &found, None, Vec::new());
         match made {
             Ok(mut made) => {
-                made.began(sequence);
-                made.pass(self.groups.ticks_since(self.settings.consensus.heartbeat_ticks)); // heartbeats coincide
+                made.replication.start(sequence, self.groups.ticks_since(self.settings.consensus.heartbeat_ticks));
                 self.groups.insert(made);
                 self.io.counters.replicas_created += 1;
             }
             // The same settings made the other replicas.
-            Err(error) => self.io.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
+            Err(error) => self.io.storage.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
         }
         Ok(())
     }
@@ -144,9 +141,9 @@ impl<D: Disk> Shard<D> {
         if !rules::may_drop(replica) {
             return Err(ReplicaError::InUse(group));
         }
-        let last = replica.last();
+        let last = replica.core().last();
         let proof = rules::vote_floor_after_drop(last, proof).ok_or(ReplicaError::Needed { group, last, proof })?;
-        let proof = proof.max(floor(self.io.wal.beginning(group)));
+        let proof = proof.max(floor(self.io.storage.wal.beginning(group)));
         let sequence =
             self.begin_anew(group, Beginning { held: false, term: proof.term, index: proof.index, is_first: false })?;
         if let Some(mut replica) = self.groups.remove(id) {
@@ -158,10 +155,10 @@ impl<D: Disk> Shard<D> {
     }
 
     fn begin_anew(&mut self, group: u32, beginning: Beginning) -> Result<u64, ReplicaError> {
-        match self.io.wal.append_beginning(group, beginning, &mut self.io.disk) {
+        match self.io.storage.wal.append_beginning(group, beginning, &mut self.io.storage.disk) {
             Ok(accepted) => Ok(accepted.sequence),
             Err(error @ WalError::Poisoned { .. }) => {
-                self.io.fail(Fatal::Wal(error.to_string()));
+                self.io.storage.fail(Fatal::Wal(error.to_string()));
                 Err(ReplicaError::Full(error.to_string()))
             }
             Err(error) => Err(ReplicaError::Full(error.to_string())),
@@ -184,7 +181,7 @@ impl<D: Disk> Shard<D> {
 
     /// A tick: removes a file of each replica that is given up for good.
     pub(super) fn remove_dropped(&mut self) {
-        let durable = self.io.wal.durable_sequence();
+        let durable = self.io.storage.wal.durable_sequence();
         let io = &mut self.io;
         self.dropped.retain_mut(|dropped| {
             if dropped.sequence > durable {
@@ -192,7 +189,7 @@ impl<D: Disk> Shard<D> {
             }
             let Some(index) = dropped.files.last().copied() else { return false };
             let name = SnapshotName { group: dropped.group.0, index };
-            if io.wal.remove_snapshot(name, false, &mut io.disk).is_ok() {
+            if io.storage.wal.remove_snapshot(name, false, &mut io.storage.disk).is_ok() {
                 dropped.files.pop(); // refused while it is being read: with a later tick
             }
             true

@@ -15,8 +15,7 @@ use super::groups::Groups;
 use super::rules;
 use super::{ConfigurationError, Shard, ShardSettings};
 use crate::group::membership::encode::{self, membership_of};
-use crate::group::snapshots::Snapshots;
-use crate::group::{Bounds, Group};
+use crate::group::{Group, GroupSettings};
 use crate::snapshot::Loaded;
 use crate::state_machine::StateMachine;
 
@@ -41,12 +40,8 @@ impl<D: Disk> Shard<D> {
                 continue;
             }
             let files = recovered.snapshots.iter().filter(|file| file.name.group == group.0);
-            let snapshots = Snapshots::new(
-                settings.live.snapshots,
-                settings.limits.digest(),
-                files.map(|file| file.name.index).collect(),
-            );
-            groups.insert(make_group(&settings, group, found, loaded.remove(&group.0), snapshots)?);
+            let files = files.map(|file| file.name.index).collect();
+            groups.insert(make_group(&settings, group, found, loaded.remove(&group.0), files)?);
         }
         let files: Vec<_> = recovered.snapshots.iter().map(|file| file.name).collect();
         let wal = Wal::new(wal_config, recovered, &mut disk);
@@ -87,7 +82,7 @@ pub(super) fn make_group(
     group: GroupId,
     found: &RecoveredGroup,
     loaded: Option<Loaded>,
-    snapshots: Snapshots,
+    snapshot_files: Vec<Index>,
 ) -> Result<Group, RestoreError> {
     let (machine, base_members) = match loaded {
         Some(loaded) => (loaded.machine, membership_of(&loaded.head.members)),
@@ -113,14 +108,14 @@ pub(super) fn make_group(
     if hard_state.current_term > 0 {
         core.restarted();
     }
-    let bounds = Bounds {
+    let settings = GroupSettings {
+        incarnation: settings.incarnation,
         limits: settings.limits,
         entry_bytes_max: settings.entry_bytes_max,
-        catch_up_bytes: settings.live.catch_up_bytes,
+        recent_bytes: settings.watches.bytes_of_group(settings.groups, settings.shards),
+        live: &settings.live,
     };
-    let mut group = Group::new((group, settings.incarnation), core, machine, snapshots, &bounds);
-    group.keep_recent(settings.watches.bytes_of_group(settings.groups, settings.shards));
-    Ok(group)
+    Ok(Group::new(group, core, machine, snapshot_files, &settings))
 }
 
 /// The members at the very beginning of a log: those of the brand-new group, unless this replica was made later.

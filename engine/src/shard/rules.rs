@@ -48,7 +48,7 @@ pub(crate) fn proof_of_removal(leader_view: Option<&MembershipView>, node: NodeI
 /// A replica stays while its group uses it: the proof of its removal may be older than its return to the group.
 #[inline]
 pub(crate) fn may_drop(replica: &Group) -> bool {
-    !replica.is_in_use()
+    !replica.core().has_live_leader()
 }
 
 /// A proof must cover the whole log of a replica, up to `last`. It then becomes the entry that a log must reach for the

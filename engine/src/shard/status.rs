@@ -6,9 +6,9 @@ use ringraft_wal::Disk;
 
 use super::Shard;
 use super::control::{ElsewhereStatus, NodeStatus};
-pub use crate::group::status::{FollowerStatus, GroupStatus};
 use crate::metrics::counters::{Counters, LatencyStatus, WalStatus};
 use crate::ports::losses::LossStatus;
+pub use crate::ports::views::{FollowerStatus, GroupStatus};
 
 /// The state of one shard.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -80,7 +80,11 @@ impl<D: Disk> Shard<D> {
             shard: self.settings.shard,
             cluster_id: self.cluster_id(),
             now_us: self.io.now_us,
-            groups: self.groups.iter().map(|group| group.status(&self.io)).collect(),
+            groups: self
+                .groups
+                .iter()
+                .map(|group| group.inspect().status(self.io.storage.snapshot_index(group.id())))
+                .collect(),
             counters: self.counters(),
             peer_messages_dropped: self.io.peers.dropped(),
             topology_epoch: self.settings.topology.epoch(),
@@ -125,7 +129,7 @@ impl<D: Disk> Shard<D> {
     /// See [`WalStatus::full`].
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
-        self.io.wal.stats().disk_full
+        self.io.storage.wal.stats().disk_full
     }
 
     /// Whether a flush, or a read that a follower waits for, has not ended for too long.
@@ -140,7 +144,7 @@ impl<D: Disk> Shard<D> {
     }
 
     pub(super) fn wal_status(&self) -> WalStatus {
-        let (wal, stats) = (&self.io.wal, self.io.wal.stats());
+        let (wal, stats) = (&self.io.storage.wal, self.io.storage.wal.stats());
         WalStatus {
             durable_sequence: wal.durable_sequence(),
             flushes: stats.flushes,
@@ -161,7 +165,7 @@ impl<D: Disk> Shard<D> {
     /// Leader of every group as far as this shard knows, for the `Welcome` of a client: (group, node).
     #[must_use]
     pub fn leaders(&self) -> Vec<(u32, Option<u64>)> {
-        self.groups.iter().map(|group| (group.id().0, group.leader().map(|node| node.0))).collect()
+        self.groups.iter().map(|group| (group.id().0, group.core().leader().map(|node| node.0))).collect()
     }
 }
 

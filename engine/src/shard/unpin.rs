@@ -35,20 +35,20 @@ fn is_half_full(log: &Stats, config: &WalConfig) -> bool {
 impl<D: Disk> Shard<D> {
     /// Once a second: a log of too many segments is kept by those who have entries in the oldest one.
     pub(super) fn unpin_log(&mut self) {
-        let (log, snapshots) = (self.io.wal.stats(), &self.settings.live.snapshots);
+        let (log, snapshots) = (self.io.storage.wal.stats(), &self.settings.live.snapshots);
         let is_time = self.ticks.is_multiple_of(u64::from(self.settings.report_ticks.max(1)));
         if log.segments <= snapshots.segments || !is_time {
             return;
         }
-        let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(Group::state_bytes).sum();
+        let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
         let state_bytes = bytes(&mut self.groups.iter());
-        let kept_bytes = bytes(&mut self.groups.iter().filter(|group| group.keeps_log()));
-        if !snapshots.is_too_long(&log, self.io.wal.config(), state_bytes, kept_bytes) {
+        let kept_bytes = bytes(&mut self.groups.iter().filter(|group| group.snapshots.keep_log()));
+        if !snapshots.is_too_long(&log, self.io.storage.wal.config(), state_bytes, kept_bytes) {
             return;
         }
-        for (group, _) in self.io.wal.oldest_segment_groups() {
+        for (group, _) in self.io.storage.wal.oldest_segment_groups() {
             if let Some(group) = self.groups.get_mut(GroupId(group)) {
-                group.unpin(&mut self.io);
+                group.snapshots.unpin(&mut group.replication, group.state.last_applied(), &mut self.io.storage);
             }
         }
     }

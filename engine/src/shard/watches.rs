@@ -37,16 +37,19 @@ impl<D: Disk> Shard<D> {
             return end(WatchEnd::Unavailable, "this node is stopping; ask another node");
         }
         match self.groups.get_mut(group) {
-            Some(replica) => replica.watch(request, requester, &mut self.io),
+            Some(replica) => {
+                let has_leader = replica.core().has_live_leader();
+                replica.watches.add(request, requester, &replica.state, has_leader, &mut self.io.clients);
+            }
             None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
         }
     }
 
     /// Ends a watch, if there is one.
     pub(super) fn unwatch(&mut self, requester: Requester) {
-        let group = self.groups.iter().find(|group| group.watches(requester)).map(|group| group.id());
+        let group = self.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());
         if let Some(replica) = group.and_then(|group| self.groups.get_mut(group)) {
-            replica.unwatch(requester, &mut self.io);
+            replica.watches.remove(requester, &mut self.io.clients);
         }
     }
 }

@@ -238,11 +238,6 @@ impl StateMachine {
         Ok(())
     }
 
-    /// Moves past an entry without applying it: the bug of the mutant `applied-ahead-of-data`.
-    pub(crate) fn pass_over(&mut self, index: Index) {
-        self.last_applied.index = index;
-    }
-
     /// Applies one request. Everything it needs to decide is in the log: what the leader checked is checked again.
     #[inline]
     fn apply(

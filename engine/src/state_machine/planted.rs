@@ -48,3 +48,10 @@ pub(super) fn check_loaded_state(machine: &StateMachine, head: &SnapshotHead) ->
     }
     sound::check_loaded_state(machine, head)
 }
+
+impl StateMachine {
+    /// Moves past an entry without applying it. `group/planted.rs` needs it for a bug.
+    pub(crate) fn pass_over(&mut self, index: u64) {
+        self.last_applied.index = index;
+    }
+}

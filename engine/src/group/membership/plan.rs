@@ -94,7 +94,7 @@ impl Target {
 
 /// What is to be done next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum MembershipStep {
     /// Nothing: the members are the target's.
     Settled,
     /// Nothing yet: the core says when the joint configuration is to be left.
@@ -114,9 +114,9 @@ pub(crate) fn next_step(
     target: &Target,
     me: NodeId,
     has_caught_up: impl Fn(NodeId) -> bool,
-) -> Step {
+) -> MembershipStep {
     if membership.is_joint() {
-        return Step::Joint;
+        return MembershipStep::Joint;
     }
     let voters = membership.voters();
     let wanted = target.learners.iter().chain(&target.voters).copied();
@@ -124,23 +124,23 @@ pub(crate) fn next_step(
     let prepared = Membership::with(voters.to_vec(), Vec::new(), learners.clone());
     // A voter that is to be a learner becomes one when it has lost its vote.
     if prepared != *membership {
-        return Step::Propose(prepared);
+        return MembershipStep::Propose(prepared);
     }
     if voters == target.voters {
-        return Step::Settled;
+        return MembershipStep::Settled;
     }
     let is_current = |node: NodeId| node == me || has_caught_up(node);
     let new_voters_are = target.voters.iter().all(|node| membership.is_voter(*node) || is_current(*node));
     if !new_voters_are || !Membership::new(target.voters.clone()).has_quorum(is_current) {
-        return Step::CatchUp;
+        return MembershipStep::CatchUp;
     }
     let joint = membership.enter_joint(target.voters.clone(), learners);
     let staying: Vec<NodeId> =
         target.voters.iter().copied().filter(|node| membership.is_voter(*node) && has_caught_up(*node)).collect();
     if target.is_voter(me) || staying.is_empty() {
-        Step::Propose(joint)
+        MembershipStep::Propose(joint)
     } else {
-        Step::HandOver { to: staying, otherwise: joint }
+        MembershipStep::HandOver { to: staying, otherwise: joint }
     }
 }
 
@@ -174,12 +174,12 @@ mod tests {
         let (me, target) = (NodeId(1), target(&[1, 2, 4], &[]));
         let old = members(&[1, 2, 3], &[], &[]);
         let learning = members(&[1, 2, 3], &[], &[4]);
-        assert_eq!(next_step(&old, &target, me, |_| true), Step::Propose(learning.clone()));
-        assert_eq!(next_step(&learning, &target, me, |node| node.0 != 4), Step::CatchUp);
+        assert_eq!(next_step(&old, &target, me, |_| true), MembershipStep::Propose(learning.clone()));
+        assert_eq!(next_step(&learning, &target, me, |node| node.0 != 4), MembershipStep::CatchUp);
         let joint = members(&[1, 2, 4], &[1, 2, 3], &[]);
-        assert_eq!(next_step(&learning, &target, me, |node| node.0 != 3), Step::Propose(joint.clone()));
-        assert_eq!(next_step(&joint, &target, me, |_| true), Step::Joint);
-        assert_eq!(next_step(&joint.leave_joint(), &target, me, |_| true), Step::Settled);
+        assert_eq!(next_step(&learning, &target, me, |node| node.0 != 3), MembershipStep::Propose(joint.clone()));
+        assert_eq!(next_step(&joint, &target, me, |_| true), MembershipStep::Joint);
+        assert_eq!(next_step(&joint.leave_joint(), &target, me, |_| true), MembershipStep::Settled);
     }
 
     #[test]
@@ -188,18 +188,18 @@ mod tests {
         let learning = members(&[1, 2, 3], &[], &[4]);
         let joint = members(&[2, 3, 4], &[1, 2, 3], &[]);
         let step = next_step(&learning, &target, NodeId(1), |node| node.0 != 3);
-        assert_eq!(step, Step::HandOver { to: ids(&[2]), otherwise: joint });
+        assert_eq!(step, MembershipStep::HandOver { to: ids(&[2]), otherwise: joint });
         let none_stays = members(&[1], &[], &[2, 3, 4]);
         let joint = members(&[2, 3, 4], &[1], &[]);
-        assert_eq!(next_step(&none_stays, &target, NodeId(1), |_| true), Step::Propose(joint));
+        assert_eq!(next_step(&none_stays, &target, NodeId(1), |_| true), MembershipStep::Propose(joint));
     }
 
     #[test]
     fn a_group_is_not_given_to_voters_that_do_not_answer() {
         let target = target(&[2, 3], &[]);
         let members = members(&[1, 2, 3], &[], &[]);
-        assert_eq!(next_step(&members, &target, NodeId(1), |node| node.0 == 2), Step::CatchUp);
-        assert!(matches!(next_step(&members, &target, NodeId(1), |_| true), Step::HandOver { .. }));
+        assert_eq!(next_step(&members, &target, NodeId(1), |node| node.0 == 2), MembershipStep::CatchUp);
+        assert!(matches!(next_step(&members, &target, NodeId(1), |_| true), MembershipStep::HandOver { .. }));
     }
 
     #[test]
@@ -208,11 +208,14 @@ mod tests {
         let joint = members(&[1, 2], &[1, 2, 3], &[]);
         assert_eq!(
             next_step(&members(&[1, 2, 3], &[], &[]), &target, NodeId(1), |_| true),
-            Step::Propose(joint.clone())
+            MembershipStep::Propose(joint.clone())
         );
         let demoted = members(&[1, 2], &[], &[3]);
-        assert_eq!(next_step(&joint.leave_joint(), &target, NodeId(1), |_| true), Step::Propose(demoted.clone()));
-        assert_eq!(next_step(&demoted, &target, NodeId(1), |_| true), Step::Settled);
+        assert_eq!(
+            next_step(&joint.leave_joint(), &target, NodeId(1), |_| true),
+            MembershipStep::Propose(demoted.clone())
+        );
+        assert_eq!(next_step(&demoted, &target, NodeId(1), |_| true), MembershipStep::Settled);
     }
 
     fn nodes(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u64>> {
@@ -231,14 +234,14 @@ mod tests {
             loop {
                 let me = membership.voters()[leader.index(membership.voters().len())];
                 let next = match next_step(&membership, &target, me, |_| true) {
-                    Step::Settled => break,
-                    Step::Joint => membership.leave_joint(),
-                    Step::CatchUp => return Err(TestCaseError::fail("all have caught up")),
-                    Step::HandOver { to, otherwise } => {
+                    MembershipStep::Settled => break,
+                    MembershipStep::Joint => membership.leave_joint(),
+                    MembershipStep::CatchUp => return Err(TestCaseError::fail("all have caught up")),
+                    MembershipStep::HandOver { to, otherwise } => {
                         prop_assert!(!to.is_empty() && !target.is_voter(me));
                         otherwise
                     }
-                    Step::Propose(next) => next,
+                    MembershipStep::Propose(next) => next,
                 };
                 prop_assert!(next != membership && membership.may_become(&next), "{membership:?} -> {next:?}");
                 membership = next;

@@ -1,89 +1,67 @@
-//! How much of the log goes when a snapshot covers it.
+//! Decides how much of the log is removed once snapshots cover it.
+//!
+//! The log is cut up to the second newest durable snapshot. So a damaged newest file leaves a way back.
 //!
 //! ```text
-//!   log:  | ..... older snapshot ..... | ..... newest snapshot ..... | ..... now
-//!         ^ a member goes on from here: kept    ^ nobody does: all before the older snapshot goes
+//!   log:  | ......... older snapshot | ......... newest snapshot | ......... now
+//!              ^ a lagging member continues here: the cut waits for it
 //! ```
-//! Invariants: the log is kept for a member only while it answers, only as long as it has fewer bytes than the snapshot
-//! that he would get instead, and never when the log of the shard is too long (`shard/unpin.rs`) or the disk is full.
+//! Invariant: the log is kept for a member only while the member answers, and only while that log is smaller than the
+//! snapshot that would replace it. It is never kept when the WAL is too long (`shard/unpin.rs`) or the disk is full.
 
+use ringraft_raft::Index;
 use ringraft_wal::Disk;
 
-use super::Group;
-use crate::ports::fatal::Fatal;
-use crate::ports::io::Io;
+use super::catalog::Catalog;
+use super::send::SnapshotSender;
+use crate::group::replication::Replication;
+use crate::ports::storage::Storage;
 
-impl Group {
-    /// The group holds entries in the oldest segment of a log that has too many. What was kept for members goes first: they
-    /// get a snapshot. The rest is covered by one soon, or, when nothing was written since the newest one, goes at once.
-    pub(crate) fn unpin<D: Disk>(&mut self, io: &mut Io<D>) {
-        if let Some(index) = self.snapshots.kept_for_members.take() {
-            return self.forget(index, io);
-        }
-        if self.snapshots.taking.is_some() {
-            return; // the one after it is due when this one has not helped
-        }
-        match io.wal.snapshot_marks(self.id.0).last() {
-            Some(newest) if newest.index >= self.machine.last_applied() => self.forget(newest.index, io),
-            _ => self.snapshots.wanted = true,
-        }
+/// The compaction of one replica's log.
+#[derive(Debug, Default)]
+pub(super) struct Compaction {
+    /// The log may be cut up to this index, but was not yet.
+    deferred: Option<Index>,
+}
+
+impl Compaction {
+    pub(super) fn is_deferred(&self) -> bool {
+        self.deferred.is_some()
     }
 
-    /// Whether a part of the log that could go is kept for members.
-    pub(crate) fn keeps_log(&self) -> bool {
-        self.snapshots.kept_for_members.is_some()
+    /// Stops waiting for members. Returns the index up to which the log was kept for them.
+    pub(super) fn take_deferred(&mut self) -> Option<Index> {
+        self.deferred.take()
     }
 
-    /// Bytes of the state.
-    pub(crate) fn state_bytes(&self) -> u64 {
-        self.machine.bytes()
+    /// Notes that the log may be cut up to `index`.
+    pub(super) fn allow(&mut self, index: Index) {
+        self.deferred = self.deferred.max(Some(index));
     }
 
-    /// The log's front goes as far as the second newest durable snapshot covers it.
-    pub(super) fn compact_covered<D: Disk>(&mut self, io: &mut Io<D>) {
-        if let [older, _] = *io.wal.snapshot_marks(self.id.0) {
-            self.compact(older.index, io);
-        }
+    /// Cuts as much of the allowed part as no member needs.
+    pub(super) fn run<D: Disk>(
+        &mut self,
+        catalog: &Catalog,
+        sender: &SnapshotSender,
+        replication: &mut Replication,
+        applied: Index,
+        storage: &mut Storage<D>,
+    ) {
+        let Some(allowed) = self.deferred else { return };
+        let unneeded = if storage.wal.stats().disk_full {
+            allowed
+        } else {
+            let snapshot_bytes = storage.wal.snapshot_marks(catalog.group.0).last().map_or(0, |mark| mark.file_bytes);
+            let sent_to = |node| sender.index_for(node);
+            replication.core.compactable(allowed, sent_to, catalog.settings.patience_ticks, snapshot_bytes)
+        };
+        self.deferred = (unneeded < allowed).then_some(allowed);
+        cut_log(unneeded, replication, applied, storage);
     }
+}
 
-    /// What could not go since members go on from it, once they do not need it any more.
-    pub(super) fn compact_kept<D: Disk>(&mut self, io: &mut Io<D>) {
-        if let Some(index) = self.snapshots.kept_for_members {
-            self.compact(index, io);
-        }
-    }
-
-    /// Core and log forget what a durable snapshot covers and no member needs.
-    fn compact<D: Disk>(&mut self, index: u64, io: &mut Io<D>) {
-        let index = index.max(self.snapshots.kept_for_members.unwrap_or(0));
-        let free = self.free_of_members(index, io);
-        self.snapshots.kept_for_members = (free < index).then_some(index);
-        self.forget(free, io);
-    }
-
-    /// Core and log forget what a durable snapshot covers.
-    fn forget<D: Disk>(&mut self, index: u64, io: &mut Io<D>) {
-        let free = index.min(self.machine.last_applied()).min(self.core.commit_index());
-        if free >= self.core.first_index() {
-            self.core.compact(free);
-            self.drop_backlogs_below(free);
-        }
-        let first = io.wal.entry_range(self.id.0).map_or(0, |(first, _)| first);
-        if free >= first
-            && let Err(error) = io.wal.reclaim(self.id.0, free + 1)
-        {
-            io.fail(Fatal::Wal(error.to_string()));
-        }
-    }
-
-    /// What of the log up to `covered` no member goes on from.
-    fn free_of_members<D: Disk>(&self, covered: u64, io: &Io<D>) -> u64 {
-        if io.wal.stats().disk_full {
-            return covered;
-        }
-        let snapshots = &self.snapshots;
-        let end = |node| snapshots.sending.iter().find(|sending| sending.to == node).map(super::Sending::index);
-        let snapshot_bytes = io.wal.snapshot_marks(self.id.0).last().map_or(0, |mark| mark.file_bytes);
-        self.core.compactable(covered, end, snapshots.settings.patience_ticks, snapshot_bytes)
-    }
+/// Cuts the log up to `index`, which a durable snapshot covers. Entries that are not applied yet stay.
+pub(super) fn cut_log<D: Disk>(index: Index, replication: &mut Replication, applied: Index, storage: &mut Storage<D>) {
+    replication.compact(index.min(applied).min(replication.core.commit_index()), storage);
 }

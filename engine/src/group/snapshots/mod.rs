@@ -1,266 +1,341 @@
-//! The snapshots of one replica: when one is taken, what the disk holds, and who is sent or receives one.
+//! The snapshots of a replica. Each activity has a file and owns its state; this file coordinates them.
 //!
 //! ```text
-//!   take:     due -> slices of the state -> chunks -> part file -> finished -> mark in the log -> durable
-//!                                                   then: compact up to the snapshot before, remove older files
-//!   send:     Ready::snapshots -> newest finished file, chunk by chunk, each answered
-//!   read:     a finished file, piece by piece, to an operator who makes a backup
-//!   receive:  chunks -> part file and a state machine in the making -> finished -> installed
+//!   take.rs      due -> slices of the state -> chunks -> part file -> finished -> mark in the log -> durable
+//!   compact.rs   then the log is cut up to the previous snapshot, and older files are removed
+//!   send.rs      a finished file goes to a follower, one acknowledged chunk at a time
+//!   receive.rs   chunks -> part file and a new state machine -> finished -> installed
+//!   requests.rs  an operator waits for a snapshot
+//!   backup.rs    an operator reads a finished file
 //! ```
-//! Invariants: of a replica one snapshot is taken at a time, one received; writes go on meanwhile; the log is compacted
-//! only up to what the second newest durable snapshot covers, so that a damaged newest one leaves a way back, and behind
-//! what members need who go on from it; a failed snapshot costs only itself and is tried again after a pause.
-//! How much goes to disk and network is bounded per tick for all groups of a shard, by [`Budget`].
+//! Only the last two reply to clients.
+//!
+//! Invariants:
+//! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
+//! - A failed snapshot has no other effect, and is tried again after a pause.
+//! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick.
 
-mod ask;
+mod backup;
+mod catalog;
 mod compact;
-mod read;
-mod receive;
+pub(super) mod receive;
+mod requests;
 mod send;
 mod take;
 
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_raft::{EntryId, GroupId};
-use ringraft_wal::{Disk, SnapshotDone, SnapshotName};
+use ringraft_net::wire::{AdminRefusal, AdminReply, SnapshotAnswer, SnapshotPiece};
+use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role};
+use ringraft_wal::{Disk, SnapshotDone};
 
-use self::ask::Waiting;
-use self::read::Reader;
-use self::receive::Receiving;
-use self::send::Sending;
-use self::take::Taking;
-use super::Group;
-use crate::metrics::counters::Counters;
-use crate::ports::io::Io;
+use self::backup::BackupReaders;
+use self::catalog::Catalog;
+use self::compact::Compaction;
+use self::receive::{Installed, SnapshotReceiver};
+use self::requests::SnapshotRequests;
+use self::send::SnapshotSender;
+use self::take::SnapshotTaker;
+use super::apply::AppliedState;
+use super::replication::Replication;
+use crate::limits::Limits;
+use crate::ports::clients::Requester;
+use crate::ports::io::{Budget, Replies, SnapshotPort};
 use crate::ports::settings::SnapshotSettings;
-use crate::snapshot::Expected;
+use crate::ports::storage::Storage;
 
-/// The snapshots of a group.
+/// The snapshots of one replica.
 #[derive(Debug)]
 pub(crate) struct Snapshots {
-    settings: SnapshotSettings,
-    limits_digest: u64,
-    taking: Option<Taking>,
-    sending: Vec<Sending>,
-    receiving: Option<Receiving>,
-    installing: Option<Installing>,
-    /// Indexes of the finished files, oldest first.
-    files: Vec<u64>,
-    /// Marked ones that could not be sent.
-    damaged: Vec<u64>,
-    /// Entries and their bytes applied since the last snapshot.
-    log_entries: u64,
-    log_bytes: u64,
-    /// Somebody asked for one.
-    wanted: bool,
-    /// Operators who did.
-    waiting: Vec<Waiting>,
-    readers: Vec<Reader>,
-    /// Ticks until the next attempt, after a failed one.
-    pause_ticks: u32,
-    /// More of the log is covered than was compacted: members go on from it.
-    kept_for_members: Option<u64>,
+    catalog: Catalog,
+    taker: SnapshotTaker,
+    compaction: Compaction,
+    sender: SnapshotSender,
+    receiver: SnapshotReceiver,
+    requests: SnapshotRequests,
+    backups: BackupReaders,
 }
-
-/// A snapshot took the place of the log; the mark that says so is on its way to the disk.
-#[derive(Clone, Copy, Debug)]
-struct Installing {
-    /// The last entry of the snapshot.
-    index: u64,
-    /// The last entry of the old log that is durable.
-    durable_index: u64,
-}
-
-/// Ticks between two attempts.
-const PAUSE_TICKS: u32 = 40;
 
 impl Snapshots {
-    /// Other settings from now on; what is under way goes on as it began.
-    pub(crate) fn set_settings(&mut self, settings: SnapshotSettings) {
-        self.settings = settings;
-    }
-
-    pub(crate) fn new(settings: SnapshotSettings, limits_digest: u64, mut files: Vec<u64>) -> Self {
+    /// `files` holds the indexes of the finished files on the disk.
+    pub(super) fn new(group: GroupId, settings: SnapshotSettings, limits: Limits, mut files: Vec<Index>) -> Self {
         files.sort_unstable();
         Self {
-            settings,
-            limits_digest,
-            taking: None,
-            sending: Vec::new(),
-            receiving: None,
-            installing: None,
-            files,
-            damaged: Vec::new(),
-            log_entries: 0,
-            log_bytes: 0,
-            wanted: false,
-            waiting: Vec::new(),
-            readers: Vec::new(),
-            pause_ticks: 0,
-            kept_for_members: None,
+            catalog: Catalog { group, settings, limits, files, wanted: false, pause_ticks: 0 },
+            taker: SnapshotTaker::default(),
+            compaction: Compaction::default(),
+            sender: SnapshotSender::default(),
+            receiver: SnapshotReceiver::default(),
+            requests: SnapshotRequests::default(),
+            backups: BackupReaders::default(),
         }
     }
 
-    /// An entry was applied.
-    pub(crate) fn note_applied(&mut self, bytes: usize) {
-        self.log_entries += 1;
-        self.log_bytes += bytes as u64;
+    /// Changes the settings. A snapshot in progress keeps its chunk size.
+    pub(crate) fn set_settings(&mut self, settings: SnapshotSettings) {
+        self.catalog.settings = settings;
     }
 
-    /// What is under way, as metrics show it: 0 nothing, 1 takes one, 2 sends, 3 receives, 4 installs.
-    pub(crate) fn state(&self) -> u64 {
-        let under_way =
-            [self.taking.is_some(), !self.sending.is_empty(), self.receiving.is_some(), self.installing.is_some()];
-        under_way.iter().rposition(|state| *state).map_or(0, |place| place as u64 + 1)
+    /// The activity as metrics show it: 0 none, 1 taking, 2 sending, 3 receiving, 4 installing.
+    pub(super) fn activity(&self, is_installing: bool) -> u64 {
+        let (takes, receives) = (self.taker.index().is_some(), self.receiver.index().is_some());
+        let active = [takes, self.sender.is_active(), receives, is_installing];
+        active.iter().rposition(|is_active| *is_active).map_or(0, |at| at as u64 + 1)
     }
 
-    /// Whether a turn may have something to do.
-    pub(crate) fn want_turn(&self) -> bool {
-        self.taking.is_some() || !self.sending.is_empty() || self.readers.iter().any(Reader::waits)
+    /// Whether a part of the log that could be compacted is kept for lagging members.
+    pub(crate) fn keep_log(&self) -> bool {
+        self.compaction.is_deferred()
     }
 
-    fn is_due(&self, state_bytes: u64) -> bool {
-        let settings = &self.settings;
-        let worth = settings.log_bytes.max(state_bytes.saturating_mul(u64::from(settings.state_percent)) / 100);
-        self.wanted || self.log_bytes >= worth || self.log_entries >= settings.log_entries
+    /// Whether a turn may have work to do here.
+    pub(super) fn want_turn(&self) -> bool {
+        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits()
     }
 
-    /// What is applied from here on counts for the next one.
-    fn begin_count(&mut self) {
-        (self.log_entries, self.log_bytes, self.wanted) = (0, 0, false);
+    /// Whether a tick would have nothing to do here.
+    pub(super) fn are_idle<D: Disk>(&self, state: &AppliedState, storage: &Storage<D>) -> bool {
+        !self.want_turn()
+            && self.receiver.index().is_none()
+            && self.requests.is_empty()
+            && self.backups.is_empty()
+            && !self.compaction.is_deferred()
+            && self.catalog.pause_ticks == 0
+            && !self.catalog.is_due(state)
+            && !self.catalog.has_obsolete(storage)
     }
 
-    fn note_failure(&mut self, counters: &mut Counters) {
-        counters.snapshots_failed += 1;
-        self.pause_ticks = PAUSE_TICKS;
+    /// The first part of a tick: counts timeouts, and gives up the followers that do not answer.
+    pub(super) fn tick_timeouts(&mut self, core: &mut RaftCore, budget: &mut Budget) {
+        self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
+        self.sender.tick(self.catalog.settings.patience_ticks, core, budget);
     }
 
-    fn expected(&self, group: GroupId) -> Expected {
-        Expected { group, identity: self.settings.identity, limits_digest: self.limits_digest }
-    }
-}
-
-impl Group {
-    /// Highest entry known to be on this disk: of the old log, while the mark of a snapshot that took its place is on its
-    /// way.
-    pub(super) fn durable_index(&self) -> u64 {
-        self.snapshots.installing.map_or_else(|| self.core.durable_index(), |installing| installing.durable_index)
+    /// The second part of a tick: replies to operators. `durable` is the index of the newest durable snapshot.
+    pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
+        self.requests.tick(self.catalog.group, durable, replies);
+        self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
+        self.backups.tick(replies.clients);
     }
 
-    /// An entry is durable, or a snapshot up to it; the core knows nothing of those of an old log any more.
-    pub(super) fn note_durable(&mut self, index: u64) {
-        if let Some(installing) = &mut self.snapshots.installing {
-            installing.durable_index = installing.durable_index.max(index.min(installing.index - 1));
+    /// The last part of a tick: removes an old file, compacts the log, and starts a snapshot if one is due.
+    pub(super) fn tick_files<D: Disk>(
+        &mut self,
+        replication: &mut Replication,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        let written = [self.taker.index(), self.receiver.index()];
+        let is_in_use = |index| written.contains(&Some(index)) || self.sender.uses(index) || self.backups.uses(index);
+        self.catalog.remove_obsolete(is_in_use, port.storage);
+        self.compaction.run(&self.catalog, &self.sender, replication, state.last_applied(), port.storage);
+        if self.catalog.pause_ticks == 0 && self.catalog.is_due(state) && self.receiver.index().is_none() {
+            self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
     }
 
-    /// The newest durable snapshot's index, 0 without one.
-    pub(crate) fn snapshot_index<D: Disk>(&self, io: &Io<D>) -> u64 {
-        io.wal.snapshot_marks(self.id.0).last().map_or(0, |mark| mark.index)
+    /// Continues all activities, as far as the budget of this tick allows.
+    pub(super) fn turn<D: Disk>(
+        &mut self,
+        replication: &mut Replication,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.taker.proceed(&mut self.catalog, replication, &mut state.machine, port);
+        self.sender.start_reads(&self.catalog, port);
+        self.backups.start_reads(&self.catalog, port);
     }
 
-    /// A tick: what is due begins, what waits for too long ends, old files go.
-    pub(super) fn tick_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.snapshots.pause_ticks = self.snapshots.pause_ticks.saturating_sub(1);
-        self.give_up_streams(io);
-        self.install_received(io);
-        self.tick_requesters(io);
-        self.tick_readers(io);
-        self.remove_old_snapshots(io);
-        self.compact_kept(io);
-        if self.snapshots.pause_ticks == 0 && self.snapshots.is_due(self.machine.bytes()) {
-            self.begin_taking(io);
+    /// Handles a completed write to the snapshot that is being taken.
+    pub(super) fn on_taker_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        replication: &mut Replication,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.taker.on_done(done, &mut self.catalog, replication, &mut state.machine, port);
+    }
+
+    /// The mark of the snapshot `index` is durable. The log is compacted up to the snapshot before it.
+    pub(super) fn on_mark_durable<D: Disk>(
+        &mut self,
+        index: Index,
+        replication: &mut Replication,
+        applied: Index,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.taker.on_mark_durable(index, port);
+        if let [older, _] = *port.storage.wal.snapshot_marks(self.catalog.group.0) {
+            self.compaction.allow(older.index);
+            self.compaction.run(&self.catalog, &self.sender, replication, applied, port.storage);
         }
     }
 
-    /// Whether the next tick would find nothing to do, if nothing happens until then.
-    pub(super) fn are_snapshots_at_rest<D: Disk>(&self, io: &Io<D>) -> bool {
-        let snapshots = &self.snapshots;
-        let under_way = snapshots.want_turn() || snapshots.receiving.is_some() || snapshots.installing.is_some();
-        let counted = snapshots.pause_ticks > 0
-            || !snapshots.waiting.is_empty()
-            || !snapshots.readers.is_empty()
-            || snapshots.kept_for_members.is_some();
-        !under_way && !counted && !snapshots.is_due(self.machine.bytes()) && self.old_snapshots(io).next().is_none()
-    }
-
-    /// Goes on with what the budget of this tick admits.
-    pub(crate) fn continue_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.continue_taking(io);
-        self.continue_sending(io);
-        self.continue_reading(io);
-    }
-
-    /// An operation on a snapshot file ended.
-    pub(crate) fn on_snapshot_done<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, io: &mut Io<D>) {
-        self.taken_step(done, io);
-        self.sent_step(done, io);
-        self.read_step(done, io);
-        self.received_step(done, io);
-    }
-
-    /// The log's front goes as far as the second newest durable snapshot covers it.
-    pub(super) fn on_snapshot_durable<D: Disk>(&mut self, index: u64, io: &mut Io<D>) {
-        self.snapshots.installing.take_if(|installing| installing.index <= index);
-        self.note_durable(index); // of a snapshot that another one has overtaken
-        if self.snapshots.taking.take_if(|taking| taking.is_marked(index)).is_some() {
-            io.counters.snapshots_taken += 1;
-            io.snapshots.taking = None;
+    /// Frees log space, because the WAL has too many segments and this group holds entries in the oldest one.
+    ///
+    /// Entries that were kept for lagging members go first. Otherwise a new snapshot is requested. If the newest one
+    /// already covers everything, the log is compacted up to it.
+    pub(crate) fn unpin<D: Disk>(&mut self, replication: &mut Replication, applied: Index, storage: &mut Storage<D>) {
+        if let Some(index) = self.compaction.take_deferred() {
+            return compact::cut_log(index, replication, applied, storage);
         }
-        self.compact_covered(io);
-    }
-
-    /// The places of files that no mark names any more.
-    fn old_snapshots<'a, D: Disk>(&'a self, io: &'a Io<D>) -> impl Iterator<Item = usize> + 'a {
-        let marks = io.wal.snapshot_marks(self.id.0);
-        let kept =
-            if is_active(Mutant::OlderSnapshotRemovedEarly) { &marks[marks.len().saturating_sub(1)..] } else { marks };
-        let is_old = |index: u64| kept.iter().all(|mark| mark.index != index);
-        self.snapshots.files.iter().enumerate().filter(move |(_, index)| is_old(**index)).map(|(place, _)| place)
-    }
-
-    /// Removes files that no mark names any more.
-    fn remove_old_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
-        let is_in_use = |index: u64| {
-            self.snapshots.sending.iter().any(|sending| sending.index() == index)
-                || self.snapshots.readers.iter().any(|reader| reader.index() == index)
-                || self.snapshots.taking.as_ref().is_some_and(|taking| taking.name().index == index)
-                || self.snapshots.receiving.as_ref().is_some_and(|receiving| receiving.name().index == index)
-        };
-        let free = self.old_snapshots(io).find(|place| !is_in_use(self.snapshots.files[*place]));
-        let Some(place) = free else { return };
-        let name = SnapshotName { group: self.id.0, index: self.snapshots.files[place] };
-        // What cannot go now, for another operation on it or a mark under way, goes at a later tick.
-        if io.wal.remove_snapshot(name, false, &mut io.disk).is_ok() {
-            self.snapshots.files.remove(place);
+        if self.taker.index().is_some() {
+            return; // wait and see whether this snapshot helps
+        }
+        match storage.wal.snapshot_marks(self.catalog.group.0).last() {
+            Some(newest) if newest.index >= applied => compact::cut_log(newest.index, replication, applied, storage),
+            _ => self.catalog.wanted = true,
         }
     }
 
-    /// What is not a member any more is sent nothing.
-    pub(super) fn stop_sending_to_strangers<D: Disk>(&mut self, io: &mut Io<D>) {
-        let (membership, before) = (self.core.membership(), self.snapshots.sending.len());
-        self.snapshots.sending.retain(|sending| membership.contains(sending.to));
-        io.snapshots.streams -= before - self.snapshots.sending.len();
+    /// Starts to send a snapshot to `to`, because the core has asked for that.
+    pub(super) fn start_sending<D: Disk>(
+        &mut self,
+        to: NodeId,
+        core: &mut RaftCore,
+        applied: Index,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.sender.start(to, &self.catalog, core, applied, port);
     }
 
-    /// The replica is given up: nothing of its snapshots goes on. Returns the indexes of the finished ones.
-    pub(super) fn close_snapshots<D: Disk>(&mut self, io: &mut Io<D>) -> Vec<u64> {
-        self.stop_sending(None, io);
-        self.close_requesters(io);
-        self.close_readers(io);
-        self.give_up_taking(io);
-        self.drop_received(io);
-        std::mem::take(&mut self.snapshots.files)
+    /// Stops sending snapshots to the nodes for which `stops` holds.
+    pub(super) fn stop_sending(&mut self, stops: impl Fn(NodeId) -> bool, budget: &mut Budget) {
+        self.sender.stop(stops, budget);
     }
 
-    /// Leadership or a link is gone: nothing is sent any more, to anybody or to `peer`.
-    pub(super) fn stop_sending<D: Disk>(&mut self, peer: Option<ringraft_raft::NodeId>, io: &mut Io<D>) {
-        let before = self.snapshots.sending.len();
-        self.snapshots.sending.retain(|sending| peer.is_some_and(|peer| sending.to != peer));
-        io.snapshots.streams -= before - self.snapshots.sending.len();
+    /// Sends the chunk that was read for a follower. Returns whether the core was told that the transfer has ended.
+    pub(super) fn on_sender_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        self.sender.on_read(done, &mut self.catalog, core, port)
     }
-}
 
-/// Where a log begins that a snapshot precedes.
-pub(crate) fn base_of(mark: &ringraft_wal::record::SnapshotMark) -> EntryId {
-    EntryId { term: mark.term, index: mark.index }
+    /// Takes a follower's answer to a chunk. Returns whether the core was told that the transfer has ended.
+    pub(super) fn on_answer<D: Disk>(
+        &mut self,
+        from: NodeId,
+        answer: &SnapshotAnswer,
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        self.sender.on_answer(from, answer, &mut self.catalog, core, port)
+    }
+
+    /// Takes a chunk of a leader's snapshot. If the log already holds its last entry, the transfer ends at once.
+    pub(super) fn on_chunk<D: Disk>(
+        &mut self,
+        from: NodeId,
+        piece: &SnapshotPiece,
+        chunk: &[u8],
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Option<Installed> {
+        let (last, term) = (EntryId { term: piece.last_term, index: piece.last_index }, core.term());
+        let is_outdated = piece.term < term || (piece.term == term && core.role() == Role::Leader);
+        if is_outdated || last.index == 0 || piece.file_bytes == 0 {
+            return None;
+        }
+        let offer = receive::SnapshotOffer { from, term: piece.term, last, file_bytes: piece.file_bytes };
+        if last.index <= core.commit_index() || core.term_at(last.index) == Some(last.term) {
+            self.receiver.discard(port.storage);
+            let _ = core.install_snapshot(from, piece.term, last, core.membership().clone());
+            return Some(Installed { offer, mark: None });
+        }
+        let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
+        if let Err(next_offset) = selected.and_then(|()| self.receiver.write(piece.offset, chunk, &self.catalog, port))
+        {
+            offer.answer(next_offset, self.catalog.group, term, port.peers);
+        }
+        None
+    }
+
+    /// Handles a completed write to the snapshot that is being received. Returns whether it can be installed now.
+    pub(super) fn on_receiver_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        core: &RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        self.receiver.on_done(done, &mut self.catalog, core.term(), port)
+    }
+
+    /// Replaces the log and the state with the received snapshot, if one is complete and the WAL has room for its mark.
+    pub(super) fn install<D: Disk>(
+        &mut self,
+        replication: &mut Replication,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Option<Installed> {
+        let (offer, loaded) = self.receiver.take_complete(port.storage)?;
+        if !replication.install(offer.from, offer.term, offer.last, loaded.members) {
+            return Some(Installed { offer, mark: None });
+        }
+        self.taker.abort(&mut self.catalog, &mut state.machine, port);
+        state.replace(loaded.machine);
+        self.catalog.wanted = false;
+        port.counters.snapshots_installed += 1;
+        Some(Installed { offer, mark: Some(loaded.mark) })
+    }
+
+    /// Takes an operator's request for a snapshot that covers the entry `needed`, or all applied entries.
+    ///
+    /// # Errors
+    /// The operator need not or cannot wait, and gets this reply at once.
+    pub(crate) fn request<D: Disk>(
+        &mut self,
+        needed: Option<Index>,
+        requester: Requester,
+        applied: Index,
+        storage: &Storage<D>,
+    ) -> Result<(), AdminReply> {
+        let (index, durable) = (needed.unwrap_or(applied).max(1), storage.snapshot_index(self.catalog.group));
+        if durable >= index {
+            return Err(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
+        }
+        self.requests.add(index, requester, applied, &self.catalog)?;
+        self.catalog.wanted = true;
+        Ok(())
+    }
+
+    /// Takes an operator's request for the piece at `offset` of the snapshot `index`.
+    ///
+    /// # Errors
+    /// The refusal for the operator.
+    pub(crate) fn read_backup<D: Disk>(
+        &mut self,
+        index: Index,
+        offset: u64,
+        requester: Requester,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Result<(), AdminReply> {
+        self.backups.add(index, offset, requester, &self.catalog, port.storage)?;
+        self.backups.start_reads(&self.catalog, port);
+        Ok(())
+    }
+
+    /// Replies with the piece that was read for an operator.
+    pub(super) fn on_backup_done(&mut self, done: &SnapshotDone<impl AsRef<[u8]>>, replies: &mut Replies<'_>) {
+        self.backups.on_read(done, replies);
+    }
+
+    /// Refuses all waiting operators, because the node drops this replica.
+    pub(super) fn close_operators(&mut self, replies: &mut Replies<'_>) {
+        let message = format!("the replica of group {} was given up", self.catalog.group);
+        let reply = AdminReply::Refused { code: AdminRefusal::Failed, message };
+        self.requests.drain().chain(self.backups.drain()).for_each(|requester| replies.admin(requester, &reply));
+    }
+
+    /// Discards unfinished files, because the node drops this replica. Returns the indexes of the finished ones.
+    pub(super) fn close_files<D: Disk>(
+        &mut self,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Vec<Index> {
+        self.taker.abort(&mut self.catalog, &mut state.machine, port);
+        self.receiver.discard(port.storage);
+        std::mem::take(&mut self.catalog.files)
+    }
 }

@@ -1,251 +1,256 @@
-//! Receiving a snapshot from the leader: chunks go to a file and into a state machine in the making, which takes the place
-//! of the old one when everything is there.
+//! Receives a snapshot from the leader. Each chunk goes into a file and into a new state machine.
 //!
-//! Invariants: nothing of it is served before it is whole and its hash is right; the file is finished before the log refers
-//! to it; the log is replaced together with the state, and only if the core does not hold the snapshot's last entry; the
-//! leader hears of it when the mark is durable.
+//! Invariants:
+//! - Nothing of the new state is served before it is complete and its hash is right.
+//! - The file is durable before the log refers to it.
+//! - The log and the state are replaced together, and only if the log lacks the last entry of the snapshot.
+//! - The core acknowledges the snapshot to the leader only when its mark is durable.
 
-use ringraft_net::wire::{SnapshotAnswer, SnapshotPiece};
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_raft::{EntryId, InstallOutcome, NodeId, Role, Term};
-use ringraft_wal::record::SnapshotMark;
-use ringraft_wal::{Disk, SnapshotDone, SnapshotName, Ticket};
+use ringraft_net::wire::SnapshotAnswer;
+use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
+use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket};
 
-use super::{Group, Installing};
-use crate::group::digests::Digests;
+use super::catalog::Catalog;
 use crate::group::membership::encode::membership_of;
-use crate::group::ordering::Input;
-use crate::ports::io::Io;
-use crate::snapshot::{Chunk, ChunkReader, FileHead};
+use crate::group::rules::{self, FileStage};
+use crate::ports::io::SnapshotPort;
+use crate::ports::peers::Peers;
+use crate::ports::storage::{FileOwner, Storage};
+use crate::snapshot::{Chunk, ChunkReader, Expected, FileHead};
 use crate::state_machine::{StateLoader, StateMachine};
 
-/// Answers that the receiver cannot take this snapshot now.
-const REFUSED: u64 = u64::MAX;
-/// Room in the log for a hard state and a mark.
+/// The offset at which the leader should continue.
+type NextOffset = u64;
+
+/// Tells the leader that this replica cannot take the snapshot now.
+const REFUSED: NextOffset = u64::MAX;
+
+/// The room in the log that a hard state and a mark need.
 const MARK_ROOM_BYTES: usize = 4096;
 
-/// A snapshot coming in.
+/// Identifies a snapshot and the leader that sends it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct SnapshotOffer {
+    pub(super) from: NodeId,
+    pub(super) term: Term,
+    pub(super) last: EntryId,
+    pub(super) file_bytes: u64,
+}
+
+impl SnapshotOffer {
+    /// Tells the leader where to continue. `term` is the current term of this replica.
+    pub(super) fn answer(&self, next_offset: NextOffset, group: GroupId, term: Term, peers: &mut Peers) {
+        let answer = SnapshotAnswer { group: group.0, term, last_index: self.last.index, next_offset };
+        peers.send_snapshot_answer(self.from, &answer);
+    }
+}
+
+/// A snapshot that was given to the core. The replica must advance, and then end the transfer.
+#[must_use]
+pub(in crate::group) struct Installed {
+    pub(super) offer: SnapshotOffer,
+    /// The mark to append, if the snapshot has replaced the log and the state.
+    pub(in crate::group) mark: Option<SnapshotMark>,
+}
+
+impl Installed {
+    /// Tells the leader that no more chunks are needed.
+    pub(in crate::group) fn end_transfer(self, group: GroupId, term: Term, peers: &mut Peers) {
+        self.offer.answer(self.offer.file_bytes, group, term, peers);
+    }
+}
+
+/// The verified content of a snapshot whose file is durable.
 #[derive(Debug)]
-pub(super) struct Receiving {
-    from: NodeId,
-    term: Term,
+pub(super) struct ReceivedSnapshot {
+    pub(super) machine: StateMachine,
+    pub(super) members: Membership,
+    pub(super) mark: SnapshotMark,
+}
+
+/// A snapshot that is being received.
+#[derive(Debug)]
+struct Receiving {
+    offer: SnapshotOffer,
     name: SnapshotName,
-    last: EntryId,
-    file_bytes: u64,
     reader: ChunkReader,
-    /// From the first chunk on.
+    /// The new state. The first chunk starts it.
     content: Option<(FileHead, StateLoader)>,
-    /// Bytes written.
+    /// The bytes written so far.
     offset: u64,
-    stage: Stage,
+    stage: ReceiveStage,
+}
+
+#[derive(Debug)]
+enum ReceiveStage {
+    /// The next chunk may arrive.
+    Waiting,
+    /// A chunk of this length is being written.
+    Writing(Ticket, usize),
+    Finishing(Ticket),
+    /// The snapshot waits for room in the log.
+    Complete(Box<ReceivedSnapshot>),
 }
 
 impl Receiving {
-    pub(super) fn name(&self) -> SnapshotName {
-        self.name
-    }
-}
-
-#[derive(Debug)]
-enum Stage {
-    /// The next chunk may come.
-    Waiting,
-    Writing(Ticket, usize),
-    Finishing(Ticket),
-    /// The file is there and the state is whole; the log needs room.
-    Finished(Box<(FileHead, StateMachine)>),
-}
-
-impl Group {
-    /// A chunk of a leader's snapshot.
-    pub(crate) fn on_snapshot_piece<D: Disk>(
-        &mut self,
-        from: NodeId,
-        piece: &SnapshotPiece,
-        chunk: &[u8],
-        io: &mut Io<D>,
-    ) {
-        let last = EntryId { term: piece.last_term, index: piece.last_index };
-        let leads = self.core.role() == Role::Leader && piece.term <= self.core.term();
-        if piece.term < self.core.term() || leads || last.index == 0 || piece.file_bytes == 0 {
-            return;
-        }
-        if last.index <= self.core.commit_index() || self.core.term_at(last.index) == Some(last.term) {
-            self.drop_received(io);
-            let membership = self.core.membership().clone();
-            let _: InstallOutcome = self.core.install_snapshot(from, piece.term, last, membership);
-            self.advance(Input::Nothing, io);
-            return self.answer_snapshot(from, last.index, piece.file_bytes, io);
-        }
-        if !self.is_receiving(from, piece, last) {
-            if piece.offset > 0 {
-                return self.answer_snapshot(from, last.index, 0, io);
-            }
-            if !self.begin_receiving(from, piece, last, io) {
-                return self.answer_snapshot(from, last.index, REFUSED, io);
-            }
-        }
-        self.take_chunk(piece.offset, chunk, io);
-    }
-
-    fn is_receiving(&self, from: NodeId, piece: &SnapshotPiece, last: EntryId) -> bool {
-        self.snapshots.receiving.as_ref().is_some_and(|receiving| {
-            (receiving.from, receiving.term, receiving.last, receiving.file_bytes)
-                == (from, piece.term, last, piece.file_bytes)
-        })
-    }
-
-    /// Begins anew; an earlier one is of no use any more. `false`: the disk is still busy with it.
-    fn begin_receiving<D: Disk>(&mut self, from: NodeId, piece: &SnapshotPiece, last: EntryId, io: &mut Io<D>) -> bool {
-        if let Some(old) = &self.snapshots.receiving
-            && !matches!(old.stage, Stage::Waiting)
-        {
-            return false;
-        }
-        self.drop_received(io);
-        let name = SnapshotName { group: self.id.0, index: last.index };
-        // A snapshot of its own that has the same name, or was begun and has one, is in the way for a moment.
-        if self.snapshots.files.contains(&name.index)
-            || self.snapshots.taking.as_ref().is_some_and(|taking| taking.name() == name)
-        {
-            return false;
-        }
-        self.snapshots.receiving = Some(Receiving {
-            from,
-            term: piece.term,
-            name,
-            last,
-            file_bytes: piece.file_bytes,
-            reader: ChunkReader::new(self.snapshots.expected(self.id)),
-            content: None,
-            offset: 0,
-            stage: Stage::Waiting,
-        });
-        true
-    }
-
-    fn take_chunk<D: Disk>(&mut self, offset: u64, chunk: &[u8], io: &mut Io<D>) {
-        let (id, limits) = (self.id, self.limits);
-        let Some(receiving) = &mut self.snapshots.receiving else { return };
-        if !matches!(receiving.stage, Stage::Waiting) {
-            return; // it came twice
-        }
-        let (from, index) = (receiving.from, receiving.last.index);
-        if offset != receiving.offset {
-            let next = receiving.offset;
-            return self.answer_snapshot(from, index, next, io);
-        }
-        let last = receiving.last;
-        let taken = match receiving.reader.take(chunk) {
-            Ok(Chunk::Head(head)) if head.state.last == last => {
-                let loader = StateLoader::new(id, limits, head.state);
-                receiving.content = Some((head, loader));
+    /// Verifies a chunk and adds it to the new state. Returns whether it is valid.
+    fn load(&mut self, chunk: &[u8], catalog: &Catalog) -> bool {
+        match self.reader.take(chunk) {
+            Ok(Chunk::Head(head)) if head.state.last == self.offer.last => {
+                let loader = StateLoader::new(catalog.group, catalog.limits, head.state);
+                self.content = Some((head, loader));
                 true
             }
             Ok(Chunk::Head(_)) | Err(_) => false,
-            Ok(Chunk::Data(bytes)) => receiving.content.as_mut().is_some_and(|(_, loader)| loader.push(bytes).is_ok()),
-            Ok(Chunk::End) => receiving.offset + chunk.len() as u64 == receiving.file_bytes,
+            Ok(Chunk::Data(bytes)) => self.content.as_mut().is_some_and(|(_, loader)| loader.push(bytes).is_ok()),
+            Ok(Chunk::End) => self.offset + chunk.len() as u64 == self.offer.file_bytes,
+        }
+    }
+
+    /// Makes a complete file durable, and then verifies the state as a whole. Returns the new stage, or `None` on failure.
+    fn conclude<D: Disk>(
+        &mut self,
+        file: FileStage,
+        catalog: &mut Catalog,
+        storage: &mut Storage<D>,
+    ) -> Option<ReceiveStage> {
+        if !rules::may_install(file) {
+            let started =
+                storage.start_file_operation(FileOwner::Receiver, |wal, disk| wal.finish_snapshot(self.name, disk));
+            return started.ok().map(ReceiveStage::Finishing);
+        }
+        catalog.files.push(self.name.index);
+        let (head, loader) = self.content.take()?;
+        let (machine, members) = (loader.finish().ok()?, membership_of(&head.members));
+        let (SnapshotOffer { last, file_bytes, .. }, state_hash) = (self.offer, head.state.state_hash);
+        let mark = SnapshotMark { term: last.term, index: last.index, file_bytes, state_hash, replaces_log: true };
+        Some(ReceiveStage::Complete(Box::new(ReceivedSnapshot { machine, members, mark })))
+    }
+}
+
+/// Receives the snapshots of one replica.
+#[derive(Debug, Default)]
+pub(super) struct SnapshotReceiver {
+    receiving: Option<Receiving>,
+}
+
+impl SnapshotReceiver {
+    /// The index of the snapshot that is being received.
+    pub(super) fn index(&self) -> Option<Index> {
+        self.receiving.as_ref().map(|receiving| receiving.name.index)
+    }
+
+    /// Makes `offer` the snapshot that is being received, and discards any other. `offset` is that of the chunk at hand.
+    /// `taking` is the index of the snapshot that the replica takes itself.
+    ///
+    /// # Errors
+    /// The answer for the leader, if the chunk is of no use now.
+    pub(super) fn select<D: Disk>(
+        &mut self,
+        offer: SnapshotOffer,
+        offset: u64,
+        taking: Option<Index>,
+        catalog: &Catalog,
+        storage: &mut Storage<D>,
+    ) -> Result<(), NextOffset> {
+        match &self.receiving {
+            Some(current) if current.offer == offer => return Ok(()),
+            _ if offset > 0 => return Err(0),
+            Some(other) if !matches!(other.stage, ReceiveStage::Waiting) => return Err(REFUSED),
+            _ => self.discard(storage),
+        }
+        let name = catalog.name(offer.last.index);
+        if catalog.files.contains(&name.index) || taking == Some(name.index) {
+            return Err(REFUSED); // a local file has the same name for now
+        }
+        let (group, identity) = (catalog.group, catalog.settings.identity);
+        let reader = ChunkReader::new(Expected { group, identity, limits_digest: catalog.limits.digest() });
+        self.receiving =
+            Some(Receiving { offer, name, reader, content: None, offset: 0, stage: ReceiveStage::Waiting });
+        Ok(())
+    }
+
+    /// Loads a chunk of the selected snapshot and starts to write it. The leader is answered when the write completes.
+    ///
+    /// # Errors
+    /// The answer for the leader, if the chunk is out of order or invalid, or cannot be written.
+    pub(super) fn write<D: Disk>(
+        &mut self,
+        offset: u64,
+        chunk: &[u8],
+        catalog: &Catalog,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Result<(), NextOffset> {
+        let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else {
+            return Ok(()); // the chunk is a duplicate
         };
-        if !taken {
-            return self.refuse_received(io);
+        if offset != receiving.offset {
+            return Err(receiving.offset);
         }
-        match io.wal.write_snapshot(receiving.name, offset, chunk, &mut io.disk) {
-            Ok(ticket) => receiving.stage = Stage::Writing(ticket, chunk.len()),
-            Err(_) => self.refuse_received(io),
+        if !receiving.load(chunk, catalog) {
+            return Err(self.fail(port));
         }
+        let started = port.storage.start_file_operation(FileOwner::Receiver, |wal, disk| {
+            wal.write_snapshot(receiving.name, offset, chunk, disk)
+        });
+        let Ok(ticket) = started else { return Err(self.fail(port)) };
+        receiving.stage = ReceiveStage::Writing(ticket, chunk.len());
+        Ok(())
     }
 
-    /// A write or the finish of the file ended.
-    pub(super) fn received_step<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, io: &mut Io<D>) {
-        let Some(receiving) = &mut self.snapshots.receiving else { return };
-        let written = match receiving.stage {
-            Stage::Writing(ticket, bytes) if ticket == done.ticket => Some(bytes),
-            Stage::Finishing(ticket) if ticket == done.ticket => None,
-            _ => return,
+    /// Continues after a chunk was written or the file was finished. Returns whether the snapshot has become complete.
+    pub(super) fn on_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        catalog: &mut Catalog,
+        term: Term,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        let Some(receiving) = &mut self.receiving else { return false };
+        let (written, file) = match receiving.stage {
+            ReceiveStage::Writing(ticket, bytes) if ticket == done.ticket => (bytes, FileStage::Written),
+            ReceiveStage::Finishing(ticket) if ticket == done.ticket => (0, FileStage::Durable),
+            _ => return false, // the operation was for a snapshot that has been discarded
         };
-        receiving.stage = Stage::Waiting;
-        if done.result.is_err() {
-            return self.refuse_received(io);
-        }
-        let Some(bytes) = written else { return self.loaded(io) };
-        receiving.offset += bytes as u64;
-        if !receiving.reader.is_complete() {
-            let (from, index, next) = (receiving.from, receiving.last.index, receiving.offset);
-            return self.answer_snapshot(from, index, next, io);
-        }
-        if is_active(Mutant::ReceivedUnfinished) {
-            return self.loaded(io);
-        }
-        match io.wal.finish_snapshot(receiving.name, &mut io.disk) {
-            Ok(ticket) => receiving.stage = Stage::Finishing(ticket),
-            Err(_) => self.refuse_received(io),
-        }
-    }
-
-    /// The file is finished: the state is checked as a whole.
-    fn loaded<D: Disk>(&mut self, io: &mut Io<D>) {
-        let Some(receiving) = &mut self.snapshots.receiving else { return };
-        self.snapshots.files.push(receiving.name.index);
-        let Some((head, loader)) = receiving.content.take() else { return self.refuse_received(io) };
-        match loader.finish() {
-            Ok(machine) => receiving.stage = Stage::Finished(Box::new((head, machine))),
-            Err(_) => return self.refuse_received(io),
-        }
-        self.install_received(io);
-    }
-
-    /// Lets what was received take the place of log and state, when the log has room for the mark.
-    pub(super) fn install_received<D: Disk>(&mut self, io: &mut Io<D>) {
-        let Some(Receiving { stage: Stage::Finished(_), .. }) = &self.snapshots.receiving else { return };
-        if !io.wal.has_room(MARK_ROOM_BYTES) || !io.wal.has_room_for_hard_state() {
-            return; // with a later tick
-        }
-        let Some(Receiving { from, term, last, file_bytes, stage: Stage::Finished(whole), .. }) =
-            self.snapshots.receiving.take()
-        else {
-            return;
+        receiving.offset += written as u64;
+        let offer = receiving.offer;
+        let next = if done.result.is_err() {
+            None
+        } else if receiving.reader.is_complete() {
+            receiving.conclude(file, catalog, port.storage)
+        } else {
+            offer.answer(receiving.offset, catalog.group, term, port.peers);
+            Some(ReceiveStage::Waiting)
         };
-        let (head, machine) = *whole;
-        let durable_index = self.durable_index().min(last.index - 1);
-        match self.core.install_snapshot(from, term, last, membership_of(&head.members)) {
-            InstallOutcome::Replaced => {
-                self.give_up_taking(io);
-                self.machine = machine;
-                self.machine.keep_recent(self.recent_bytes);
-                self.compact_watches(io);
-                self.applying = None;
-                self.digests = Digests::default();
-                self.snapshots.begin_count();
-                self.snapshots.installing = Some(Installing { index: last.index, durable_index });
-                io.counters.snapshots_installed += 1;
-                let state_hash = head.state.state_hash;
-                let mark =
-                    SnapshotMark { term: last.term, index: last.index, file_bytes, state_hash, replaces_log: true };
-                self.advance(Input::Installed(&mark), io);
-            }
-            InstallOutcome::Held | InstallOutcome::Ignored => self.advance(Input::Nothing, io),
-        }
-        self.answer_snapshot(from, last.index, file_bytes, io);
+        let Some(next) = next else {
+            offer.answer(self.fail(port), catalog.group, term, port.peers);
+            return false;
+        };
+        receiving.stage = next;
+        matches!(receiving.stage, ReceiveStage::Complete(_))
     }
 
-    /// Something is wrong with what came, or with the disk: the leader is to try again later.
-    fn refuse_received<D: Disk>(&mut self, io: &mut Io<D>) {
-        let Some(receiving) = &self.snapshots.receiving else { return };
-        let (from, index) = (receiving.from, receiving.last.index);
-        io.counters.snapshots_failed += 1;
-        self.drop_received(io);
-        self.answer_snapshot(from, index, REFUSED, io);
-    }
-
-    pub(super) fn drop_received<D: Disk>(&mut self, io: &mut Io<D>) {
-        if let Some(old) = self.snapshots.receiving.take() {
-            // Refused while a write is under way: a later attempt or the next start removes it.
-            let _ = io.wal.remove_snapshot(old.name, true, &mut io.disk);
+    /// Takes the snapshot out if it is complete and the log has room for its mark.
+    pub(super) fn take_complete<D: Disk>(&mut self, storage: &Storage<D>) -> Option<(SnapshotOffer, ReceivedSnapshot)> {
+        let has_room = || storage.wal.has_room(MARK_ROOM_BYTES) && storage.wal.has_room_for_hard_state();
+        match self.receiving.take_if(|receiving| matches!(receiving.stage, ReceiveStage::Complete(_)) && has_room())? {
+            Receiving { offer, stage: ReceiveStage::Complete(snapshot), .. } => Some((offer, *snapshot)),
+            _ => None,
         }
     }
 
-    fn answer_snapshot<D: Disk>(&self, to: NodeId, last_index: u64, next_offset: u64, io: &mut Io<D>) {
-        let answer = SnapshotAnswer { group: self.id.0, term: self.core.term(), last_index, next_offset };
-        io.peers.send_snapshot_answer(to, &answer);
+    /// Discards a snapshot that is invalid or cannot be written. Returns the answer that makes the leader try again later.
+    fn fail<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) -> NextOffset {
+        port.counters.snapshots_failed += 1;
+        self.discard(port.storage);
+        REFUSED
+    }
+
+    /// Discards the snapshot that is being received, if any.
+    pub(super) fn discard<D: Disk>(&mut self, storage: &mut Storage<D>) {
+        if let Some(old) = self.receiving.take() {
+            // The WAL refuses while a write is in flight. A later attempt or the next start then removes the part file.
+            let _ = storage.wal.remove_snapshot(old.name, true, &mut storage.disk);
+        }
     }
 }

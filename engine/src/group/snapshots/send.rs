@@ -1,176 +1,233 @@
-//! Sending a snapshot to a follower that needs what the log no longer holds (Raft 7).
+//! Sends a snapshot to a follower that needs entries which the log no longer holds (Raft 7).
 //!
-//! Chunks go over the same link as messages, one at a time, each answered, within the budget of a tick.
-//! Invariants: only finished files that a mark names are sent; the receiver says where the next chunk begins, so a broken
-//! transfer goes on where it was; one that gets no answer for too long is given up, and the core asks again.
+//! Chunks use the same link as messages. They go one at a time, and the follower answers each.
+//!
+//! Invariants:
+//! - Only a finished file that a mark names is sent.
+//! - The follower says where the next chunk starts, so an interrupted transfer resumes.
+//! - A transfer that gets no answer in time is given up, and the core asks for it again.
 
 use ringraft_net::wire::{SnapshotAnswer, SnapshotPiece};
-use ringraft_raft::{EntryId, NodeId, Role};
-use ringraft_wal::record::SnapshotMark;
-use ringraft_wal::{Disk, Done, SnapshotDone, SnapshotName, Ticket};
+use ringraft_raft::{Index, NodeId, RaftCore, Role};
+use ringraft_wal::{Disk, Done, SnapshotDone, SnapshotMark, Ticket};
 
-use super::{Group, base_of};
-use crate::group::ordering::Input;
-use crate::ports::io::Io;
+use super::catalog::Catalog;
+use crate::ports::io::{Budget, SnapshotPort};
+use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{ChunkBytes, chunk_length};
 
 /// A snapshot on its way to one follower.
 #[derive(Debug)]
-pub(super) struct Sending {
-    pub(super) to: NodeId,
-    name: SnapshotName,
-    last: EntryId,
-    file_bytes: u64,
-    /// Where the next chunk begins.
+struct Sending {
+    to: NodeId,
+    mark: SnapshotMark,
+    /// Where the next chunk starts.
     offset: u64,
-    stage: Stage,
-    /// Ticks since the last answer.
+    stage: SendStage,
+    /// The ticks since the last answer.
     silent_ticks: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
-    /// A chunk may be read.
+enum SendStage {
+    /// The next chunk may be read.
     Idle,
     Reading(Ticket),
-    /// A chunk is sent.
-    Waiting,
+    /// The chunk waits for its answer.
+    Sent,
 }
 
 impl Sending {
-    pub(super) fn index(&self) -> u64 {
-        self.name.index
+    fn start_read<D: Disk>(&mut self, bytes: usize, catalog: &Catalog, storage: &mut Storage<D>) {
+        let length = (self.mark.file_bytes - self.offset).min(bytes as u64) as usize;
+        let started = storage.start_file_operation(FileOwner::Sender, |wal, disk| {
+            wal.read_snapshot(catalog.name(self.mark.index), self.offset, length, disk)
+        });
+        // The WAL refuses while another operation on the file is in flight. The next turn then tries again.
+        if let Ok(ticket) = started {
+            self.stage = SendStage::Reading(ticket);
+        }
     }
 }
 
-impl Group {
-    /// The core says that `to` needs a snapshot.
-    pub(crate) fn begin_sending<D: Disk>(&mut self, to: NodeId, io: &mut Io<D>) {
-        self.stop_sending_to(to, io);
-        let mark = self.mark_to_send(io);
-        let room = io.snapshots.streams < self.snapshots.settings.streams_max;
-        match mark {
-            Some(mark) if room => {
-                let name = SnapshotName { group: self.id.0, index: mark.index };
-                let (last, file_bytes) = (base_of(&mark), mark.file_bytes);
-                let sending = Sending { to, name, last, file_bytes, offset: 0, stage: Stage::Idle, silent_ticks: 0 };
-                self.snapshots.sending.push(sending);
-                io.snapshots.streams += 1;
+/// The snapshots that a leader is sending.
+#[derive(Debug, Default)]
+pub(super) struct SnapshotSender {
+    streams: Vec<Sending>,
+    /// The indexes of marked snapshots whose transfer has failed.
+    suspect: Vec<Index>,
+}
+
+impl SnapshotSender {
+    pub(super) fn is_active(&self) -> bool {
+        !self.streams.is_empty()
+    }
+
+    /// Whether the snapshot `index` is being sent.
+    pub(super) fn uses(&self, index: Index) -> bool {
+        self.streams.iter().any(|stream| stream.mark.index == index)
+    }
+
+    /// The index of the snapshot that is being sent to `node`.
+    pub(super) fn index_for(&self, node: NodeId) -> Option<Index> {
+        self.streams.iter().find(|stream| stream.to == node).map(|stream| stream.mark.index)
+    }
+
+    /// Starts a transfer to `to`. If that is not possible now, the core asks again after the next heartbeats.
+    pub(super) fn start<D: Disk>(
+        &mut self,
+        to: NodeId,
+        catalog: &Catalog,
+        core: &mut RaftCore,
+        applied: Index,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.stop(|node| node == to, port.budget);
+        match self.choose(port.storage.wal.snapshot_marks(catalog.group.0), core.first_index(), applied) {
+            Some(mark) if port.budget.streams < catalog.settings.streams_max => {
+                self.streams.push(Sending { to, mark, offset: 0, stage: SendStage::Idle, silent_ticks: 0 });
+                port.budget.streams += 1;
             }
-            Some(_) | None => self.core.snapshot_failed(to), // it asks again with the next heartbeats
+            Some(_) | None => core.snapshot_failed(to),
         }
     }
 
-    /// The newest snapshot that the log continues and that is not known to be damaged. One beyond what is applied could not
-    /// be loaded at the start. When all have failed they are tried again: it may have been the disk.
-    fn mark_to_send<D: Disk>(&mut self, io: &Io<D>) -> Option<SnapshotMark> {
-        let (applied, first) = (self.machine.last_applied(), self.core.first_index());
-        let marks = io.wal.snapshot_marks(self.id.0);
-        let damaged = &mut self.snapshots.damaged;
-        damaged.retain(|index| marks.iter().any(|mark| mark.index == *index));
-        let fits = |mark: &&SnapshotMark| mark.index <= applied && mark.index + 1 >= first;
-        let whole = marks.iter().rev().filter(fits).find(|mark| !damaged.contains(&mark.index));
-        if whole.is_none() {
-            damaged.clear();
+    /// Chooses the newest snapshot that the log continues and that has not failed. A snapshot beyond `applied` could not be
+    /// loaded at start-up. If all have failed, they are tried again, because the fault may have been temporary.
+    fn choose(&mut self, marks: &[SnapshotMark], first_index: Index, applied: Index) -> Option<SnapshotMark> {
+        self.suspect.retain(|index| marks.iter().any(|mark| mark.index == *index));
+        let mut usable = marks.iter().rev().filter(|mark| mark.index <= applied && mark.index + 1 >= first_index);
+        let sound = usable.clone().find(|mark| !self.suspect.contains(&mark.index));
+        if sound.is_none() {
+            self.suspect.clear();
         }
-        whole.or_else(|| marks.iter().rev().find(fits)).copied()
+        sound.or_else(|| usable.next()).copied()
     }
 
-    pub(crate) fn stop_sending_to<D: Disk>(&mut self, to: NodeId, io: &mut Io<D>) {
-        let before = self.snapshots.sending.len();
-        self.snapshots.sending.retain(|sending| sending.to != to);
-        io.snapshots.streams -= before - self.snapshots.sending.len();
+    /// Ends the transfers to the nodes for which `stops` holds.
+    pub(super) fn stop(&mut self, stops: impl Fn(NodeId) -> bool, budget: &mut Budget) {
+        budget.streams -= self.streams.extract_if(.., |stream| stops(stream.to)).count();
     }
 
-    /// Reads the next chunk of every transfer that waits for none, as far as the budget goes.
-    pub(super) fn continue_sending<D: Disk>(&mut self, io: &mut Io<D>) {
-        for place in 0..self.snapshots.sending.len() {
-            if io.snapshots.send_bytes > 0 && self.snapshots.sending[place].stage == Stage::Idle {
-                self.read_chunk(place, self.snapshots.settings.chunk_bytes.get(), io);
+    /// Starts to read the next chunk of each idle transfer, if there is budget.
+    pub(super) fn start_reads<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) {
+        for stream in &mut self.streams {
+            if port.budget.send_bytes > 0 && stream.stage == SendStage::Idle {
+                stream.start_read(catalog.settings.chunk_bytes.get(), catalog, port.storage);
             }
         }
     }
 
-    fn read_chunk<D: Disk>(&mut self, place: usize, bytes: usize, io: &mut Io<D>) {
-        let sending = &mut self.snapshots.sending[place];
-        let length = (sending.file_bytes - sending.offset).min(bytes as u64) as usize;
-        // Refused while another operation is under way: with the next turn or tick.
-        if let Ok(ticket) = io.wal.read_snapshot(sending.name, sending.offset, length, &mut io.disk) {
-            sending.stage = Stage::Reading(ticket);
-        }
-    }
-
-    /// A chunk was read: it is sent.
-    pub(super) fn sent_step<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, io: &mut Io<D>) {
-        let reads = |sending: &Sending| sending.stage == Stage::Reading(done.ticket);
-        let Some(place) = self.snapshots.sending.iter().position(reads) else { return };
-        let Ok(Done::Read(buffer)) = &done.result else { return self.sending_failed(place, io) };
-        let bytes: &[u8] = buffer.as_ref();
-        let chunk = match chunk_length(bytes) {
-            Ok(length) if length <= bytes.len() => &bytes[..length],
+    /// Sends a chunk that was read. Returns whether the transfer has ended.
+    pub(super) fn on_read<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        catalog: &mut Catalog,
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        let reads = |stream: &&mut Sending| stream.stage == SendStage::Reading(done.ticket);
+        let Some(stream) = self.streams.iter_mut().find(reads) else { return false };
+        let Sending { to, mark, offset, .. } = *stream;
+        let bytes: Option<&[u8]> = if let Ok(Done::Read(buffer)) = &done.result { Some(buffer.as_ref()) } else { None };
+        match bytes.map(|bytes| (bytes, chunk_length(bytes))) {
+            Some((bytes, Ok(length))) if length <= bytes.len() => {
+                stream.stage = SendStage::Sent;
+                let (group, term, file_bytes) = (catalog.group.0, core.term(), mark.file_bytes);
+                let piece =
+                    SnapshotPiece { group, term, last_term: mark.term, last_index: mark.index, offset, file_bytes };
+                port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length as u64);
+                port.peers.send_snapshot_piece(to, &piece, &bytes[..length]);
+            }
             // A file that came from another node may have longer chunks than this node writes.
-            Ok(length) if length <= ChunkBytes::MAX.get() => return self.read_chunk(place, length, io),
-            _ => return self.sending_failed(place, io),
-        };
-        let (group, term) = (self.id.0, self.core.term());
-        let sending = &mut self.snapshots.sending[place];
-        let Sending { to, last, offset, file_bytes, .. } = *sending;
-        sending.stage = Stage::Waiting;
-        let piece = SnapshotPiece { group, term, last_term: last.term, last_index: last.index, offset, file_bytes };
-        io.snapshots.send_bytes = io.snapshots.send_bytes.saturating_sub(chunk.len() as u64);
-        io.peers.send_snapshot_piece(to, &piece, chunk);
+            Some((_, Ok(length))) if length <= ChunkBytes::MAX.get() => {
+                stream.start_read(length, catalog, port.storage)
+            }
+            _ => {
+                self.fail(to, mark.index, catalog, core, port);
+                return true;
+            }
+        }
+        false
     }
 
-    /// The receiver says how far it is.
-    pub(crate) fn on_snapshot_answer<D: Disk>(&mut self, from: NodeId, answer: &SnapshotAnswer, io: &mut Io<D>) {
-        let fits = |sending: &Sending| sending.to == from && sending.name.index == answer.last_index;
-        let Some(place) = self.snapshots.sending.iter().position(fits) else { return };
-        let sending = &mut self.snapshots.sending[place];
-        if self.core.role() != Role::Leader || matches!(sending.stage, Stage::Reading(_)) {
-            return;
+    /// Takes a follower's answer to a chunk. Returns whether the transfer has ended.
+    pub(super) fn on_answer<D: Disk>(
+        &mut self,
+        from: NodeId,
+        answer: &SnapshotAnswer,
+        catalog: &mut Catalog,
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        let fits = |stream: &&mut Sending| stream.to == from && stream.mark.index == answer.last_index;
+        let Some(stream) = self.streams.iter_mut().find(fits) else { return false };
+        if core.role() != Role::Leader || matches!(stream.stage, SendStage::Reading(_)) {
+            return false;
         }
-        sending.silent_ticks = 0;
-        if answer.next_offset < sending.file_bytes {
-            sending.offset = answer.next_offset;
-            sending.stage = Stage::Idle;
-            return self.continue_sending(io);
+        if answer.next_offset < stream.mark.file_bytes {
+            (stream.offset, stream.stage, stream.silent_ticks) = (answer.next_offset, SendStage::Idle, 0);
+            self.start_reads(catalog, port);
+            return false;
         }
-        if answer.next_offset > sending.file_bytes {
-            return self.sending_failed(place, io);
+        if answer.next_offset == stream.mark.file_bytes {
+            self.stop(|node| node == from, port.budget);
+            port.counters.snapshots_sent += 1;
+            core.snapshot_sent(from, answer.last_index);
+        } else {
+            self.fail(from, answer.last_index, catalog, core, port);
         }
-        let index = sending.name.index;
-        self.stop_sending_to(from, io);
-        io.counters.snapshots_sent += 1;
-        self.core.snapshot_sent(from, index);
-        self.advance(Input::Nothing, io);
+        true
     }
 
-    /// It did not arrive, perhaps because the file is damaged: the next attempt begins with another one, older or newer.
-    fn sending_failed<D: Disk>(&mut self, place: usize, io: &mut Io<D>) {
-        let Sending { to, name, .. } = self.snapshots.sending[place];
-        self.stop_sending_to(to, io);
-        if !self.snapshots.damaged.contains(&name.index) {
-            self.snapshots.damaged.push(name.index);
+    /// Ends a transfer that failed. The file may be damaged, so the next attempt prefers another one, and a new one is taken.
+    fn fail<D: Disk>(
+        &mut self,
+        to: NodeId,
+        index: Index,
+        catalog: &mut Catalog,
+        core: &mut RaftCore,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        self.stop(|node| node == to, port.budget);
+        if !self.suspect.contains(&index) {
+            self.suspect.push(index);
         }
-        io.counters.snapshots_failed += 1; // no pause: attempts that fail often would keep a better one from being taken
-        self.snapshots.wanted = true;
-        self.core.snapshot_failed(to);
-        self.advance(Input::Nothing, io);
+        port.counters.snapshots_failed += 1;
+        catalog.wanted = true; // without a pause: frequent failures would delay the new snapshot forever
+        core.snapshot_failed(to);
     }
 
-    /// A tick without an answer.
-    pub(super) fn give_up_streams<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.core.role() != Role::Leader {
-            return self.stop_sending(None, io);
+    /// Counts one tick, and gives up the transfers that got no answer for `timeout_ticks`.
+    pub(super) fn tick(&mut self, timeout_ticks: u32, core: &mut RaftCore, budget: &mut Budget) {
+        if core.role() != Role::Leader {
+            return self.stop(|_| true, budget);
         }
-        let patience = self.snapshots.settings.patience_ticks;
-        for sending in &mut self.snapshots.sending {
-            sending.silent_ticks += 1;
+        self.streams.iter_mut().for_each(|stream| stream.silent_ticks += 1);
+        for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > timeout_ticks) {
+            budget.streams -= 1;
+            core.snapshot_failed(silent.to);
         }
-        while let Some(silent) = self.snapshots.sending.iter().find(|sending| sending.silent_ticks > patience) {
-            let to = silent.to;
-            self.stop_sending_to(to, io);
-            self.core.snapshot_failed(to);
-        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn choice(suspect: &[Index], first_index: Index, applied: Index) -> Option<Index> {
+        let mark = |index| SnapshotMark { term: 1, index, file_bytes: 4096, state_hash: 0, replaces_log: false };
+        let mut sender = SnapshotSender { streams: Vec::new(), suspect: suspect.to_vec() };
+        sender.choose(&[mark(10), mark(20)], first_index, applied).map(|mark| mark.index)
+    }
+
+    #[test]
+    fn the_newest_sound_snapshot_that_the_log_continues_is_sent() {
+        assert_eq!(choice(&[], 11, 25), Some(20));
+        assert_eq!(choice(&[20], 11, 25), Some(10), "the newest one has failed");
+        assert_eq!(choice(&[], 11, 19), Some(10), "the newest one was not loaded");
+        assert_eq!(choice(&[20], 12, 25), Some(20), "the log does not continue the older one");
+        assert_eq!(choice(&[10, 20], 11, 25), Some(20), "both have failed");
+        assert_eq!(choice(&[], 12, 19), None);
     }
 }

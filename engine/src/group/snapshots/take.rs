@@ -1,188 +1,229 @@
-//! Taking a snapshot: slices of the state become chunks of a file while entries go on being applied.
+//! Takes a snapshot. Slices of the state become chunks of a file, while entries continue to be applied.
 //!
-//! Invariants: one slice or one chunk at a time, and never more than the budget of the tick plus one chunk, unless what is
-//! kept aside of changed keys has grown beyond [`PENDING_BYTES_MAX`]; the mark is appended only when the file is finished.
+//! Invariants:
+//! - One slice or one chunk is in progress at a time.
+//! - A tick writes at most its budget plus one chunk, unless [`PENDING_BYTES_MAX`] is exceeded.
+//! - The mark is appended only when the file is durable.
 
 use std::collections::VecDeque;
 
-use ringraft_raft::mutants::{Mutant, is_active};
-use ringraft_wal::record::SnapshotMark;
-use ringraft_wal::{Disk, SnapshotDone, SnapshotName, Ticket, WalError};
+use ringraft_raft::{Index, RaftCore};
+use ringraft_wal::{Disk, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName, Ticket, WalError};
 
-use super::Group;
+use super::catalog::Catalog;
+use crate::group::apply::{AppliedState, LogGrowth};
 use crate::group::membership::encode::members_of;
+use crate::group::replication::Replication;
+use crate::group::rules::{self, FileStage};
 use crate::ports::fatal::Fatal;
-use crate::ports::io::Io;
+use crate::ports::io::SnapshotPort;
+use crate::ports::storage::FileOwner;
 use crate::snapshot::{ChunkWriter, FileHead};
-use crate::state_machine::SnapshotHead;
+use crate::state_machine::{SnapshotHead, StateMachine};
 
-/// Bytes kept aside of keys that changed since, beyond which the snapshot is written as fast as the disk takes it.
+/// The state machine keeps the old values of keys that change during a snapshot. Above this many bytes of them, the
+/// snapshot ignores the budget and is written as fast as the disk allows.
 const PENDING_BYTES_MAX: usize = 64 << 20;
 
-/// A snapshot being taken.
+/// A snapshot that is being taken.
 #[derive(Debug)]
-pub(super) struct Taking {
+struct Taking {
     name: SnapshotName,
     head: SnapshotHead,
-    /// `None`: the state is walked to its end.
+    /// It is `None` once the whole state is in chunks.
     writer: Option<ChunkWriter>,
     slice: Vec<u8>,
-    /// Whole chunks that are not written.
+    /// Complete chunks that are not written yet.
     chunks: VecDeque<Vec<u8>>,
-    /// Bytes written.
+    /// The bytes written so far.
     offset: u64,
-    stage: Stage,
+    stage: TakeStage,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
-    Walking,
+enum TakeStage {
+    /// The next slice may be copied.
+    Copying,
     Writing(Ticket),
     Finishing(Ticket),
-    /// The file is there; the mark waits for room in the log.
+    /// The file is durable, and the mark waits for room in the log.
     Finished,
+    /// The mark waits for its flush.
     Marked,
 }
 
 impl Taking {
-    pub(super) fn name(&self) -> SnapshotName {
-        self.name
+    /// Copies the next slice of the state, unless a chunk still waits to be written.
+    fn copy_slice(&mut self, machine: &mut StateMachine, slice_bytes: usize) {
+        let Some(writer) = self.writer.as_mut().filter(|_| self.chunks.is_empty()) else { return };
+        self.slice.clear();
+        let more = machine.snapshot_slice(&mut self.slice, slice_bytes);
+        let mut emit = |chunk: &[u8]| self.chunks.push_back(chunk.to_vec());
+        writer.push(&self.slice, &mut emit);
+        if !more && let Some(writer) = self.writer.take() {
+            writer.finish(&mut emit);
+        }
     }
 
-    pub(super) fn is_marked(&self, index: u64) -> bool {
-        self.stage == Stage::Marked && self.name.index == index
+    /// Starts to write the next chunk, or to finish the file. Returns the new stage.
+    fn write_next<D: Disk>(&self, port: &mut SnapshotPort<'_, D>) -> Result<TakeStage, SnapshotError> {
+        match self.chunks.front() {
+            Some(chunk) => {
+                port.budget.write_bytes = port.budget.write_bytes.saturating_sub(chunk.len() as u64);
+                let started = port.storage.start_file_operation(FileOwner::Taker, |wal, disk| {
+                    wal.write_snapshot(self.name, self.offset, chunk, disk)
+                });
+                started.map(TakeStage::Writing)
+            }
+            None if self.writer.is_some() => {
+                *port.more_work = true;
+                Ok(TakeStage::Copying)
+            }
+            None => self.conclude(FileStage::Written, port),
+        }
+    }
+
+    /// Moves a complete file toward its mark. Returns the new stage.
+    fn conclude<D: Disk>(&self, file: FileStage, port: &mut SnapshotPort<'_, D>) -> Result<TakeStage, SnapshotError> {
+        if rules::may_mark(file) {
+            return Ok(TakeStage::Finished);
+        }
+        let started =
+            port.storage.start_file_operation(FileOwner::Taker, |wal, disk| wal.finish_snapshot(self.name, disk));
+        started.map(TakeStage::Finishing)
+    }
+
+    fn mark(&self) -> SnapshotMark {
+        let SnapshotHead { last, state_hash, .. } = self.head;
+        SnapshotMark { term: last.term, index: last.index, file_bytes: self.offset, state_hash, replaces_log: false }
     }
 }
 
-impl Group {
-    /// Begins a snapshot as of what is applied, if there is something new and no other group takes one.
-    pub(super) fn begin_taking<D: Disk>(&mut self, io: &mut Io<D>) {
-        let index = self.machine.last_applied();
-        let new = index > self.snapshot_index(io) && !self.snapshots.files.contains(&index);
-        if !new
-            || io.snapshots.taking.is_some()
-            || self.snapshots.taking.is_some()
-            || self.snapshots.receiving.is_some()
-        {
+/// Takes the snapshots of one replica.
+#[derive(Debug, Default)]
+pub(super) struct SnapshotTaker {
+    taking: Option<Taking>,
+}
+
+impl SnapshotTaker {
+    /// The index of the snapshot that is being taken.
+    pub(super) fn index(&self) -> Option<Index> {
+        self.taking.as_ref().map(|taking| taking.name.index)
+    }
+
+    /// Starts a snapshot of the applied state, if that has changed and the shard takes no other snapshot.
+    pub(super) fn start<D: Disk>(
+        &mut self,
+        catalog: &mut Catalog,
+        core: &RaftCore,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        let index = state.last_applied();
+        let is_new = index > port.storage.snapshot_index(catalog.group) && !catalog.files.contains(&index);
+        if !is_new || port.budget.taking.is_some() || self.taking.is_some() {
             return;
         }
-        let Ok(members) = members_of(self.core.memberships().at(index)) else { return };
-        let Ok(head) = self.machine.begin_snapshot() else { return };
-        let settings = self.snapshots.settings;
+        let Ok(members) = members_of(core.memberships().at(index)) else { return };
+        let Ok(head) = state.machine.begin_snapshot() else { return };
         let file_head = FileHead {
-            identity: settings.identity,
-            limits_digest: self.snapshots.limits_digest,
-            source: self.core.config().id,
-            chunk_bytes: settings.chunk_bytes,
+            identity: catalog.settings.identity,
+            limits_digest: catalog.limits.digest(),
+            source: core.config().id,
+            chunk_bytes: catalog.settings.chunk_bytes,
             state: head,
             members,
         };
         let mut chunks = VecDeque::new();
-        let writer = ChunkWriter::new(self.id, &file_head, &mut |chunk| chunks.push_back(chunk.to_vec()));
-        let name = SnapshotName { group: self.id.0, index: head.last.index };
-        self.snapshots.begin_count();
-        let (slice, writer) = (Vec::new(), Some(writer));
-        self.snapshots.taking = Some(Taking { name, head, writer, slice, chunks, offset: 0, stage: Stage::Walking });
-        io.snapshots.taking = Some(self.id);
+        let writer = Some(ChunkWriter::new(catalog.group, &file_head, &mut |chunk| chunks.push_back(chunk.to_vec())));
+        let (name, slice) = (catalog.name(head.last.index), Vec::new());
+        self.taking = Some(Taking { name, head, writer, slice, chunks, offset: 0, stage: TakeStage::Copying });
+        (state.since_snapshot, catalog.wanted) = (LogGrowth::default(), false);
+        port.budget.taking = Some(catalog.group);
     }
 
-    pub(super) fn continue_taking<D: Disk>(&mut self, io: &mut Io<D>) {
-        let pressed = self.machine.snapshot_pending_bytes() > PENDING_BYTES_MAX;
-        let Some(taking) = &mut self.snapshots.taking else { return };
+    /// Does the next step, unless one is in flight or the budget is used up.
+    pub(super) fn proceed<D: Disk>(
+        &mut self,
+        catalog: &mut Catalog,
+        replication: &mut Replication,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        let Some(taking) = &mut self.taking else { return };
         match taking.stage {
-            Stage::Walking if io.snapshots.write_bytes == 0 && !pressed => {}
-            Stage::Walking => self.walk(io),
-            Stage::Finished => self.mark_taken(io),
-            Stage::Writing(_) | Stage::Finishing(_) | Stage::Marked => {}
+            TakeStage::Copying
+                if port.budget.write_bytes > 0 || machine.snapshot_pending_bytes() > PENDING_BYTES_MAX =>
+            {
+                taking.copy_slice(machine, catalog.settings.chunk_bytes.get());
+                match taking.write_next(port) {
+                    Ok(stage) => taking.stage = stage,
+                    Err(error) if error.is_retryable() => {} // the next turn tries again
+                    Err(_) => self.abort(catalog, machine, port),
+                }
+            }
+            TakeStage::Finished => match replication.append_mark(taking.mark(), port.storage) {
+                Ok(()) => taking.stage = TakeStage::Marked,
+                Err(error) if error.is_retryable() => {} // the log is full, and the next turn tries again
+                Err(WalError::SnapshotMark { .. }) => self.abort(catalog, machine, port), // a newer one was installed
+                Err(error) => port.storage.fail(Fatal::Wal(error.to_string())),
+            },
+            TakeStage::Copying | TakeStage::Writing(_) | TakeStage::Finishing(_) | TakeStage::Marked => {}
         }
     }
 
-    /// One slice; a chunk that is whole is written, and the next slice waits for it.
-    fn walk<D: Disk>(&mut self, io: &mut Io<D>) {
-        let slice_bytes = self.snapshots.settings.chunk_bytes.get();
-        let Some(taking) = &mut self.snapshots.taking else { return };
-        if taking.chunks.is_empty()
-            && let Some(writer) = &mut taking.writer
-        {
-            taking.slice.clear();
-            let more = self.machine.snapshot_slice(&mut taking.slice, slice_bytes);
-            let chunks = &mut taking.chunks;
-            let mut emit = |chunk: &[u8]| chunks.push_back(chunk.to_vec());
-            writer.push(&taking.slice, &mut emit);
-            if !more && let Some(writer) = taking.writer.take() {
-                writer.finish(&mut emit);
-            }
-        }
-        let begun = match taking.chunks.front() {
-            Some(chunk) => {
-                io.snapshots.write_bytes = io.snapshots.write_bytes.saturating_sub(chunk.len() as u64);
-                io.wal.write_snapshot(taking.name, taking.offset, chunk, &mut io.disk).map(Stage::Writing)
-            }
-            None if taking.writer.is_none() && is_active(Mutant::MarkBeforeFile) => Ok(Stage::Finished),
-            None if taking.writer.is_none() => io.wal.finish_snapshot(taking.name, &mut io.disk).map(Stage::Finishing),
-            None => return io.more_work = true,
+    /// Continues after a chunk was written or the file was finished.
+    pub(super) fn on_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        catalog: &mut Catalog,
+        replication: &mut Replication,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        let awaited = [TakeStage::Writing(done.ticket), TakeStage::Finishing(done.ticket)];
+        let Some(taking) = self.taking.as_mut().filter(|taking| awaited.contains(&taking.stage)) else {
+            return; // the snapshot was aborted
         };
-        match begun {
-            Ok(stage) => taking.stage = stage,
-            Err(error) if error.is_retryable() => {} // with the next turn or tick
-            Err(_) => self.give_up_taking(io),
-        }
-    }
-
-    /// A write or the finish of the file ended.
-    pub(super) fn taken_step<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, io: &mut Io<D>) {
-        let Some(taking) = &mut self.snapshots.taking else { return };
-        let (writes, finishes) =
-            (taking.stage == Stage::Writing(done.ticket), taking.stage == Stage::Finishing(done.ticket));
-        if !writes && !finishes {
-            return;
-        }
-        if done.result.is_err() {
-            return self.give_up_taking(io);
-        }
-        if finishes {
-            taking.stage = Stage::Finished;
-            self.snapshots.files.push(done.snapshot.index);
-            return self.mark_taken(io);
-        }
-        if let Some(chunk) = taking.chunks.pop_front() {
-            taking.offset += chunk.len() as u64;
-        }
-        taking.stage = Stage::Walking;
-        self.continue_taking(io);
-    }
-
-    /// Refers to the finished file from the log.
-    fn mark_taken<D: Disk>(&mut self, io: &mut Io<D>) {
-        let Some(taking) = &mut self.snapshots.taking else { return };
-        let SnapshotHead { last, state_hash, .. } = taking.head;
-        let mark = SnapshotMark {
-            term: last.term,
-            index: last.index,
-            file_bytes: taking.offset,
-            state_hash,
-            replaces_log: false,
-        };
-        match io.wal.append_snapshot_mark(self.id.0, mark, &mut io.disk) {
-            Ok(accepted) => {
-                self.flush_mark = accepted.sequence;
-                taking.stage = Stage::Marked;
+        let next = match taking.stage {
+            _ if done.result.is_err() => None,
+            TakeStage::Writing(_) => {
+                taking.offset += taking.chunks.pop_front().map_or(0, |chunk| chunk.len() as u64);
+                Some(TakeStage::Copying)
             }
-            Err(error) if error.is_retryable() => {} // full: with the next tick
-            Err(WalError::SnapshotMark { .. }) => self.give_up_taking(io), // a newer one was installed meanwhile
-            Err(error) => io.fail(Fatal::Wal(error.to_string())),
+            _ => {
+                catalog.files.push(taking.name.index);
+                taking.conclude(FileStage::Durable, port).ok()
+            }
+        };
+        let Some(next) = next else { return self.abort(catalog, machine, port) };
+        taking.stage = next;
+        self.proceed(catalog, replication, machine, port);
+    }
+
+    /// Completes the snapshot if `index` is that of its mark.
+    pub(super) fn on_mark_durable<D: Disk>(&mut self, index: Index, port: &mut SnapshotPort<'_, D>) {
+        if self.taking.take_if(|taking| taking.stage == TakeStage::Marked && taking.name.index == index).is_some() {
+            port.counters.snapshots_taken += 1;
+            port.budget.taking = None;
         }
     }
 
-    /// Ends a snapshot that failed, or that another one has overtaken.
-    pub(super) fn give_up_taking<D: Disk>(&mut self, io: &mut Io<D>) {
-        let Some(taking) = self.snapshots.taking.take() else { return };
-        self.machine.abort_snapshot();
-        io.snapshots.taking = None;
-        self.snapshots.note_failure(&mut io.counters);
-        if !matches!(taking.stage, Stage::Finished | Stage::Marked) {
-            // Refused while something is under way: then the part file is begun anew or removed at the next start.
-            let _ = io.wal.remove_snapshot(taking.name, true, &mut io.disk);
+    /// Ends a snapshot that has failed or is no longer needed.
+    pub(super) fn abort<D: Disk>(
+        &mut self,
+        catalog: &mut Catalog,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        let Some(taking) = self.taking.take() else { return };
+        machine.abort_snapshot();
+        port.budget.taking = None;
+        port.counters.snapshots_failed += 1;
+        catalog.pause();
+        if !matches!(taking.stage, TakeStage::Finished | TakeStage::Marked) {
+            // The WAL refuses while a write is in flight. The part file is then overwritten, or removed at the next start.
+            let _ = port.storage.wal.remove_snapshot(taking.name, true, &mut port.storage.disk);
         }
     }
 }

@@ -78,12 +78,13 @@ impl<D: Disk> Shard<D> {
     /// A tick of shard 0: reads the users from group 0, once that has what was committed before this node started.
     pub(in crate::shard) fn read_access(&mut self) {
         let Some(replica) = self.groups.get(CONTROL_GROUP) else { return };
-        let (users, read_at) = (&mut self.control.users, Some(replica.last_applied()));
-        users.is_cut_off = !replica.is_serving() && !replica.is_in_use() && self.ticks > KEPT_COUNTS_TICKS;
-        if !replica.is_serving() || users.read_at == read_at {
+        let (users, read_at) = (&mut self.control.users, Some(replica.state.last_applied()));
+        users.is_cut_off =
+            !replica.state.is_serving() && !replica.core().has_live_leader() && self.ticks > KEPT_COUNTS_TICKS;
+        if !replica.state.is_serving() || users.read_at == read_at {
             return;
         }
-        let (text, is_first) = (replica.value(ACCESS_KEY), users.read_at.is_none());
+        let (text, is_first) = (replica.state.machine().get(ACCESS_KEY), users.read_at.is_none());
         users.read_at = read_at;
         let removed = self.settings.topology.removed();
         if !is_first && text == users.stored.as_deref() && removed.len() == users.removed {
@@ -112,10 +113,10 @@ impl<D: Disk> Shard<D> {
         self.control.users.dismissed.extend(rules::reauthorize_clients(&mut self.io.clients, &access));
         self.control.users.access = access;
         let denied: Vec<GroupId> =
-            self.groups.iter().filter(|group| group.has_denied_watch(&self.io.clients)).map(Group::id).collect();
+            self.groups.iter().filter(|group| group.watches.any_denied(&self.io.clients)).map(Group::id).collect();
         for group in denied {
             if let Some(replica) = self.groups.get_mut(group) {
-                replica.end_denied_watches(&mut self.io);
+                replica.watches.end_denied(&mut self.io.clients);
             }
         }
     }
@@ -164,7 +165,7 @@ impl<D: Disk> Shard<D> {
         let not_allowed = |message: String| (AdminRefusal::NotAllowed, message);
         let control = self.groups.get(CONTROL_GROUP);
         if self.control.users.change.is_some()
-            || control.is_some_and(|replica| replica.holds_write_of(Requester::USERS))
+            || control.is_some_and(|replica| replica.writes.contains(Requester::USERS))
         {
             let message = "another change of the users is in progress; try again later";
             return Err((AdminRefusal::Pending, String::from(message)));

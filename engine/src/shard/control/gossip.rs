@@ -17,6 +17,7 @@ use ringraft_wal::Disk;
 use super::super::Shard;
 use super::super::board::{KnownGroups, LedGroup, NodeBoard, Services};
 use super::contacts::{Contact, PeerTopologies};
+use crate::group::membership::driver::logged_epoch;
 use crate::ports::views::MembershipView;
 use crate::snapshot::MEMBERS_MAX;
 use crate::topology::LiveNode;
@@ -160,8 +161,8 @@ impl<D: Disk> Shard<D> {
         let leader = self.settings.node;
         let leaders = self.groups.iter().filter(|group| group.is_leader());
         let led = leaders.map(|group| {
-            let epoch = group.acted_on().unwrap_or(0);
-            LedGroup { leader, epoch, view: group.membership(), behind: group.behind() }
+            let epoch = logged_epoch(&group.state).unwrap_or(0);
+            LedGroup { leader, epoch, view: group.inspect().membership(), behind: group.members.lagging(group.core()) }
         });
         let led: Vec<LedGroup> = led.collect();
         let requests = self.io.counters.requests_proposed + self.io.counters.reads;

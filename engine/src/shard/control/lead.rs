@@ -19,7 +19,7 @@ use ringraft_wal::Disk;
 use super::super::Shard;
 use super::super::board::{LedGroup, NodeBoard};
 use crate::group::Group;
-use crate::group::requests::Proposal;
+use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan};
@@ -161,7 +161,7 @@ impl<D: Disk> Shard<D> {
         if write.ticks_left == 0 {
             write.ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
             let control = self.groups.get(CONTROL_GROUP);
-            if control.is_some_and(|replica| replica.holds_write_of(Requester::NOBODY)) {
+            if control.is_some_and(|replica| replica.writes.contains(Requester::NOBODY)) {
                 return;
             }
             self.control.lead.write = None;
@@ -178,7 +178,7 @@ impl<D: Disk> Shard<D> {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
             let control = self.groups.get_mut(CONTROL_GROUP);
             let is_followed =
-                control.is_some_and(|replica| replica.is_followed(&mut pending.since, seen, &mut self.io));
+                control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, &mut self.io));
             let is_known = is_followed && self.control.stored.is_some();
             let reply = match pending.change.apply(&topology) {
                 Ok(None) if is_known => self.topology_reply(),
@@ -257,7 +257,7 @@ impl<D: Disk> Shard<D> {
     pub(super) fn write_control_key(&mut self, requester: Requester, key: &[u8], before: Option<&[u8]>, value: &[u8]) {
         let operation = OperationRef::CompareAndSet { key, expected: before, value };
         if let Some(replica) = self.groups.get_mut(CONTROL_GROUP) {
-            replica.request(Proposal::own(operation, requester, self.io.now_us));
+            replica.writes.push(Proposal::own(operation, requester, self.io.now_us));
         }
     }
 }

@@ -30,6 +30,7 @@ use super::board::{KnownGroups, NodeBoard, Protection, Services};
 use super::rules;
 use super::{Shard, ShardSettings, Target};
 use crate::group::Group;
+use crate::group::leadership::LeaderChange;
 use crate::ports::fatal::Fatal;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{CONTROL_GROUP, Topology};
@@ -83,7 +84,7 @@ impl<D: Disk> Shard<D> {
         self.founding.follow(board.introductions(), self.ticks);
         for (group, to) in board.take_transfer_requests(self.settings.shard) {
             if let Some(replica) = self.groups.get_mut(group) {
-                replica.follow_wish(to, &mut self.io);
+                replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
             }
         }
         self.exchange_reloads(board);
@@ -172,7 +173,7 @@ impl<D: Disk> Shard<D> {
             leaders[*group as usize] = Some(known.leader.0);
         }
         for group in self.groups.iter() {
-            if let Some(leader) = group.leader() {
+            if let Some(leader) = group.core().leader() {
                 leaders[group.id().0 as usize] = Some(leader.0);
             }
         }
@@ -187,12 +188,12 @@ impl<D: Disk> Shard<D> {
     /// Reads the topology from group 0, when something was applied.
     fn read_topology(&mut self) {
         let Some(replica) = self.groups.get(CONTROL_GROUP) else { return };
-        let read_at = replica.last_applied();
+        let read_at = replica.state.last_applied();
         if read_at == self.control.read_at {
             return;
         }
         self.control.read_at = read_at;
-        let text = replica.value(TOPOLOGY_KEY);
+        let text = replica.state.machine().get(TOPOLOGY_KEY);
         if text == self.control.stored.as_deref() {
             return;
         }
@@ -202,7 +203,7 @@ impl<D: Disk> Shard<D> {
         match decoded {
             Some(Ok(topology)) if topology.epoch() >= self.settings.topology.epoch() => self.adopt(Arc::new(topology)),
             Some(Ok(_)) | None => {} // this node knew better before its restart
-            Some(Err(error)) => self.io.fail(Fatal::Topology(error)),
+            Some(Err(error)) => self.io.storage.fail(Fatal::Topology(error)),
         }
     }
 
@@ -265,7 +266,7 @@ impl<D: Disk> Shard<D> {
 
     /// Who leads a group, as far as known.
     pub(super) fn known_leader(&self, group: GroupId) -> Option<NodeId> {
-        let here = self.groups.get(group).and_then(|replica| replica.leader());
+        let here = self.groups.get(group).and_then(|replica| replica.core().leader());
         let known = || self.control.known.get(&group.0).map(|known| known.leader);
         here.or_else(known).filter(|node| self.settings.topology.node(*node).is_some())
     }

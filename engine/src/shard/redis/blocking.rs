@@ -75,7 +75,7 @@ impl<D: Disk> Shard<D> {
         if self.io.clients.blocked.is_empty() {
             return;
         }
-        let is_filled = |group: &&Group| group.take_filled() || is_tick;
+        let is_filled = |group: &&Group| group.state.machine().take_filled() || is_tick;
         let filled: Vec<GroupId> = self.groups.iter().filter(is_filled).map(Group::id).collect();
         if filled.is_empty() {
             return;
@@ -91,7 +91,7 @@ impl<D: Disk> Shard<D> {
             let key = {
                 let (kind, mut sources) = sources(&blocked.text);
                 let has_members = |key: &&[u8]| {
-                    let value = replica.value(key).filter(|value| Kind::of(value) == Some(kind));
+                    let value = replica.state.machine().get(key).filter(|value| Kind::of(value) == Some(kind));
                     let members = value.map_or(0, |value| Parts::of(value).take(ASKED_MAX).count());
                     asked.get(*key).copied().unwrap_or(0) < members
                 };

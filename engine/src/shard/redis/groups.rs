@@ -41,7 +41,11 @@ impl<D: Disk> Shard<D> {
             return Next::Waits;
         }
         let groups = self.groups_of(command.verb);
-        let keys: usize = groups.iter().filter_map(|group| self.groups.get(*group)).map(Group::key_count).sum();
+        let keys: usize = groups
+            .iter()
+            .filter_map(|group| self.groups.get(*group))
+            .map(|group| group.state.machine().key_count())
+            .sum();
         let is_about_led = matches!(command.verb, Verb::DbSize | Verb::FlushAll);
         let refused = match command.verb {
             _ if is_about_led && self.groups.iter().any(|group| self.has_no_leader(group)) => {
@@ -77,7 +81,7 @@ impl<D: Disk> Shard<D> {
             Verb::FlushAll => false,
             Verb::DbSize => !leads_any,
             _ if !leads_any || self.has_no_leader(group) => true,
-            _ => group.leader_changed_since(self.io.now_us.saturating_sub(RECENT_US)),
+            _ => group.stats.leader_changed_since(self.io.now_us.saturating_sub(RECENT_US)),
         };
         self.groups.iter().filter(is_included).map(Group::id).collect()
     }
@@ -126,7 +130,7 @@ impl<D: Disk> Shard<D> {
         let number = self.io.now_us.wrapping_mul(SPREAD);
         let mut left = (number >> 20) as usize % keys.max(1);
         let has_it = |group: &&GroupId| {
-            let keys = self.groups.get(**group).map_or(0, Group::key_count);
+            let keys = self.groups.get(**group).map_or(0, |group| group.state.machine().key_count());
             let is_here = left < keys;
             left = left.saturating_sub(keys);
             is_here

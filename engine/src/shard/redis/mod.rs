@@ -33,7 +33,7 @@ use self::table::CommandAction;
 use self::transaction::TransactionCommand;
 use super::Shard;
 use crate::group::Group;
-use crate::group::time::COSTLY_BYTES;
+use crate::group::writes::COSTLY_BYTES;
 use crate::ports::clients::{ConnectionId, Path, RedisClient, Then};
 
 /// What becomes of a command.
@@ -235,8 +235,8 @@ impl<D: Disk> Shard<D> {
         if let Some(next) = self.find_leader(connection, (group, slot), reads_here) {
             return next;
         }
-        let cost_bytes = self.groups.get(group).map_or(0, |replica| replica.cost_bytes(&asked.operations));
-        let under_way = batch.cost_bytes + self.groups.get(group).map_or(0, Group::costly_bytes);
+        let cost_bytes = self.groups.get(group).map_or(0, |replica| replica.state.cost_bytes(&asked.operations));
+        let under_way = batch.cost_bytes + self.groups.get(group).map_or(0, |replica| replica.writes.cost_bytes());
         if under_way > 0 && under_way + cost_bytes > COSTLY_BYTES {
             return Next::Waits; // a pipeline of them goes on when some are done
         }
@@ -322,7 +322,7 @@ impl<D: Disk> Shard<D> {
     /// Who leads a group, if it can be reached. A replica here knows that better than any report.
     fn reachable_leader(&self, group: GroupId) -> Option<NodeId> {
         let leader = match self.groups.get(group) {
-            Some(replica) => replica.leader(),
+            Some(replica) => replica.core().leader(),
             None => self.known_leader(group),
         };
         leader.filter(|node| self.is_reachable(*node))

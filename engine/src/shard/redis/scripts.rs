@@ -137,7 +137,8 @@ impl<D: Disk> Shard<D> {
         let Some(replica) = self.groups.get(running.group).filter(|replica| replica.has_taken_over()) else {
             return self.end_script(connection, &error("TRYAGAIN not done: another node leads the keys now"));
         };
-        let (clients, mut trial) = (&self.io.clients, replica.try_out(running.slot, &self.io));
+        let (clients, mut trial) =
+            (&self.io.clients, replica.state.machine().try_out(running.slot, replica.state.clock_ms(self.io.now())));
         let (reply, time) = running.script(|script| {
             script.run(|words, out| {
                 if answer_here(&self.io, words, out) {

@@ -199,8 +199,8 @@ impl<D: Disk> Shard<D> {
         let leads = self.groups.iter().any(Group::is_leader);
         let (role, clients) = (if leads { "master" } else { "slave" }, self.io.clients.open_count());
         let commands = self.io.counters.replies - self.io.clients.counted_from;
-        let keys = self.groups.iter().map(Group::key_count).sum::<usize>();
-        let expires = self.groups.iter().map(Group::expiring_count).sum::<usize>();
+        let keys = self.groups.iter().map(|group| group.state.machine().key_count()).sum::<usize>();
+        let expires = self.groups.iter().map(|group| group.state.machine().expiring_count()).sum::<usize>();
         format!(
             "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
              arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\n\r\n# Persistence\r\nloading:0\r\naof_enabled:1\r\n\

@@ -1,0 +1,196 @@
+//! Deliberate changes of a group's leader (thesis 3.10). The core runs the protocol; this part picks the successor.
+//!
+//! It may look at the links to the peers. It sends nothing itself, and cannot make a node lead: the successor still needs
+//! the votes of a quorum.
+//! Invariant: at most one operator waits here, and gets one reply within two election timeouts.
+
+use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
+
+use crate::ports::clients::Requester;
+use crate::ports::peers::Peers;
+
+/// A leader with a full disk waits this many election timeouts between two attempts to hand over.
+const FULL_PAUSE_ELECTIONS: u32 = 5;
+
+/// A change of the leader that the node wants.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LeaderChange {
+    /// Start an election here at once.
+    Campaign,
+    /// Hand over to any reachable voter, because the node stops or its disk is full. If that fails, keep leading.
+    HandOver,
+    /// Step down at once, because the disk has stalled (etcd #15247). A reachable voter is told to start an election.
+    StepDown,
+    /// Hand over to the node that the cluster prefers, if that node keeps up.
+    Prefer(NodeId),
+}
+
+/// An operator who waits for another node to lead.
+#[derive(Clone, Copy, Debug)]
+struct PendingTransfer {
+    requester: Requester,
+    to: NodeId,
+    ticks_left: u32,
+}
+
+/// The leadership transfers of one replica.
+#[derive(Debug)]
+pub(super) struct Leadership {
+    group: GroupId,
+    /// The handovers that this leader has tried. Each attempt picks the next voter.
+    attempts: usize,
+    pending: Option<PendingTransfer>,
+    /// Since the last tick, a write was refused because the disk is full.
+    refused_full: bool,
+    /// The ticks until a full disk may cause the next handover.
+    full_pause_ticks: u32,
+}
+
+impl Leadership {
+    pub(super) fn new(group: GroupId) -> Self {
+        Self { group, attempts: 0, pending: None, refused_full: false, full_pause_ticks: 0 }
+    }
+
+    pub(super) fn on_elected(&mut self) {
+        (self.attempts, self.full_pause_ticks) = (0, 0);
+    }
+
+    /// Notes that a write was refused because the disk is full.
+    pub(super) fn on_disk_full(&mut self) {
+        self.refused_full = true;
+    }
+
+    /// Whether no transfer is in progress or planned.
+    pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
+        !self.refused_full && self.full_pause_ticks == 0 && self.pending.is_none() && core.transfer_target().is_none()
+    }
+
+    /// Counts one tick. Returns whether to hand over because of a full disk. Writes that would still fit wait during a
+    /// handover, so it is tried only now and then.
+    pub(super) fn tick(&mut self, core: &RaftCore, is_disk_full: impl FnOnce() -> bool) -> bool {
+        if let Some(pending) = &mut self.pending {
+            pending.ticks_left = pending.ticks_left.saturating_sub(1);
+        }
+        self.full_pause_ticks = self.full_pause_ticks.saturating_sub(1);
+        let hands_over = std::mem::take(&mut self.refused_full) && self.full_pause_ticks == 0 && is_disk_full();
+        if hands_over {
+            self.full_pause_ticks = FULL_PAUSE_ELECTIONS * core.config().election_ticks_max;
+        }
+        hands_over
+    }
+
+    /// Asks the core for a change. Returns whether the core has started it.
+    pub(super) fn start(&mut self, change: LeaderChange, core: &mut RaftCore, peers: &Peers) -> bool {
+        let successors = successors(core, peers);
+        match change {
+            LeaderChange::Campaign => core.campaign(),
+            LeaderChange::StepDown => match successors.first() {
+                Some(successor) => core.step_down_for(*successor),
+                None => core.step_down(),
+            },
+            LeaderChange::HandOver => {
+                let Some(to) = successors.iter().cycle().nth(self.attempts) else { return false };
+                if core.transfer_leadership(*to).is_err() {
+                    return false;
+                }
+                self.attempts += 1;
+            }
+            LeaderChange::Prefer(to) => {
+                // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
+                // accepts no entries, for example because its disk has stalled, is not asked.
+                let keeps_up =
+                    core.progress().any(|(node, _, _, state)| node == to && state == ProgressState::Replicate);
+                let is_possible = keeps_up && successors.contains(&to) && core.transfer_target().is_none();
+                return is_possible && core.transfer_leadership(to).is_ok();
+            }
+        }
+        true
+    }
+
+    /// Starts a transfer for an operator. If `to` is 0, the voter with the longest log is chosen.
+    ///
+    /// # Errors
+    /// No transfer was started. The operator gets this reply at once.
+    pub(super) fn start_transfer(
+        &mut self,
+        to: u64,
+        requester: Requester,
+        core: &mut RaftCore,
+        peers: &Peers,
+    ) -> Result<(), AdminReply> {
+        let (group, me) = (self.group.0, core.config().id);
+        if core.role() != Role::Leader {
+            return Err(AdminReply::NotLeader { group, leader: core.leader().map(|node| node.0) });
+        }
+        if to == me.0 {
+            return Err(AdminReply::Transferred { group, leader: to, term: core.term() });
+        }
+        let targets = successors(core, peers);
+        let target = if to == 0 { targets.first().copied() } else { Some(NodeId(to)) };
+        if let Some(target) = target
+            && !core.membership().is_voter(target)
+        {
+            let voters: Vec<String> = core.membership().voters().iter().map(ToString::to_string).collect();
+            let message = format!("node {target} has no vote in group {group}; voters are {}", voters.join(", "));
+            return Err(AdminReply::Refused { code: AdminRefusal::NotAVoter, message });
+        }
+        let Some(target) = target.filter(|target| targets.contains(target)) else {
+            let whom = if to == 0 { String::from("any other voter") } else { format!("node {to}") };
+            let message = format!("node {me}, which leads group {group}, has no connection to {whom}");
+            return Err(AdminReply::Refused { code: AdminRefusal::Unreachable, message });
+        };
+        match core.transfer_leadership(target) {
+            Ok(()) => {}
+            Err(TransferError::NotLeader { leader }) => {
+                return Err(AdminReply::NotLeader { group, leader: leader.map(|node| node.0) });
+            }
+            Err(TransferError::NotAVoter) => {
+                let message = format!("node {target} has no vote in group {group}");
+                return Err(AdminReply::Refused { code: AdminRefusal::NotAVoter, message });
+            }
+            Err(TransferError::Pending) => {
+                let message = format!("leadership of group {group} is already being transferred; try again later");
+                return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+            }
+        }
+        let ticks_left = 2 * core.config().election_ticks_max;
+        self.pending = Some(PendingTransfer { requester, to: target, ticks_left });
+        Ok(())
+    }
+
+    /// The reply for the waiting operator, as soon as the result of the transfer is known.
+    pub(super) fn take_result(&mut self, core: &RaftCore) -> Option<(Requester, AdminReply)> {
+        let PendingTransfer { requester, to, ticks_left } = self.pending?;
+        let (group, leads) = (self.group.0, core.role() == Role::Leader);
+        let given_up = leads && core.transfer_target().is_none();
+        let reply = match core.leader() {
+            Some(leader) if leader == to => AdminReply::Transferred { group, leader: to.0, term: core.term() },
+            Some(leader) if !leads => {
+                let message = format!("node {leader} became leader of group {group} instead of node {to}");
+                AdminReply::Refused { code: AdminRefusal::OtherLeader, message }
+            }
+            _ if given_up || ticks_left == 0 => {
+                let rest = if given_up { "it leads on" } else { "no new leader is known here" };
+                let message = format!("node {to} did not take over group {group} in time; {rest}");
+                AdminReply::Refused { code: AdminRefusal::TimedOut, message }
+            }
+            _ => return None,
+        };
+        self.pending = None;
+        Some((requester, reply))
+    }
+
+    /// The reply for the waiting operator when the node drops this replica.
+    pub(super) fn close(&mut self) -> Option<(Requester, AdminReply)> {
+        Some((self.pending.take()?.requester, AdminReply::NotLeader { group: self.group.0, leader: None }))
+    }
+}
+
+/// The other voters that have a link, longest log first. The list is empty unless this replica leads.
+pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
+    let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
+    let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
+    reachable.sort_unstable_by_key(|(node, match_index, ..)| (std::cmp::Reverse(*match_index), *node));
+    reachable.into_iter().map(|(node, ..)| node).collect()
+}

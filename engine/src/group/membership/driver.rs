@@ -1,0 +1,183 @@
+//! Moves the members of a group to their target, one entry at a time (Raft 6, thesis 4).
+//!
+//! This part only decides. It may look at the links and start a handover in the core; `Group` does the rest.
+//!
+//! ```text
+//!   every replica:      set_target
+//!   leader, each tick:  log the epoch -> next_step -> entry -> committed -> next_step -> ...
+//!                       Ready::membership_due -> the entry that leaves a joint configuration
+//! ```
+//! Invariants:
+//! - A step depends only on the current configuration and the target, so the next leader can continue.
+//! - One change is in progress at a time.
+//! - No leader acts on an older topology than an earlier leader did. The log records the epoch, because the controller
+//!   lets a node go as soon as the group has acted on a topology without it.
+
+use ringraft_net::wire::OperationRef;
+use ringraft_raft::{Membership, NodeId, RaftCore, Role};
+
+use super::plan::{MembershipStep, Target, next_step};
+use crate::group::apply::AppliedState;
+use crate::group::leadership::successors;
+use crate::group::rules;
+use crate::group::writes::Proposal;
+use crate::ports::clients::Requester;
+use crate::ports::peers::Peers;
+use crate::state_machine::TOPOLOGY_KEY;
+use crate::topology::{FIRST_EPOCH, Topology};
+
+/// A leader that must leave the group tries this often to hand over. Then it makes the change itself.
+const HANDOVERS_MAX: u32 = 2;
+
+/// How far a leader is on the way to its target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ChangeStage {
+    /// This replica does not lead, or knows no target.
+    Idle,
+    Settled,
+    /// An earlier leader acted on a newer topology than this node knows.
+    Outdated,
+    /// A configuration is not committed yet, or an earlier entry is not applied yet.
+    Committing,
+    CatchingUp,
+    HandingOver,
+    Joint,
+}
+
+/// The next thing that the replica must do for a change of members.
+pub(in crate::group) enum MembershipAction {
+    /// Record in the log that the group acts on the topology of this epoch.
+    LogEpoch(u64),
+    /// Send the messages of the handover that the core has started.
+    HandOver,
+    Propose(Membership),
+}
+
+/// The target of a group's members, and the leader's progress toward it.
+#[derive(Debug)]
+pub(crate) struct MembershipDriver {
+    target: Option<Target>,
+    stage: ChangeStage,
+    /// The handovers that this leader has tried in order to leave the group.
+    handovers: u32,
+    /// A new member gets its vote when it lacks at most this many committed bytes.
+    catch_up_bytes: u64,
+}
+
+impl MembershipDriver {
+    pub(in crate::group) fn new(catch_up_bytes: u64) -> Self {
+        Self { target: None, stage: ChangeStage::Idle, handovers: 0, catch_up_bytes }
+    }
+
+    pub(crate) fn set_catch_up_bytes(&mut self, bytes: u64) {
+        self.catch_up_bytes = bytes;
+    }
+
+    /// Sets the members that the group should have. Every replica knows them, and the leader acts.
+    pub(crate) fn set_target(&mut self, target: Target) {
+        self.target = Some(target);
+    }
+
+    pub(crate) fn target(&self) -> Option<&Target> {
+        self.target.as_ref()
+    }
+
+    /// The other members that have not caught up, as this leader sees them.
+    pub(crate) fn lagging(&self, core: &RaftCore) -> Vec<NodeId> {
+        let others = core.membership().members().into_iter().filter(|node| *node != core.config().id);
+        others.filter(|node| !core.has_caught_up(*node, self.catch_up_bytes)).collect()
+    }
+
+    /// The stage as the status shows it.
+    pub(in crate::group) fn stage_name(&self) -> &'static str {
+        match self.stage {
+            ChangeStage::Idle => "idle",
+            ChangeStage::Settled => "settled",
+            ChangeStage::Outdated => "outdated",
+            ChangeStage::Committing => "committing",
+            ChangeStage::CatchingUp => "catching_up",
+            ChangeStage::HandingOver => "handing_over",
+            ChangeStage::Joint => "joint",
+        }
+    }
+
+    /// Whether no change is in progress.
+    pub(in crate::group) fn is_idle(&self) -> bool {
+        matches!(self.stage, ChangeStage::Idle | ChangeStage::Settled)
+    }
+
+    pub(in crate::group) fn on_elected(&mut self) {
+        (self.stage, self.handovers) = (ChangeStage::Idle, 0);
+    }
+
+    /// Decides on the next step toward the target.
+    pub(in crate::group) fn tick(
+        &mut self,
+        core: &mut RaftCore,
+        state: &AppliedState,
+        peers: &Peers,
+    ) -> Option<MembershipAction> {
+        let (stage, action) = match &self.target {
+            None => (ChangeStage::Idle, None),
+            Some(_) if core.role() != Role::Leader => (ChangeStage::Idle, None),
+            Some(_) if rules::is_change_pending(core) => (ChangeStage::Committing, None),
+            Some(_) if core.transfer_target().is_some() => (ChangeStage::HandingOver, None),
+            Some(target) => match logged_epoch(state) {
+                None => (ChangeStage::Committing, None),
+                Some(logged) if rules::is_outdated(target.epoch(), logged) => (ChangeStage::Outdated, None),
+                Some(logged) if logged < target.epoch() => {
+                    (ChangeStage::Committing, Some(MembershipAction::LogEpoch(target.epoch())))
+                }
+                Some(_) => {
+                    let has_caught_up = |node| core.has_caught_up(node, self.catch_up_bytes);
+                    let step = next_step(core.membership(), target, core.config().id, has_caught_up);
+                    self.start(step, core, peers)
+                }
+            },
+        };
+        self.stage = stage;
+        action
+    }
+
+    fn start(
+        &mut self,
+        step: MembershipStep,
+        core: &mut RaftCore,
+        peers: &Peers,
+    ) -> (ChangeStage, Option<MembershipAction>) {
+        match step {
+            MembershipStep::Settled => (ChangeStage::Settled, None),
+            MembershipStep::Joint => (ChangeStage::Joint, None),
+            MembershipStep::CatchUp => (ChangeStage::CatchingUp, None),
+            MembershipStep::HandOver { to, .. } if self.hand_over(&to, core, peers) => {
+                (ChangeStage::HandingOver, Some(MembershipAction::HandOver))
+            }
+            MembershipStep::Propose(membership) | MembershipStep::HandOver { otherwise: membership, .. } => {
+                (ChangeStage::Committing, Some(MembershipAction::Propose(membership)))
+            }
+        }
+    }
+
+    /// Starts a handover to a reachable node of `staying`. Returns `false` if there is none, or after too many attempts.
+    fn hand_over(&mut self, staying: &[NodeId], core: &mut RaftCore, peers: &Peers) -> bool {
+        if self.handovers >= HANDOVERS_MAX {
+            return false;
+        }
+        let candidates = successors(core, peers).into_iter().filter(|node| staying.contains(node));
+        let Some(to) = candidates.cycle().nth(self.handovers as usize) else { return false };
+        self.handovers += 1;
+        core.transfer_leadership(to).is_ok()
+    }
+}
+
+/// On a leader: the epoch of the newest topology that any leader of the group has acted on. It is `None` until the leader
+/// has applied the entries of earlier terms.
+pub(crate) fn logged_epoch(state: &AppliedState) -> Option<u64> {
+    state.has_caught_up().then(|| state.machine().get(TOPOLOGY_KEY).map_or(FIRST_EPOCH, Topology::mentioned))
+}
+
+/// The write that raises [`logged_epoch`] to `epoch`.
+pub(in crate::group) fn epoch_write(epoch: u64, state: &AppliedState, now_us: u64) -> Proposal {
+    let (expected, value) = (state.machine().get(TOPOLOGY_KEY), Topology::mention(epoch));
+    Proposal::own(OperationRef::CompareAndSet { key: TOPOLOGY_KEY, expected, value: &value }, Requester::EPOCH, now_us)
+}

@@ -1,0 +1,85 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::wire::ArchivedRequest;
+use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
+
+pub(crate) use self::sound::{FileStage, WriteStage};
+use crate::group::replication::Replication;
+use crate::ports::fatal::Fatal;
+use crate::ports::storage::Storage;
+use crate::state_machine::StateMachine;
+
+pub(crate) fn is_same_entry(proposed: EntryId, applied: EntryId) -> bool {
+    is_active(Mutant::ReplyByIndexAlone) || sound::is_same_entry(proposed, applied)
+}
+
+pub(crate) fn take_abandoned<W: Default>(waiters: &mut W) -> W {
+    if is_active(Mutant::ReplyByIndexAlone) { W::default() } else { sound::take_abandoned(waiters) }
+}
+
+pub(crate) fn may_still_commit(stage: WriteStage) -> bool {
+    !is_active(Mutant::UnknownToldAsFailed) && sound::may_still_commit(stage)
+}
+
+pub(crate) fn fetch_next<D: Disk>(
+    group: GroupId,
+    machine: &mut StateMachine,
+    fetching: &mut Option<ReadTicket>,
+    storage: &mut Storage<D>,
+) -> Result<(), Fatal> {
+    if is_active(Mutant::AppliedAheadOfData) {
+        machine.pass_over(machine.last_applied() + 1);
+        return Ok(());
+    }
+    sound::fetch_next(group, machine, fetching, storage)
+}
+
+pub(crate) fn covers_earlier_terms(leader_commit: Index, term: Term, core: &RaftCore) -> bool {
+    is_active(Mutant::ReadyAtAnyCommit) || sound::covers_earlier_terms(leader_commit, term, core)
+}
+
+pub(crate) fn leader_may_serve(read_index: Index, applied: Index) -> bool {
+    is_active(Mutant::ReadBeforeApply) || sound::leader_may_serve(read_index, applied)
+}
+
+pub(crate) fn follower_may_serve(read_index: Index, applied: Index) -> bool {
+    is_active(Mutant::ReadBeforeApply)
+        || is_active(Mutant::FollowerReadBeforeApply)
+        || sound::follower_may_serve(read_index, applied)
+}
+
+pub(crate) fn must_await_expiry(read: &ArchivedRequest, clock_ms: u64, machine: &StateMachine) -> bool {
+    !is_active(Mutant::DueKeyShown) && sound::must_await_expiry(read, clock_ms, machine)
+}
+
+pub(crate) fn is_change_pending(core: &RaftCore) -> bool {
+    !is_active(Mutant::SecondChange) && sound::is_change_pending(core)
+}
+
+pub(crate) fn is_outdated(target_epoch: u64, logged_epoch: u64) -> bool {
+    !is_active(Mutant::OutdatedTarget) && sound::is_outdated(target_epoch, logged_epoch)
+}
+
+pub(crate) fn may_mark(file: FileStage) -> bool {
+    is_active(Mutant::MarkBeforeFile) || sound::may_mark(file)
+}
+
+pub(crate) fn may_install(file: FileStage) -> bool {
+    is_active(Mutant::ReceivedUnfinished) || sound::may_install(file)
+}
+
+pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage<D>) {
+    if !is_active(Mutant::InstallWithoutMark) {
+        sound::persist_install(mark, replication, storage);
+    }
+}
+
+pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
+    let forgotten = if is_active(Mutant::OlderSnapshotRemovedEarly) { marks.len().saturating_sub(1) } else { 0 };
+    sound::is_snapshot_needed(index, &marks[forgotten..])
+}

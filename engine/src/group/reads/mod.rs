@@ -1,0 +1,302 @@
+//! The reads of a replica, and the proof that its state is recent enough for them (thesis 6.4, ReadIndex).
+//!
+//! This file exchanges that proof with the core and the peers. `queue.rs` holds the waiting reads, and `serve.rs` replies
+//! to the clients. None of them touches the storage.
+//!
+//! ```text
+//!   follower                                                   leader
+//!   reads gather; the turn sends ReadIndex{incarnation, n} ──> joins a read round
+//!   further reads gather for request n + 1                     a quorum confirms the round
+//!   applies up to index, then replies                      <── ReadIndexResponse{n, index}
+//! ```
+//!
+//! Invariants:
+//! - A follower has at most one ReadIndex request in flight.
+//! - A response counts only for the request and the incarnation that it names. So its index was taken after all reads of
+//!   that request had arrived.
+//! - A leader holds at most one request of each node. A later request replaces it, since the node has given it up.
+
+mod queue;
+pub(crate) mod serve;
+
+use ringraft_net::wire::{PeerBody, PeerMessage};
+use ringraft_raft::{GroupId, Index, NodeId, RaftCore, ReadContext, Role, Term};
+
+use self::queue::{Lane, ReadQueue, ReadWait};
+use crate::ports::peers::Peers;
+
+/// Identifies a ReadIndex request among all that a node ever sends for a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ReadIndexId {
+    /// Identifies the run of the sender's process.
+    pub(crate) incarnation: u64,
+    pub(crate) number: u64,
+}
+
+/// The leader has refused a ReadIndex request or cannot be reached. The reads that depend on the request must fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct NoReadIndex;
+
+/// This follower's ReadIndex request, while it is in flight.
+#[derive(Clone, Copy, Debug)]
+struct SentRequest {
+    to: NodeId,
+    at_us: u64,
+    ticks_left: u32,
+}
+
+/// A follower's ReadIndex request that waits for a read round of this leader.
+#[derive(Clone, Copy, Debug)]
+struct FollowerRequest {
+    from: NodeId,
+    id: ReadIndexId,
+    round: ReadContext,
+}
+
+/// The waiting reads of one replica.
+#[derive(Debug)]
+pub(crate) struct Reads {
+    group: GroupId,
+    queue: ReadQueue,
+    /// On a leader: the newest read round that a quorum has confirmed, and its index.
+    confirmed: Option<(ReadContext, Index)>,
+    follower_requests: Vec<FollowerRequest>,
+    /// On a follower: the last request that was sent.
+    last_sent: ReadIndexId,
+    in_flight: Option<SentRequest>,
+    /// On a follower: everything that was committed before this time is applied. 0 means unknown.
+    fresh_at_us: u64,
+    /// An index, and the value that `fresh_at_us` takes when that index is applied.
+    next_fresh: Option<(Index, u64)>,
+    /// The last applied index at the previous tick.
+    applied_at_tick: Index,
+    /// The ticks for which confirmed follower reads have waited while nothing was applied.
+    stalled_ticks: u32,
+}
+
+impl Reads {
+    pub(super) fn new(group: GroupId, incarnation: u64) -> Self {
+        Self {
+            group,
+            queue: ReadQueue::default(),
+            confirmed: None,
+            follower_requests: Vec::new(),
+            last_sent: ReadIndexId { incarnation, number: 0 },
+            in_flight: None,
+            fresh_at_us: 0,
+            next_fresh: None,
+            applied_at_tick: 0,
+            stalled_ticks: 0,
+        }
+    }
+
+    /// The number of waiting reads.
+    pub(super) fn len(&self) -> usize {
+        self.queue.len()
+    }
+
+    /// Whether nothing here has a timeout running.
+    pub(super) fn are_idle(&self) -> bool {
+        self.in_flight.is_none() && self.queue.len() == 0
+    }
+
+    /// Whether a turn has work to do here.
+    pub(super) fn want_turn(&self) -> bool {
+        self.need_quorum() || self.need_read_index() || self.need_key_order()
+    }
+
+    /// Whether a client or a follower waits for a read round of this leader.
+    pub(super) fn need_quorum(&self) -> bool {
+        self.queue.has(Lane::Leader) || !self.follower_requests.is_empty()
+    }
+
+    /// Whether a range waits for the keys to be sorted.
+    pub(super) fn need_key_order(&self) -> bool {
+        self.queue.has(Lane::KeyOrder)
+    }
+
+    /// Whether a read waits for a log time after `log_ms` that the clock has reached.
+    pub(super) fn need_log_time(&self, log_ms: u64, clock_ms: u64) -> bool {
+        let mut waits = self.queue.waits(Lane::Expiry);
+        waits.any(|wait| matches!(wait, ReadWait::Expiry { until_ms, .. } if log_ms < until_ms && until_ms <= clock_ms))
+    }
+
+    fn need_read_index(&self) -> bool {
+        self.in_flight.is_none() && self.queue.waits(Lane::Follower).next_back() == Some(self.next_request())
+    }
+
+    /// The event that a follower read waits for if it arrives now.
+    fn next_request(&self) -> ReadWait {
+        ReadWait::ReadIndex(self.last_sent.number + 1)
+    }
+
+    /// A quorum has confirmed `round`. The reads that it covers may be served once `index` is applied.
+    pub(super) fn confirm(&mut self, round: ReadContext, index: Index, term: Term, peers: &mut Peers) {
+        self.confirmed = Some((round, index));
+        for wait in self.queue.waits_mut(Lane::Leader) {
+            if matches!(*wait, ReadWait::Quorum(earlier) if covers(round, earlier)) {
+                *wait = ReadWait::Apply(index);
+            }
+        }
+        while let Some(at) = self.follower_requests.iter().position(|request| covers(round, request.round)) {
+            let request = self.follower_requests.swap_remove(at);
+            self.respond(request.from, request.id, Some(index), term, peers);
+        }
+    }
+
+    /// Whether the state at index `applied` holds everything that was committed when `round` began.
+    pub(super) fn is_confirmed(&self, round: ReadContext, applied: Index) -> bool {
+        self.confirmed.is_some_and(|(newest, index)| covers(newest, round) && index <= applied)
+    }
+
+    /// Takes a follower's ReadIndex request.
+    pub(super) fn on_request(&mut self, from: NodeId, id: ReadIndexId, core: &mut RaftCore, peers: &mut Peers) {
+        self.follower_requests.retain(|request| request.from != from);
+        core.send_to_all(); // the follower will wait for the entries that are committed now
+        match core.read_index() {
+            Ok(round) => self.follower_requests.push(FollowerRequest { from, id, round }),
+            Err(_) => self.respond(from, id, None, core.term(), peers),
+        }
+    }
+
+    /// Refuses the ReadIndex requests of all followers.
+    pub(super) fn refuse_followers(&mut self, term: Term, peers: &mut Peers) {
+        while let Some(request) = self.follower_requests.pop() {
+            self.respond(request.from, request.id, None, term, peers);
+        }
+    }
+
+    fn respond(&self, to: NodeId, id: ReadIndexId, index: Option<Index>, term: Term, peers: &mut Peers) {
+        let (confirmed, index) = (index.is_some(), index.unwrap_or(0));
+        let body = PeerBody::ReadIndexResponse { incarnation: id.incarnation, question: id.number, index, confirmed };
+        peers.send_wire(to, &PeerMessage { group: self.group.0, term, body });
+    }
+
+    /// Sends one ReadIndex request for the follower reads that have gathered, unless a request is in flight.
+    pub(super) fn send_request(&mut self, core: &RaftCore, peers: &mut Peers, now_us: u64) -> Result<(), NoReadIndex> {
+        if !self.need_read_index() {
+            return Ok(());
+        }
+        let to = core.leader().filter(|leader| peers.is_connected(*leader)).ok_or(NoReadIndex)?;
+        self.last_sent.number += 1;
+        self.in_flight = Some(SentRequest { to, at_us: now_us, ticks_left: core.config().election_ticks_max });
+        let body = PeerBody::ReadIndex { incarnation: self.last_sent.incarnation, question: self.last_sent.number };
+        peers.send_wire(to, &PeerMessage { group: self.group.0, term: core.term(), body });
+        Ok(())
+    }
+
+    /// Whether the request in flight went to `peer`.
+    pub(super) fn wait_for(&self, peer: NodeId) -> bool {
+        self.in_flight.is_some_and(|sent| sent.to == peer)
+    }
+
+    /// Takes a ReadIndex response, whose `index` is `None` for a refusal. Returns `false` if the response is outdated.
+    pub(super) fn on_response(
+        &mut self,
+        from: NodeId,
+        id: ReadIndexId,
+        index: Option<Index>,
+        applied: Index,
+    ) -> Result<bool, NoReadIndex> {
+        let Some(sent) = self.in_flight.take_if(|sent| sent.to == from && id == self.last_sent) else {
+            return Ok(false);
+        };
+        let index = index.ok_or(NoReadIndex)?;
+        for wait in self.queue.waits_mut(Lane::Follower).filter(|wait| **wait == ReadWait::ReadIndex(id.number)) {
+            *wait = ReadWait::Apply(index);
+        }
+        if sent.at_us > 0 {
+            self.next_fresh.get_or_insert((index, sent.at_us)); // keep an earlier index: it is reached sooner
+        }
+        self.update_freshness(applied);
+        Ok(true)
+    }
+
+    fn update_freshness(&mut self, applied: Index) {
+        if let Some((_, at_us)) = self.next_fresh.take_if(|(index, _)| *index <= applied) {
+            self.fresh_at_us = self.fresh_at_us.max(at_us);
+        }
+    }
+
+    /// A time such that everything that was committed before it is applied here. The arrival of a commit index gives no
+    /// such time, because a deposed leader may have sent it.
+    fn fresh_at_us(&mut self, core: &RaftCore, applied: Index) -> Option<u64> {
+        if core.role() == Role::Leader {
+            return core.led_until_us().filter(|_| applied >= core.commit_index());
+        }
+        self.update_freshness(applied);
+        (self.fresh_at_us > 0).then_some(self.fresh_at_us)
+    }
+
+    /// Counts one tick for the reads that wait for keys to expire.
+    pub(super) fn tick_expiry(&mut self) {
+        for wait in self.queue.waits_mut(Lane::Expiry) {
+            if let ReadWait::Expiry { ticks_left, .. } = wait {
+                *ticks_left = ticks_left.saturating_sub(1);
+            }
+        }
+    }
+}
+
+/// Whether the confirmation of the round `later` also confirms the round `earlier`.
+fn covers(later: ReadContext, earlier: ReadContext) -> bool {
+    earlier.term == later.term && earlier.sequence <= later.sequence
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ports::clients::Requester;
+
+    fn round(term: Term, sequence: u64) -> ReadContext {
+        ReadContext { term, sequence }
+    }
+
+    fn confirm(reads: &mut Reads, round: ReadContext, index: Index) {
+        reads.confirm(round, index, round.term, &mut Peers::new(std::iter::empty(), 0));
+    }
+
+    #[test]
+    fn a_round_confirms_itself_and_earlier_rounds_of_its_term() {
+        let mut reads = Reads::new(GroupId(0), 7);
+        for sequence in [1, 2] {
+            reads.queue.push(Lane::Leader, ReadWait::Quorum(round(2, sequence)), b"a", Requester::NOBODY);
+        }
+        confirm(&mut reads, round(2, 1), 10);
+        confirm(&mut reads, round(1, 9), 5);
+        assert!(reads.queue.waits(Lane::Leader).eq([ReadWait::Apply(10), ReadWait::Quorum(round(2, 2))]));
+        confirm(&mut reads, round(2, 3), 12);
+        assert!(reads.queue.waits(Lane::Leader).eq([ReadWait::Apply(10), ReadWait::Apply(12)]));
+    }
+
+    #[test]
+    fn a_state_is_current_when_a_covering_round_is_confirmed_and_applied() {
+        let (mut reads, asked) = (Reads::new(GroupId(0), 7), round(2, 5));
+        assert!(!reads.is_confirmed(asked, 100), "nothing is confirmed");
+        confirm(&mut reads, round(2, 4), 10);
+        assert!(!reads.is_confirmed(asked, 100), "an earlier round proves nothing");
+        confirm(&mut reads, asked, 10);
+        assert!(!reads.is_confirmed(asked, 9) && reads.is_confirmed(asked, 10));
+        confirm(&mut reads, round(2, 6), 12);
+        assert!(!reads.is_confirmed(asked, 11) && reads.is_confirmed(asked, 12), "the newest index counts");
+        confirm(&mut reads, round(4, 9), 13);
+        assert!(!reads.is_confirmed(asked, 100), "a round of another term proves nothing");
+    }
+
+    #[test]
+    fn a_response_confirms_only_the_reads_of_the_request_that_it_names() {
+        let (mut reads, leader) = (Reads::new(GroupId(0), 7), NodeId(2));
+        let id = |incarnation, number| ReadIndexId { incarnation, number };
+        reads.queue.push(Lane::Follower, reads.next_request(), b"before", Requester::NOBODY);
+        (reads.last_sent, reads.in_flight) = (id(7, 1), Some(SentRequest { to: leader, at_us: 50, ticks_left: 9 }));
+        reads.queue.push(Lane::Follower, reads.next_request(), b"after", Requester::NOBODY);
+        for (from, id) in [(leader, id(6, 1)), (leader, id(7, 0)), (NodeId(3), id(7, 1))] {
+            assert_eq!(reads.on_response(from, id, Some(10), 9), Ok(false));
+        }
+        assert_eq!(reads.on_response(leader, id(7, 1), Some(10), 9), Ok(true));
+        assert!(reads.queue.waits(Lane::Follower).eq([ReadWait::Apply(10), ReadWait::ReadIndex(2)]));
+        assert_eq!(reads.fresh_at_us, 0, "entry 10 is not applied");
+        reads.update_freshness(10);
+        assert_eq!(reads.fresh_at_us, 50, "the state is as fresh as the request, not as the response");
+    }
+}

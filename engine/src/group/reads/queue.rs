@@ -1,0 +1,178 @@
+//! The queue in which all reads of a replica wait.
+//!
+//! Reads that arrive one after another and wait for the same event share a batch. So one exchange of heartbeats serves all
+//! reads of a turn. The queue has one lane for each cause of waiting, so that a slow cause does not delay the others.
+//!
+//! ```text
+//!   Leader:    Quorum ────confirm──> Apply ──┐
+//!   Follower:  ReadIndex ──confirm──> Apply ──┴─> Expiry, if a key is due ──> KeyOrder, for a first range ──> reply
+//! ```
+//! Invariant: the batches of a lane are served in order of arrival.
+
+use std::collections::VecDeque;
+
+use ringraft_raft::{Index, ReadContext};
+
+use crate::ports::clients::Requester;
+
+/// The most empty batches that are kept for reuse.
+const SPARE_BATCHES_MAX: usize = 8;
+
+/// A sequence of batches that become ready in order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Lane {
+    /// Linearizable reads at the leader.
+    Leader,
+    /// Linearizable reads at a follower.
+    Follower,
+    /// Reads that would show a key that is due.
+    Expiry,
+    /// Ranges that need the keys sorted.
+    KeyOrder,
+}
+
+/// The event that a batch waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReadWait {
+    /// A quorum confirms that this replica led in this read round.
+    Quorum(ReadContext),
+    /// The leader answers the ReadIndex request with this number.
+    ReadIndex(u64),
+    /// The entry with this index is applied.
+    Apply(Index),
+    /// The log time reaches `until_ms`, or `ticks_left` ticks pass.
+    Expiry {
+        until_ms: u64,
+        /// The read scans many keys. It also waits until the expired ones are removed, so that it need not skip them all.
+        scans: bool,
+        ticks_left: u32,
+    },
+    /// The state machine has sorted its keys.
+    KeyOrder,
+}
+
+/// Reads that wait for the same event.
+#[derive(Debug)]
+pub(super) struct ReadBatch {
+    pub(super) wait: ReadWait,
+    /// The requests, back to back.
+    bytes: Vec<u8>,
+    /// The requester and the length of each request.
+    reads: Vec<(Requester, u32)>,
+}
+
+impl ReadBatch {
+    /// The requesters with their requests, in order of arrival.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (Requester, &[u8])> {
+        let mut rest = self.bytes.as_slice();
+        self.reads.iter().map(move |&(requester, length)| {
+            let request;
+            (request, rest) = rest.split_at(length as usize);
+            (requester, request)
+        })
+    }
+}
+
+/// All waiting reads of one replica.
+#[derive(Debug, Default)]
+pub(super) struct ReadQueue {
+    lanes: [VecDeque<ReadBatch>; 4],
+    spare: Vec<ReadBatch>,
+    len: usize,
+}
+
+impl ReadQueue {
+    /// The number of reads in all lanes.
+    pub(super) fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Whether a read waits in `lane`.
+    pub(super) fn has(&self, lane: Lane) -> bool {
+        self.len > 0 && !self.lanes[lane as usize].is_empty()
+    }
+
+    /// Adds a copy of a request at the end of `lane`.
+    pub(super) fn push(&mut self, lane: Lane, wait: ReadWait, request: &[u8], requester: Requester) {
+        let lane = &mut self.lanes[lane as usize];
+        if lane.back().is_none_or(|batch| batch.wait != wait) {
+            let (bytes, reads) = self.spare.pop().map(|spare| (spare.bytes, spare.reads)).unwrap_or_default();
+            lane.push_back(ReadBatch { wait, bytes, reads });
+        }
+        if let Some(batch) = lane.back_mut() {
+            batch.bytes.extend_from_slice(request);
+            batch.reads.push((requester, request.len() as u32));
+            self.len += 1;
+        }
+    }
+
+    /// The events that the batches of `lane` wait for, oldest first.
+    pub(super) fn waits(&self, lane: Lane) -> impl DoubleEndedIterator<Item = ReadWait> {
+        self.lanes[lane as usize].iter().map(|batch| batch.wait)
+    }
+
+    /// Like [`Self::waits`], but lets the caller move a batch on to its next event.
+    pub(super) fn waits_mut(&mut self, lane: Lane) -> impl Iterator<Item = &mut ReadWait> {
+        self.lanes[lane as usize].iter_mut().map(|batch| &mut batch.wait)
+    }
+
+    /// Removes the oldest batch of `lane` if `is_over` holds for it.
+    pub(super) fn pop_oldest(&mut self, lane: Lane, is_over: impl FnOnce(ReadWait) -> bool) -> Option<ReadBatch> {
+        let batch = self.lanes[lane as usize].pop_front_if(|batch| is_over(batch.wait))?;
+        self.len -= batch.reads.len();
+        Some(batch)
+    }
+
+    /// Removes the newest batch of `lane` if `is_over` holds for it.
+    pub(super) fn pop_newest(&mut self, lane: Lane, is_over: impl FnOnce(ReadWait) -> bool) -> Option<ReadBatch> {
+        let batch = self.lanes[lane as usize].pop_back_if(|batch| is_over(batch.wait))?;
+        self.len -= batch.reads.len();
+        Some(batch)
+    }
+
+    /// Keeps the memory of a finished batch for the next one.
+    pub(super) fn recycle(&mut self, mut batch: ReadBatch) {
+        if self.spare.len() < SPARE_BATCHES_MAX {
+            batch.bytes.clear();
+            batch.reads.clear();
+            self.spare.push(batch);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ports::clients::ConnectionId;
+
+    fn requester(correlation: u32) -> Requester {
+        Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
+    }
+
+    #[test]
+    fn reads_that_wait_for_the_same_event_share_a_batch() {
+        let mut queue = ReadQueue::default();
+        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"a", requester(1));
+        queue.push(Lane::Follower, ReadWait::ReadIndex(1), b"bc", requester(2));
+        queue.push(Lane::Follower, ReadWait::ReadIndex(2), b"d", requester(3));
+        let batch = queue.pop_oldest(Lane::Follower, |_| true).unwrap();
+        assert_eq!(batch.requests().collect::<Vec<_>>(), [(requester(1), &b"a"[..]), (requester(2), b"bc")]);
+        assert_eq!(queue.len(), 1);
+        queue.recycle(batch);
+        queue.push(Lane::Follower, ReadWait::ReadIndex(3), b"e", requester(4));
+        let reused = queue.pop_newest(Lane::Follower, |wait| wait == ReadWait::ReadIndex(3)).unwrap();
+        assert_eq!(reused.requests().collect::<Vec<_>>(), [(requester(4), &b"e"[..])]);
+    }
+
+    #[test]
+    fn a_batch_delays_its_own_lane_and_no_other() {
+        let mut queue = ReadQueue::default();
+        queue.push(Lane::Leader, ReadWait::Apply(9), b"a", requester(1));
+        queue.push(Lane::Leader, ReadWait::Apply(5), b"b", requester(2));
+        queue.push(Lane::Follower, ReadWait::Apply(5), b"c", requester(3));
+        let is_over = |wait| wait == ReadWait::Apply(5);
+        assert!(queue.pop_oldest(Lane::Leader, is_over).is_none());
+        assert!(queue.pop_oldest(Lane::Follower, is_over).is_some());
+        assert!(queue.has(Lane::Leader) && !queue.has(Lane::Follower));
+    }
+}

@@ -1,0 +1,277 @@
+//! Takes the reads of clients, and replies to them when their wait is over.
+//!
+//! Invariants:
+//! - A read is answered once, from a state at least as new as the one that it waited for.
+//! - A leader never shows a key that was due by its clock when the read arrived. The clock of a follower may be ahead. So
+//!   a follower waits for at most one election timeout, and then shows what the log says.
+//! - A follower read fails if the leader changes, if the link to it breaks, or if an election timeout passes without a
+//!   response. Once confirmed, it fails only if nothing is applied for an election timeout.
+//! - A read that fails is always safe to repeat.
+
+use ringraft_net::wire::{self, ArchivedRequest, Consistency, OutcomeRef};
+use ringraft_raft::{RaftCore, ReadError, Role};
+
+use super::Reads;
+use super::queue::{Lane, ReadBatch, ReadWait};
+use crate::group::apply::AppliedState;
+use crate::group::rules;
+use crate::metrics::record::Rejection;
+use crate::ports::clients::Requester;
+use crate::ports::io::{RETRY_AFTER_US, Replies};
+
+/// The reads of a replica, together with all that is needed to answer them.
+pub(crate) struct ReadServer<'a> {
+    pub(in crate::group) reads: &'a mut Reads,
+    /// Opens read rounds, and knows the lease.
+    pub(in crate::group) core: &'a mut RaftCore,
+    pub(in crate::group) state: &'a AppliedState,
+    pub(in crate::group) replies: Replies<'a>,
+}
+
+impl ReadServer<'_> {
+    /// Takes an admitted read. `view` is the validated form of the bytes `request`.
+    pub(crate) fn take(&mut self, view: &ArchivedRequest, request: &[u8], requester: Requester) {
+        match (view.consistency.to_native(), view.max_staleness_ms()) {
+            (Consistency::Lease, _) if self.holds_lease() => {
+                self.replies.counters.lease_reads += 1;
+                self.answer(request, requester);
+            }
+            (Consistency::Linearizable | Consistency::Lease, _) => self.await_quorum(request, requester),
+            (Consistency::Stale, None) if self.state.is_serving() => self.answer(request, requester),
+            (Consistency::Stale, None) => self.refuse_not_caught_up(requester),
+            (Consistency::Stale, Some(bound_ms)) if self.is_fresh(bound_ms) => self.answer(request, requester),
+            (Consistency::Follower | Consistency::Stale, _) => self.await_read_index(request, requester),
+        }
+    }
+
+    /// Whether this replica has a lease and has applied all committed entries.
+    fn holds_lease(&mut self) -> bool {
+        self.core.observe_time(self.replies.now.clock_us);
+        self.state.last_applied() >= self.core.commit_index() && self.core.holds_lease()
+    }
+
+    /// Whether the state is known to be at most `bound_ms` old.
+    fn is_fresh(&mut self, bound_ms: u64) -> bool {
+        let now_us = self.replies.now.clock_us;
+        self.core.observe_time(now_us);
+        let oldest_us = now_us.saturating_sub(bound_ms.saturating_mul(1_000));
+        let fresh_at_us = self.reads.fresh_at_us(self.core, self.state.last_applied());
+        fresh_at_us.is_some_and(|at_us| at_us >= oldest_us) && self.state.is_serving()
+    }
+
+    fn await_quorum(&mut self, request: &[u8], requester: Requester) {
+        match self.core.read_index() {
+            Ok(round) => self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester),
+            Err(ReadError::NotReady) => self.refuse_not_caught_up(requester),
+            Err(_) => self.replies.not_leader(requester, self.state.position(), self.core.leader()),
+        }
+    }
+
+    fn await_read_index(&mut self, request: &[u8], requester: Requester) {
+        if self.core.role() == Role::Leader {
+            self.await_quorum(request, requester);
+        } else if self.core.leader().is_some() {
+            self.reads.queue.push(Lane::Follower, self.reads.next_request(), request, requester);
+        } else {
+            self.refuse_without_leader(requester);
+        }
+    }
+
+    /// Answers the leader's reads that are confirmed and whose index is applied.
+    pub(in crate::group) fn serve_leader_reads(&mut self) {
+        let applied = self.state.last_applied();
+        let is_over = |wait| matches!(wait, ReadWait::Apply(index) if rules::leader_may_serve(index, applied));
+        self.drain(Lane::Leader, is_over, Self::answer);
+    }
+
+    /// Answers the follower reads that are confirmed and whose index is applied.
+    pub(in crate::group) fn serve_follower_reads(&mut self) {
+        let applied = self.state.last_applied();
+        let is_over = |wait| matches!(wait, ReadWait::Apply(index) if rules::follower_may_serve(index, applied));
+        self.drain(Lane::Follower, is_over, |this, request, requester| {
+            this.replies.counters.follower_reads += 1;
+            this.answer(request, requester);
+        });
+    }
+
+    /// Answers the reads whose keys have expired by now, and those that have waited too long for that.
+    pub(in crate::group) fn serve_expiry_reads(&mut self) {
+        loop {
+            let oldest = self.reads.queue.waits(Lane::Expiry).next();
+            let Some(ReadWait::Expiry { until_ms, scans, ticks_left }) = oldest else { return };
+            let machine = self.state.machine();
+            let (log_ms, next_due_ms) = (machine.now_ms(), machine.next_due_ms().unwrap_or(u64::MAX));
+            // The log time may stop between the deadline of the last due key and the time of the read.
+            let none_is_due = next_due_ms > until_ms;
+            let is_ready = none_is_due || (until_ms <= log_ms && !(scans && next_due_ms <= log_ms));
+            let Some(batch) = self.reads.queue.pop_oldest(Lane::Expiry, |_| is_ready || ticks_left == 0) else {
+                return;
+            };
+            let fails = !is_ready && (scans || self.core.role() == Role::Leader);
+            self.finish(batch, |this, request, requester| {
+                if fails {
+                    this.refuse(requester, "keys have expired, and are not removed yet; ask again");
+                } else if this.passes_back_pressure(request, requester) {
+                    this.reply(request, requester);
+                }
+            });
+        }
+    }
+
+    /// Answers the ranges that waited for the keys to be sorted. They all share one batch.
+    pub(in crate::group) fn serve_ranges(&mut self) {
+        if let Some(batch) = self.reads.queue.pop_oldest(Lane::KeyOrder, |_| true) {
+            self.finish(batch, Self::answer);
+        }
+    }
+
+    /// Answers a read for which the state is recent enough.
+    fn answer(&mut self, request: &[u8], requester: Requester) {
+        if self.passes_back_pressure(request, requester) {
+            self.resume(request, requester);
+        }
+    }
+
+    /// Whether a reply may be written now. It may not if the connection has many unsent bytes, or if this turn has produced
+    /// many replies. The connection then holds the read, and the shard passes it to [`Self::resume`] later.
+    fn passes_back_pressure(&mut self, request: &[u8], requester: Requester) -> bool {
+        let (clients, connection) = (&mut *self.replies.clients, requester.connection);
+        if !clients.is_open(connection) {
+            return false;
+        }
+        let is_full = clients.has_enough(connection) || clients.holds_earlier(connection);
+        if !is_full && !clients.ended_slice() {
+            return true;
+        }
+        self.replies.counters.replies_put_off += u64::from(is_full);
+        if !clients.hold((self.reads.group, self.state.last_applied()), requester, request) {
+            let outcome = OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US };
+            self.replies.reject(requester, self.state.position(), Rejection::Overloaded, outcome);
+        }
+        false
+    }
+
+    /// Answers a read whose connection has room. If the read would show a due key, it first waits for the key to expire.
+    pub(crate) fn resume(&mut self, request: &[u8], requester: Requester) {
+        let machine = self.state.machine();
+        if machine.next_due_ms().is_some()
+            && let Ok(view) = wire::view_request(request)
+            && let until_ms = self.state.clock_ms(self.replies.now)
+            && rules::must_await_expiry(view, until_ms, machine)
+        {
+            let scans = view.operations().next().is_some_and(|operation| operation.key().is_none());
+            let wait = ReadWait::Expiry { until_ms, scans, ticks_left: self.core.config().election_ticks_max };
+            return self.reads.queue.push(Lane::Expiry, wait, request, requester);
+        }
+        self.reply(request, requester);
+    }
+
+    /// Replies from the current state. Only a range may still have to wait, until the keys are sorted.
+    fn reply(&mut self, request: &[u8], requester: Requester) {
+        let (machine, replies) = (self.state.machine(), &mut self.replies);
+        let (position, term) = (self.state.position(), self.core.term());
+        let unsent_before = replies.clients.unsent_bytes(requester.connection);
+        match wire::view_request(request) {
+            // The user may have lost rights while the read waited.
+            Ok(view) if let Err(denied) = replies.clients.check(requester.connection, view.operations()) => {
+                replies.deny(requester, position, denied);
+            }
+            Ok(view) if machine.wants_order(view) => {
+                self.reads.queue.push(Lane::KeyOrder, ReadWait::KeyOrder, request, requester);
+            }
+            Ok(view) => {
+                let clock_ms = self.state.clock_ms(replies.now);
+                machine.read(view, clock_ms, |outcome| replies.read(requester, position, term, outcome));
+                replies.clients.note_work(machine.take_read_work());
+            }
+            Err(error) => {
+                let outcome = OutcomeRef::BadRequest { message: &error.to_string() };
+                replies.reject(requester, position, Rejection::Malformed, outcome);
+            }
+        }
+        replies.clients.note_answer(requester.connection, unsent_before, replies.now.clock_us);
+    }
+
+    /// Counts one tick for the follower reads, and fails those that time out. This must go on while the disk is stalled.
+    pub(crate) fn tick_follower_reads(&mut self) {
+        let (reads, applied) = (&mut *self.reads, self.state.last_applied());
+        let await_apply = matches!(reads.queue.waits(Lane::Follower).next(), Some(ReadWait::Apply(_)));
+        let applied_before = std::mem::replace(&mut reads.applied_at_tick, applied);
+        reads.stalled_ticks = if await_apply && applied_before == applied { reads.stalled_ticks + 1 } else { 0 };
+        if reads.stalled_ticks > self.core.config().election_ticks_max {
+            reads.stalled_ticks = 0;
+            self.fail_confirmed_follower_reads();
+        }
+        if let Some(sent) = &mut self.reads.in_flight {
+            sent.ticks_left -= 1;
+            if sent.ticks_left == 0 {
+                self.fail_unconfirmed_follower_reads();
+            }
+        }
+    }
+
+    /// Fails the reads that this replica took as the leader.
+    pub(in crate::group) fn fail_leader_reads(&mut self) {
+        let (position, leader) = (self.state.position(), self.core.leader());
+        self.drain(Lane::Leader, |_| true, |this, _, requester| this.replies.not_leader(requester, position, leader));
+    }
+
+    /// Gives up the ReadIndex request in flight, and fails all follower reads that have no index yet.
+    pub(in crate::group) fn fail_unconfirmed_follower_reads(&mut self) {
+        self.reads.in_flight = None;
+        let is_unconfirmed = |wait| matches!(wait, ReadWait::ReadIndex(_));
+        while let Some(batch) = self.reads.queue.pop_newest(Lane::Follower, is_unconfirmed) {
+            self.finish(batch, |this, _, requester| this.refuse_without_leader(requester));
+        }
+    }
+
+    fn fail_confirmed_follower_reads(&mut self) {
+        let message = format!("this replica of group {} is behind the leader; ask another node", self.reads.group);
+        let is_confirmed = |wait| matches!(wait, ReadWait::Apply(_));
+        self.drain(Lane::Follower, is_confirmed, |this, _, requester| this.refuse(requester, &message));
+    }
+
+    /// Fails the reads that outlive a loss of leadership, because the node drops this replica.
+    pub(in crate::group) fn close(&mut self) {
+        self.fail_unconfirmed_follower_reads();
+        self.fail_confirmed_follower_reads();
+        let message = format!("this node is giving up its replica of group {}; ask another node", self.reads.group);
+        let (position, outcome) = (self.state.position(), OutcomeRef::Unavailable { message: &message });
+        for lane in [Lane::KeyOrder, Lane::Expiry] {
+            self.drain(lane, |_| true, |this, _, requester| this.replies.error(requester, position, outcome));
+        }
+    }
+
+    /// Removes batches from the front of `lane` while their wait is over, and passes each of their reads to `handle`.
+    fn drain(&mut self, lane: Lane, is_over: impl Fn(ReadWait) -> bool, handle: impl Fn(&mut Self, &[u8], Requester)) {
+        while let Some(batch) = self.reads.queue.pop_oldest(lane, &is_over) {
+            self.finish(batch, &handle);
+        }
+    }
+
+    fn finish(&mut self, batch: ReadBatch, handle: impl Fn(&mut Self, &[u8], Requester)) {
+        for (requester, request) in batch.requests() {
+            handle(self, request, requester);
+        }
+        self.reads.queue.recycle(batch);
+    }
+
+    fn refuse_not_caught_up(&mut self, requester: Requester) {
+        let group = self.reads.group;
+        let message = format!("group {group} has not applied what was committed before its start; try again later");
+        self.refuse(requester, &message);
+    }
+
+    fn refuse_without_leader(&mut self, requester: Requester) {
+        let message = format!(
+            "this replica of group {} cannot tell how current it is: it reaches no leader, or the leader changed; ask \
+             again or ask another",
+            self.reads.group
+        );
+        self.refuse(requester, &message);
+    }
+
+    fn refuse(&mut self, requester: Requester, message: &str) {
+        self.replies.reject(requester, self.state.position(), Rejection::NotReady, OutcomeRef::Unavailable { message });
+    }
+}

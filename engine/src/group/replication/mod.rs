@@ -1,0 +1,513 @@
+//! Replication: the Raft core of a replica, its records in the WAL, and its messages to the other replicas.
+//!
+//! Data path 5/9 to 7/9.
+//! This part may touch the storage and the peers. It never sees a client or the state machine.
+//!
+//! Invariants:
+//! - Every record of the replica is appended here, so `flush_mark` is the WAL batch of its newest record.
+//! - A message in `after_flush` leaves only when the batch that it was queued with is durable.
+//! - The entries of an AppendEntries are sent as the exact bytes of their WAL records.
+//! - When the core finds that this node's disk lost entries (`raft/src/loss.rs`), no message leaves until a note of the
+//!   loss is durable. Otherwise the leader could forget what this node had acknowledged.
+
+mod backlog;
+
+use std::collections::VecDeque;
+
+use ringraft_raft::{
+    AppendOutcome, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, InstallOutcome, Loss, Membership,
+    Message, NodeId, Quiesced, RaftCore, Ready, Role, Term,
+};
+use ringraft_wal::{Disk, Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, WalError, record};
+
+use self::backlog::Backlog;
+use super::membership::encode;
+use crate::metrics::counters::Counters;
+use crate::ports::convert::Append;
+use crate::ports::fatal::Fatal;
+use crate::ports::io::{AppendPort, Proposed};
+use crate::ports::losses::{LossStatus, Losses};
+use crate::ports::peers::Peers;
+use crate::ports::storage::Storage;
+
+/// A message that waits for a flush of its sender.
+#[derive(Debug)]
+struct AfterFlush {
+    /// The WAL batch that must be durable first.
+    sequence: u64,
+    to: NodeId,
+    message: Message,
+}
+
+/// The progress of the note that records this node's latest loss of entries.
+#[derive(Clone, Copy, Debug, Default)]
+struct LossNote {
+    /// The entry that the log must reach before this node votes again. It is here while the disk has no room for the note.
+    unwritten: Option<EntryId>,
+    /// The WAL batch that holds the note.
+    sequence: u64,
+}
+
+/// A snapshot has replaced the log, and the mark that says so is not durable yet.
+#[derive(Clone, Copy, Debug)]
+struct Installing {
+    /// The last entry of the snapshot.
+    index: Index,
+    /// The last durable entry of the old log.
+    durable_index: Index,
+}
+
+/// The checked records of the latest AppendEntries. The vectors are reused.
+#[derive(Debug, Default)]
+struct CheckedRecords {
+    metas: Vec<EntryMeta>,
+    /// The configurations that the entries carry.
+    changes: Vec<(Index, Membership)>,
+    /// Where each record starts.
+    offsets: Vec<usize>,
+}
+
+/// The size of an entry that a leader is about to append.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct EntrySize {
+    pub(super) requests: usize,
+    pub(super) payload_bytes: usize,
+}
+
+/// The replicated log of one replica.
+pub(crate) struct Replication {
+    pub(super) group: GroupId,
+    pub(super) core: RaftCore,
+    /// The WAL batch of this replica's newest record.
+    flush_mark: u64,
+    /// Ignore WAL completions below this sequence: they belong to a replica that was dropped.
+    first_sequence: u64,
+    after_flush: VecDeque<AfterFlush>,
+    loss_note: LossNote,
+    installing: Option<Installing>,
+    /// One for each follower that this replica has sent entries to.
+    backlogs: Vec<Backlog>,
+    checked: CheckedRecords,
+}
+
+impl Replication {
+    pub(super) fn new(group: GroupId, core: RaftCore) -> Self {
+        Self {
+            group,
+            core,
+            flush_mark: 0,
+            first_sequence: 0,
+            after_flush: VecDeque::new(),
+            loss_note: LossNote::default(),
+            installing: None,
+            backlogs: Vec::new(),
+            checked: CheckedRecords::default(),
+        }
+    }
+
+    /// Starts a replica that a running shard has just created in the WAL batch `sequence`. The core is ticked `ticks`
+    /// times, so that its heartbeats coincide with those of the other groups.
+    pub(crate) fn start(&mut self, sequence: u64, ticks: u32) {
+        (self.flush_mark, self.first_sequence) = (sequence, sequence);
+        (0..ticks).for_each(|_| self.core.tick());
+    }
+
+    /// Wakes a core that was quiesced for `ticks` ticks.
+    pub(crate) fn wake(&mut self, quiesced: &Quiesced, ticks: u64) {
+        self.core.wake(quiesced, ticks);
+    }
+
+    /// The highest entry that is known to be on this disk. While a snapshot is being installed, it is one of the old log.
+    pub(super) fn durable_index(&self) -> Index {
+        self.installing.map_or_else(|| self.core.durable_index(), |installing| installing.durable_index)
+    }
+
+    /// Whether a snapshot has replaced the log, and its mark is not durable yet.
+    pub(super) fn is_installing(&self) -> bool {
+        self.installing.is_some()
+    }
+
+    /// This node's latest loss of entries since it started, once the note of it is durable.
+    pub(crate) fn lost<D: Disk>(&self, storage: &Storage<D>) -> Option<Loss> {
+        self.core.lost().filter(|_| self.is_loss_noted(storage))
+    }
+
+    fn is_loss_noted<D: Disk>(&self, storage: &Storage<D>) -> bool {
+        self.loss_note.unwritten.is_none() && self.loss_note.sequence <= storage.wal.durable_sequence()
+    }
+
+    /// Whether the role is stable and nothing waits for the disk.
+    pub(super) fn is_idle<D: Disk>(&self, storage: &Storage<D>) -> bool {
+        matches!(self.core.role(), Role::Leader | Role::Follower)
+            && !self.core.membership().is_joint()
+            && !self.would_elect_itself()
+            && self.after_flush.is_empty()
+            && self.installing.is_none()
+            && self.is_loss_noted(storage)
+    }
+
+    /// Whether this replica is the only voter and does not lead yet.
+    fn would_elect_itself(&self) -> bool {
+        let membership = self.core.membership();
+        self.core.role() != Role::Leader && membership.voters() == [self.core.config().id] && !membership.is_joint()
+    }
+
+    /// Ticks the core. The only voter of a group is not ticked while it has no room to lead, because it would win at once.
+    pub(super) fn tick<D: Disk>(&mut self, storage: &Storage<D>) {
+        if !self.would_elect_itself() || storage.has_room_to_lead() {
+            self.core.tick();
+        }
+    }
+
+    /// Ends a candidacy if the first entry of the term would not fit in the log. A full disk must not stop the node.
+    pub(super) fn withdraw_if_full<D: Disk>(&mut self, storage: &Storage<D>) {
+        if matches!(self.core.role(), Role::PreCandidate | Role::Candidate) && !storage.has_room_to_lead() {
+            self.core.step_down();
+        }
+    }
+
+    /// Checks the checksum, the group and the index of each record of a leader. It prepares [`Self::step_append`].
+    ///
+    /// # Errors
+    /// Says what is wrong with the records.
+    pub(super) fn check_records(&mut self, append: &Append, records: &[u8]) -> Result<(), String> {
+        let (CheckedRecords { metas, changes, offsets }, group) = (&mut self.checked, self.group);
+        metas.clear();
+        changes.clear();
+        offsets.clear();
+        let mut offset = 0;
+        while offset < records.len() {
+            let parsed = record::parse(&records[offset..]).map_err(|error| error.to_string())?;
+            let (view, consumed) = parsed.ok_or_else(|| String::from("the last record is cut short"))?;
+            let index = append.prev.index + 1 + metas.len() as u64;
+            if view.kind != record::RecordKind::Entry || view.group != group.0 || view.index != index {
+                return Err(format!(
+                    "record {} of group {} stands where entry {index} of group {group} belongs",
+                    view.index, view.group
+                ));
+            }
+            if view.flags & record::FLAG_MEMBERSHIP != 0 {
+                let membership = encode::decode(view.payload).map_err(|error| {
+                    format!("entry {index} of group {group} should hold a configuration, but does not: {error}")
+                })?;
+                changes.push((index, membership));
+            }
+            metas.push(EntryMeta { term: view.term, length: consumed as u32 });
+            offsets.push(offset);
+            offset += consumed;
+        }
+        if metas.len() != append.count as usize {
+            return Err(format!("{} entries announced, {} sent", append.count, metas.len()));
+        }
+        Ok(())
+    }
+
+    /// Gives the checked records to the core. Returns the offset of the first record that is new to the log, if any.
+    ///
+    /// # Errors
+    /// The entries contradict committed ones.
+    pub(super) fn step_append(&mut self, from: NodeId, append: &Append) -> Result<Option<usize>, Fatal> {
+        let (&Append { term, prev, leader_commit, .. }, checked) = (append, &self.checked);
+        let incoming =
+            IncomingEntries { term, prev, leader_commit, entries: &checked.metas, changes: &checked.changes };
+        let outcome = self.core.step_append(from, &incoming);
+        if self.core.refused_conflicts() > 0 {
+            return Err(Fatal::Conflict { group: self.group.0, leader: from.0, index: prev.index + 1 });
+        }
+        Ok(match outcome {
+            AppendOutcome::Accepted { skip, .. } => checked.offsets.get(skip).copied(),
+            AppendOutcome::Ignored => None,
+        })
+    }
+
+    /// Offers the core a leader's snapshot that ends at `last`. Returns whether the snapshot replaces the log.
+    pub(super) fn install(&mut self, from: NodeId, term: Term, last: EntryId, members: Membership) -> bool {
+        let durable_index = self.durable_index().min(last.index - 1);
+        let replaces = matches!(self.core.install_snapshot(from, term, last, members), InstallOutcome::Replaced);
+        if replaces {
+            self.installing = Some(Installing { index: last.index, durable_index });
+        }
+        replaces
+    }
+
+    /// Appends the term and the vote.
+    pub(super) fn append_hard_state<D: Disk>(&mut self, hard_state: HardState, storage: &mut Storage<D>) {
+        let voted_for = hard_state.voted_for.map(|node| node.0);
+        match storage.wal.append_hard_state(self.group.0, hard_state.current_term, voted_for, &mut storage.disk) {
+            Ok(accepted) => self.flush_mark = accepted.sequence,
+            Err(error) => storage.fail(Fatal::Wal(error.to_string())),
+        }
+    }
+
+    /// Appends the mark that names a finished snapshot file.
+    pub(super) fn append_mark<D: Disk>(
+        &mut self,
+        mark: SnapshotMark,
+        storage: &mut Storage<D>,
+    ) -> Result<(), WalError> {
+        self.flush_mark = storage.wal.append_snapshot_mark(self.group.0, mark, &mut storage.disk)?.sequence;
+        Ok(())
+    }
+
+    /// Appends a leader's records unchanged.
+    pub(super) fn append_records<D: Disk>(&mut self, mut records: &[u8], port: &mut AppendPort<'_, D>) {
+        while !records.is_empty() {
+            let (bytes, rest) = records.split_at(record::padded_record_length(records));
+            port.entry_begun(self.group, record::header(bytes).index);
+            match port.storage.wal.append_record(bytes, &mut port.storage.disk) {
+                Ok(accepted) => self.flush_mark = accepted.sequence,
+                Err(error) => return port.storage.fail(Fatal::Wal(error.to_string())),
+            }
+            port.entry_appended(self.flush_mark);
+            records = rest;
+        }
+    }
+
+    /// Appends an entry of this leader. `fill` puts exactly `size.payload_bytes` bytes into the WAL.
+    pub(super) fn append_entry<D: Disk>(
+        &mut self,
+        id: EntryId,
+        size: EntrySize,
+        port: &mut AppendPort<'_, D>,
+        fill: impl FnOnce(&mut Wal<D>, Proposed),
+    ) {
+        let Storage { wal, disk, .. } = port.storage;
+        if let Err(error) = wal.begin_entry(self.group.0, id.term, id.index, size.payload_bytes, disk) {
+            return port.storage.fail(Fatal::Wal(error.to_string()));
+        }
+        let proposed = port.entry_begun(self.group, id.index);
+        fill(&mut port.storage.wal, proposed);
+        self.flush_mark = port.storage.wal.finish_entry(size.requests as u16).sequence;
+        port.entry_appended(self.flush_mark);
+        port.counters.entries_proposed += 1;
+        port.counters.requests_proposed += size.requests as u64;
+    }
+
+    /// Proposes a configuration and appends its entry. Returns `None` if the core refuses it or the log has no room; a
+    /// later tick then tries again.
+    pub(super) fn append_membership<D: Disk>(
+        &mut self,
+        membership: &Membership,
+        port: &mut AppendPort<'_, D>,
+    ) -> Option<(EntryId, Proposed)> {
+        let payload = encode::encode(membership).ok()?;
+        let length = record::padded_length(payload.len());
+        if !port.storage.wal.has_room(length) {
+            return None;
+        }
+        let id = self.core.propose_membership(length as u32, membership.clone()).ok()?;
+        let proposed = port.entry_begun(self.group, id.index);
+        match port.storage.wal.append_membership(self.group.0, id.term, id.index, &payload, &mut port.storage.disk) {
+            Ok(accepted) => self.flush_mark = accepted.sequence,
+            Err(error) => port.storage.fail(Fatal::Wal(error.to_string())),
+        }
+        port.entry_appended(self.flush_mark);
+        port.counters.memberships_proposed += 1;
+        Some((id, proposed))
+    }
+
+    /// Appends the note of this node's own loss, if `ready` has one, and reports all losses to the operator.
+    pub(super) fn note_losses<D: Disk>(
+        &mut self,
+        ready: &mut Ready,
+        storage: &mut Storage<D>,
+        losses: &mut Losses,
+        counters: &mut Counters,
+    ) {
+        if ready.votes_from.is_some() {
+            self.loss_note.unwritten = ready.votes_from;
+            self.append_loss_note(storage);
+        }
+        for Loss { node, first, last } in ready.losses.drain(..) {
+            counters.losses_of_followers += u64::from(node != self.core.config().id);
+            losses.push(LossStatus {
+                group: self.group.0,
+                node: node.0,
+                first_index: first.min(last),
+                last_index: last,
+            });
+        }
+    }
+
+    /// Appends the note of a loss if one is unwritten. If the disk is full, the next tick tries again.
+    pub(super) fn append_loss_note<D: Disk>(&mut self, storage: &mut Storage<D>) {
+        let Some(EntryId { term, index }) = self.loss_note.unwritten else { return };
+        match storage.wal.note_loss(self.group.0, term, index, &mut storage.disk) {
+            Ok(accepted) => {
+                self.flush_mark = accepted.sequence;
+                self.loss_note = LossNote { unwritten: None, sequence: accepted.sequence };
+            }
+            Err(error) if error.is_retryable() => {}
+            Err(error) => storage.fail(Fatal::Wal(error.to_string())),
+        }
+    }
+
+    /// Tells the core which records are durable now. Returns `false` if they belong to a replica that was dropped.
+    pub(super) fn on_durable<D: Disk>(&mut self, durable: &Durable, storage: &Storage<D>) -> bool {
+        if durable.sequence < self.first_sequence {
+            return false;
+        }
+        if let Some((current_term, voted_for)) = durable.hard_state {
+            self.withdraw_if_full(storage);
+            self.core.hard_state_durable(HardState { current_term, voted_for: voted_for.map(NodeId) });
+        }
+        if let Some((term, index)) = durable.entry {
+            self.note_old_log_durable(index);
+            self.core.durable(EntryId { term, index });
+        }
+        if let Some(index) = durable.snapshot {
+            self.installing.take_if(|installing| installing.index <= index);
+            self.note_old_log_durable(index); // a newer snapshot may be installing already
+        }
+        true
+    }
+
+    /// Tracks how much of a replaced log is durable. The core does not know that log any more.
+    fn note_old_log_durable(&mut self, index: Index) {
+        if let Some(installing) = &mut self.installing {
+            installing.durable_index = installing.durable_index.max(index.min(installing.index - 1));
+        }
+    }
+
+    /// Sends the messages of `ready`. Those that promise durability wait until the replica's newest record is flushed.
+    pub(super) fn send_ready<D: Disk>(&mut self, ready: &mut Ready, storage: &mut Storage<D>, peers: &mut Peers) {
+        for (to, message) in ready.messages.drain(..) {
+            if self.is_loss_noted(storage) {
+                self.send(to, message, storage, peers);
+            } else if self.loss_note.unwritten.is_none() {
+                self.queue_after_flush(to, message);
+            } // Otherwise the message is dropped, as if the network had lost it.
+        }
+        for (to, message) in ready.after_flush.drain(..) {
+            self.queue_after_flush(to, message);
+        }
+        self.send_flushed(storage, peers);
+    }
+
+    /// Queues a message until the replica's newest record is durable. A later acknowledgement replaces an earlier one of
+    /// the same batch, so the leader gets one response per group and flush.
+    fn queue_after_flush(&mut self, to: NodeId, message: Message) {
+        let sequence = self.flush_mark;
+        match self.after_flush.back_mut() {
+            Some(last) if last.to == to && last.sequence == sequence && supersedes(&message, &last.message) => {
+                last.message = message;
+            }
+            _ => self.after_flush.push_back(AfterFlush { sequence, to, message }),
+        }
+    }
+
+    /// Sends the messages whose flush has completed.
+    pub(super) fn send_flushed<D: Disk>(&mut self, storage: &mut Storage<D>, peers: &mut Peers) {
+        let durable = storage.wal.durable_sequence();
+        while let Some(flushed) = self.after_flush.pop_front_if(|first| first.sequence <= durable) {
+            self.send(flushed.to, flushed.message, storage, peers);
+        }
+    }
+
+    /// Puts one message on the link to `to`. Entries that have left the WAL's cache go through the follower's backlog.
+    fn send<D: Disk>(&mut self, to: NodeId, message: Message, storage: &mut Storage<D>, peers: &mut Peers) {
+        let Message::AppendEntries { count: 1.., .. } = message else {
+            return peers.send(to, self.group, &message);
+        };
+        let at = self.backlogs.iter().position(|backlog| backlog.node == to).unwrap_or_else(|| {
+            self.backlogs.push(Backlog::new(to));
+            self.backlogs.len() - 1
+        });
+        let (backlog, leader) = (&mut self.backlogs[at], EntrySender { group: self.group, core: &self.core });
+        if !backlog.is_empty() {
+            backlog.push(message);
+        } else if !leader.send_cached(to, message, &storage.wal, peers) {
+            backlog.push(message);
+            backlog.start_read(leader, storage);
+        }
+    }
+
+    /// Sends the entries that were read from the disk for `follower`.
+    pub(super) fn on_read<D: Disk>(
+        &mut self,
+        follower: NodeId,
+        ticket: ReadTicket,
+        records: &[u8],
+        storage: &mut Storage<D>,
+        peers: &mut Peers,
+    ) {
+        if let Some(backlog) = self.backlogs.iter_mut().find(|backlog| backlog.node == follower) {
+            backlog.on_read(ticket, records, EntrySender { group: self.group, core: &self.core }, storage, peers);
+        }
+    }
+
+    /// Handles a link to `peer` that broke or lost messages.
+    pub(super) fn on_unreachable(&mut self, peer: NodeId) {
+        self.backlogs.retain(|backlog| backlog.node != peer);
+        self.core.unreachable(peer);
+    }
+
+    /// Drops all unsent entries, because this replica no longer leads.
+    pub(super) fn drop_backlogs(&mut self) {
+        self.backlogs.clear();
+    }
+
+    /// Drops the unsent entries for nodes that are no longer members.
+    pub(super) fn forget_former_members(&mut self) {
+        self.backlogs.retain(|backlog| self.core.membership().contains(backlog.node));
+    }
+
+    /// Removes the entries up to `index` from the core and the WAL. A follower that still waits for some of them will get
+    /// a snapshot.
+    pub(super) fn compact<D: Disk>(&mut self, index: Index, storage: &mut Storage<D>) {
+        if index >= self.core.first_index() {
+            self.core.compact(index);
+            for backlog in self.backlogs.extract_if(.., |backlog| backlog.starts_before(index)) {
+                self.core.unreachable(backlog.node);
+            }
+        }
+        let first = storage.wal.entry_range(self.group.0).map_or(0, |(first, _)| first);
+        if index >= first
+            && let Err(error) = storage.wal.reclaim(self.group.0, index + 1)
+        {
+            storage.fail(Fatal::Wal(error.to_string()));
+        }
+    }
+}
+
+/// A replica that sends entries, as a backlog sees it.
+#[derive(Clone, Copy)]
+struct EntrySender<'a> {
+    group: GroupId,
+    core: &'a RaftCore,
+}
+
+impl EntrySender<'_> {
+    /// Whether it still leads in `term`. A message of an earlier term must not leave: its indexes may mean other entries now.
+    fn leads_in(self, term: Term) -> bool {
+        term == self.core.term() && self.core.role() == Role::Leader
+    }
+
+    /// Sends the entries of `message` straight from the WAL's cache. Returns `false`, and sends nothing, if some of them are
+    /// only on the disk.
+    fn send_cached<D: Disk>(self, to: NodeId, message: Message, wal: &Wal<D>, peers: &mut Peers) -> bool {
+        let Message::AppendEntries { term, prev, count, .. } = message else { return true };
+        if !self.leads_in(term) {
+            return true;
+        }
+        peers.send_append(to, self.group, &message, |tail| {
+            for index in prev.index + 1..=prev.index + u64::from(count) {
+                let EntryBytes::Cached(record) = wal.entry_bytes(self.group.0, index) else { return false };
+                tail.extend_from_slice(record);
+            }
+            true
+        })
+    }
+}
+
+/// Whether both messages accept entries of the same term, and the later one accepts at least as many.
+fn supersedes(later: &Message, earlier: &Message) -> bool {
+    use ringraft_raft::AppendResult::Accepted;
+    match (later, earlier) {
+        (
+            Message::AppendEntriesResponse { term: later_term, result: Accepted { match_index: later_match } },
+            Message::AppendEntriesResponse { term: earlier_term, result: Accepted { match_index: earlier_match } },
+        ) => later_term == earlier_term && later_match >= earlier_match,
+        _ => false,
+    }
+}

@@ -1,0 +1,120 @@
+//! The safety rules of a replica, each as one small function.
+
+use ringraft_net::wire::{ArchivedRequest, Consistency};
+use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
+
+use crate::group::replication::Replication;
+use crate::ports::fatal::Fatal;
+use crate::ports::storage::{ReadOwner, Storage};
+use crate::state_machine::StateMachine;
+
+/// The bytes of entries that one disk read fetches for applying. They are applied in one go, and other flushes on this disk
+/// wait for the read.
+const FETCH_BYTES: usize = 256 << 10;
+
+/// How far an unanswered write has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WriteStage {
+    /// It is in no log.
+    Queued,
+    /// It is in this replica's log, and perhaps in others.
+    Proposed,
+}
+
+/// How far a complete snapshot file has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FileStage {
+    /// All chunks are written to the part file.
+    Written,
+    /// The file is flushed and has its final name.
+    Durable,
+}
+
+/// A requester gets the result of an entry only if the term matches too. Another leader may have reused the index
+/// (Raft 5.3).
+#[inline]
+pub(crate) fn is_same_entry(proposed: EntryId, applied: EntryId) -> bool {
+    proposed == applied
+}
+
+/// A leader that steps down takes all its waiters out: it may never learn what becomes of their entries.
+#[inline]
+pub(crate) fn take_abandoned<W: Default>(waiters: &mut W) -> W {
+    std::mem::take(waiters)
+}
+
+/// The next leader may commit any write that reached a log (Raft 5.4.2). Its client must not be told that it failed.
+#[inline]
+pub(crate) fn may_still_commit(stage: WriteStage) -> bool {
+    stage == WriteStage::Proposed
+}
+
+/// No entry is skipped. If the next one is only on the disk, the state machine waits for a read of it.
+pub(crate) fn fetch_next<D: Disk>(
+    group: GroupId,
+    machine: &mut StateMachine,
+    fetching: &mut Option<ReadTicket>,
+    storage: &mut Storage<D>,
+) -> Result<(), Fatal> {
+    let started = storage.read_entries(ReadOwner::Apply, group, machine.last_applied() + 1, FETCH_BYTES);
+    *fetching = Some(started.map_err(|error| Fatal::Wal(error.to_string()))?);
+    Ok(())
+}
+
+/// The commit index of a new leader may be too low. It covers all earlier terms once it points at an entry of the leader's
+/// own term (thesis 6.4).
+#[inline]
+pub(crate) fn covers_earlier_terms(leader_commit: Index, term: Term, core: &RaftCore) -> bool {
+    core.term_at(leader_commit) == Some(term)
+}
+
+/// A leader serves a confirmed read only when it has applied the read index (thesis 6.4).
+#[inline]
+pub(crate) fn leader_may_serve(read_index: Index, applied: Index) -> bool {
+    read_index <= applied
+}
+
+/// A follower serves a read only when it has applied the index that the leader named (thesis 6.4).
+#[inline]
+pub(crate) fn follower_may_serve(read_index: Index, applied: Index) -> bool {
+    read_index <= applied
+}
+
+/// Only a stale read may show a key that is due at `clock_ms` (redis #1768).
+#[inline]
+pub(crate) fn must_await_expiry(read: &ArchivedRequest, clock_ms: u64, machine: &StateMachine) -> bool {
+    read.consistency.to_native() != Consistency::Stale && machine.shows_due(read, clock_ms)
+}
+
+/// A leader starts no change of members while the last configuration is uncommitted (thesis 4.1).
+pub(crate) fn is_change_pending(core: &RaftCore) -> bool {
+    core.memberships().last_index() > core.commit_index()
+}
+
+/// A leader must not act on an older topology than an earlier leader did. It could bring back a node that was removed.
+pub(crate) fn is_outdated(target_epoch: u64, logged_epoch: u64) -> bool {
+    target_epoch < logged_epoch
+}
+
+/// The log may refer to a snapshot that was taken here only when a crash cannot lose its file.
+pub(crate) fn may_mark(file: FileStage) -> bool {
+    file == FileStage::Durable
+}
+
+/// A received snapshot may replace the log only when a crash cannot lose its file.
+pub(crate) fn may_install(file: FileStage) -> bool {
+    file == FileStage::Durable
+}
+
+/// The WAL records that a snapshot has replaced the log, before the leader is told so (Raft 7).
+pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage<D>) {
+    if let Err(error) = replication.append_mark(mark, storage) {
+        storage.fail(Fatal::Wal(error.to_string()));
+    }
+}
+
+/// A snapshot file stays while any mark names it. The older of two is the fallback if the newer one is damaged.
+pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
+    marks.iter().any(|mark| mark.index == index)
+}

@@ -1,0 +1,160 @@
+//! The operators who read a snapshot file for a backup.
+//!
+//! Invariants:
+//! - Each request gets one reply: a piece of a finished file, or a refusal.
+//! - A reader must start at offset 0, because the audit log records that request.
+//! - A file stays as long as a reader keeps asking for more of it.
+//! - The pieces count against the same budget as the snapshots that are sent to followers.
+
+use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_raft::Index;
+use ringraft_wal::{Disk, Done, SnapshotDone, Ticket};
+
+use super::catalog::Catalog;
+use crate::ports::clients::{Clients, Requester};
+use crate::ports::io::{Replies, SnapshotPort};
+use crate::ports::storage::{FileOwner, Storage};
+use crate::snapshot::BLOCK_BYTES;
+
+/// The most operators that may read snapshots of one group at once.
+const READERS_MAX: usize = 4;
+
+/// The most bytes in one reply.
+const PIECE_BYTES: u64 = 256 << 10;
+
+#[derive(Clone, Copy, Debug)]
+struct BackupReader {
+    requester: Requester,
+    index: Index,
+    file_bytes: u64,
+    offset: u64,
+    stage: PieceStage,
+    ticks_left: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum PieceStage {
+    /// The piece waits for budget.
+    Requested,
+    Reading(Ticket),
+    /// The reader has the piece, and may ask for the next one.
+    Sent,
+}
+
+impl BackupReader {
+    fn waits(&self) -> bool {
+        self.stage != PieceStage::Sent
+    }
+}
+
+/// The backups that are being read from one replica.
+#[derive(Debug, Default)]
+pub(super) struct BackupReaders {
+    readers: Vec<BackupReader>,
+}
+
+impl BackupReaders {
+    pub(super) fn is_empty(&self) -> bool {
+        self.readers.is_empty()
+    }
+
+    /// Whether a reader waits for a piece.
+    pub(super) fn any_waits(&self) -> bool {
+        self.readers.iter().any(BackupReader::waits)
+    }
+
+    /// Whether the snapshot `index` is being read.
+    pub(super) fn uses(&self, index: Index) -> bool {
+        self.readers.iter().any(|reader| reader.index == index)
+    }
+
+    /// Adds a request for the piece at `offset` of the snapshot `index`.
+    ///
+    /// # Errors
+    /// There is no such piece, the reader did not start at 0, or there are too many readers.
+    pub(super) fn add<D: Disk>(
+        &mut self,
+        index: Index,
+        offset: u64,
+        requester: Requester,
+        catalog: &Catalog,
+        storage: &Storage<D>,
+    ) -> Result<(), AdminReply> {
+        let group = catalog.group;
+        let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
+        let known = self.readers.iter().position(continues).map(|at| self.readers.swap_remove(at));
+        let known = known.filter(|known| known.index == index).map(|known| known.file_bytes);
+        let mark = storage.wal.snapshot_marks(group.0).iter().find(|mark| mark.index == index);
+        let refuse = |message| Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        let file_bytes = match (known, mark) {
+            (Some(file_bytes), _) => file_bytes,
+            (None, Some(mark)) if offset == 0 => mark.file_bytes,
+            (None, Some(_)) => {
+                return refuse(format!("snapshot {index} of group {group} is read from its beginning on: begin again"));
+            }
+            (None, None) => return refuse(format!("this node has no snapshot {index} of group {group} any more")),
+        };
+        if offset >= file_bytes || !offset.is_multiple_of(BLOCK_BYTES as u64) {
+            return refuse(format!("snapshot {index} of group {group} has no piece at {offset}"));
+        }
+        if self.readers.len() >= READERS_MAX {
+            let message = format!("{READERS_MAX} operators read snapshots of group {group} already: try again later");
+            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+        }
+        let (stage, ticks_left) = (PieceStage::Requested, catalog.operator_timeout_ticks());
+        self.readers.push(BackupReader { requester, index, file_bytes, offset, stage, ticks_left });
+        Ok(())
+    }
+
+    /// Starts to read the requested pieces, as far as the budget allows.
+    pub(super) fn start_reads<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) {
+        for reader in self.readers.iter_mut().filter(|reader| reader.stage == PieceStage::Requested) {
+            if port.budget.send_bytes == 0 {
+                return;
+            }
+            let length = (reader.file_bytes - reader.offset).min(PIECE_BYTES);
+            let started = port.storage.start_file_operation(FileOwner::Backup, |wal, disk| {
+                wal.read_snapshot(catalog.name(reader.index), reader.offset, length as usize, disk)
+            });
+            // The WAL refuses while another operation on the file is in flight. The next turn then tries again.
+            if let Ok(ticket) = started {
+                port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length);
+                reader.stage = PieceStage::Reading(ticket);
+            }
+        }
+    }
+
+    /// Replies with a piece that was read.
+    pub(super) fn on_read(&mut self, done: &SnapshotDone<impl AsRef<[u8]>>, replies: &mut Replies<'_>) {
+        let reads = |reader: &BackupReader| reader.stage == PieceStage::Reading(done.ticket);
+        let Some(at) = self.readers.iter().position(reads) else { return };
+        let BackupReader { requester, index, offset, file_bytes, .. } = self.readers[at];
+        if let Ok(Done::Read(buffer)) = &done.result {
+            let bytes = buffer.as_ref().to_vec();
+            let is_last = offset + bytes.len() as u64 >= file_bytes;
+            replies.admin(requester, &AdminReply::SnapshotPiece { file_bytes, bytes });
+            self.readers[at].stage = PieceStage::Sent;
+            if is_last {
+                self.readers.swap_remove(at);
+            }
+        } else {
+            let group = done.snapshot.group;
+            let message = format!("this node cannot read snapshot {index} of group {group}; see its log");
+            replies.admin(requester, &AdminReply::Refused { code: AdminRefusal::Failed, message });
+            self.readers.swap_remove(at);
+        }
+    }
+
+    /// Forgets the readers that have disconnected or have not asked for more in time.
+    pub(super) fn tick(&mut self, clients: &Clients) {
+        self.readers.retain_mut(|reader| {
+            reader.ticks_left = reader.ticks_left.saturating_sub(1);
+            reader.waits() || (reader.ticks_left > 0 && clients.is_open(reader.requester.connection))
+        });
+    }
+
+    /// Removes all readers, and returns those that wait for a reply.
+    pub(super) fn drain(&mut self) -> impl Iterator<Item = Requester> {
+        self.readers.drain(..).filter(BackupReader::waits).map(|reader| reader.requester)
+    }
+}

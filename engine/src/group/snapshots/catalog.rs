@@ -1,0 +1,70 @@
+//! The snapshot files of a replica, and the decision when the next one is due.
+
+use ringraft_raft::{GroupId, Index};
+use ringraft_wal::{Disk, SnapshotName};
+
+use crate::group::apply::AppliedState;
+use crate::group::rules;
+use crate::limits::Limits;
+use crate::ports::settings::SnapshotSettings;
+use crate::ports::storage::Storage;
+
+/// The ticks between a failed attempt to take a snapshot and the next one.
+const PAUSE_TICKS: u32 = 40;
+
+/// An operator gets this many times the timeout of a peer. A snapshot is written at a bounded rate, and a backup may go
+/// to a slow medium.
+const OPERATOR_TIMEOUT_FACTOR: u32 = 30;
+
+/// The state that all snapshot activities of a replica share.
+#[derive(Debug)]
+pub(super) struct Catalog {
+    pub(super) group: GroupId,
+    pub(super) settings: SnapshotSettings,
+    pub(super) limits: Limits,
+    /// The indexes of the finished files, oldest first.
+    pub(super) files: Vec<Index>,
+    /// A snapshot is due however little the log has grown.
+    pub(super) wanted: bool,
+    /// The ticks until the next attempt, after a failed one.
+    pub(super) pause_ticks: u32,
+}
+
+impl Catalog {
+    pub(super) fn name(&self, index: Index) -> SnapshotName {
+        SnapshotName { group: self.group.0, index }
+    }
+
+    pub(super) fn operator_timeout_ticks(&self) -> u32 {
+        self.settings.patience_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
+    }
+
+    /// Whether a snapshot is wanted, or the log has grown enough to be worth one.
+    pub(super) fn is_due(&self, state: &AppliedState) -> bool {
+        let (settings, growth) = (&self.settings, state.since_snapshot);
+        let share_of_state = state.machine().bytes().saturating_mul(u64::from(settings.state_percent)) / 100;
+        self.wanted || growth.bytes >= settings.log_bytes.max(share_of_state) || growth.entries >= settings.log_entries
+    }
+
+    /// Delays the next attempt to take a snapshot.
+    pub(super) fn pause(&mut self) {
+        self.pause_ticks = PAUSE_TICKS;
+    }
+
+    /// Whether there is a file that no mark names any more.
+    pub(super) fn has_obsolete<D: Disk>(&self, storage: &Storage<D>) -> bool {
+        let marks = storage.wal.snapshot_marks(self.group.0);
+        self.files.iter().any(|index| !rules::is_snapshot_needed(*index, marks))
+    }
+
+    /// Removes one file that no mark names and that is not in use.
+    pub(super) fn remove_obsolete<D: Disk>(&mut self, is_in_use: impl Fn(Index) -> bool, storage: &mut Storage<D>) {
+        let marks = storage.wal.snapshot_marks(self.group.0);
+        let is_free = |index: &Index| !rules::is_snapshot_needed(*index, marks) && !is_in_use(*index);
+        let Some(at) = self.files.iter().position(is_free) else { return };
+        // The WAL refuses while an operation on the file or a mark is in flight. A later tick then tries again.
+        if storage.wal.remove_snapshot(self.name(self.files[at]), false, &mut storage.disk).is_ok() {
+            self.files.remove(at);
+        }
+    }
+}

@@ -1,0 +1,453 @@
+//! The writes of a replica, from their admission until their entry is applied.
+//!
+//! Data path 4/9 and 9/9.
+//! This part may append entries and refuse clients. It does not decide the result of a request.
+//!
+//! ```text
+//!   client ──> Proposals: the bytes stay in the receive buffer ──> an entry ──> Waiters ──> applied: the client gets its reply
+//! ```
+//!
+//! Keys expire by the *log time*, which the leader writes into the log as a clock operation. That operation is the first
+//! of its entry. It precedes commands, and is written alone when a key is due. So all replicas expire a key at one index.
+//!
+//! Invariants:
+//! - The bytes of a request are copied once, from the receive buffer into the WAL's open batch.
+//! - The entries in `Waiters` are ordered by index, without gaps in the current term.
+//! - The shard's admission bounds how many writes wait.
+
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::wire::{self, Consistency, OperationRef, OutcomeRef, Position, RequestRef};
+use ringraft_raft::{EntryId, Index, NodeId};
+use ringraft_wal::{Disk, record};
+
+use super::replication::{EntrySize, Replication};
+use super::rules::{self, WriteStage};
+use crate::metrics::record::Rejection;
+use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES, request_prefix};
+use crate::ports::clients::Requester;
+use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
+use crate::ports::rounds::Open;
+use crate::state_machine::StateMachine;
+
+/// Back-pressure on commands starts when the open ones cost this many bytes together.
+pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
+
+/// The least cost of a command, in addition to its own bytes.
+const COMMAND_BYTES: usize = 512;
+
+/// The reason why the log has no room for an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LogFull {
+    /// A flush or a new segment is in progress and will make room.
+    Briefly,
+    DiskFull,
+}
+
+/// The state of the clock operation, which sets the log time.
+#[derive(Debug, Default)]
+struct ClockOperation {
+    /// A command is queued, so the log time must be set before it.
+    is_wanted: bool,
+    /// The operation is the first of the proposals.
+    is_queued: bool,
+    /// The last entry in which this leader set the log time, or 0.
+    index: Index,
+}
+
+/// The open writes of one replica.
+#[derive(Debug)]
+pub(crate) struct Writes {
+    proposals: Proposals,
+    pub(super) waiters: Waiters,
+    clock: ClockOperation,
+    /// The most bytes of requests in one entry. A longer request gets an entry of its own.
+    pub(super) entry_bytes_max: usize,
+}
+
+impl Writes {
+    pub(super) fn new(entry_bytes_max: usize) -> Self {
+        let (proposals, waiters) = (Proposals::default(), Waiters::default());
+        Self { proposals, waiters, clock: ClockOperation::default(), entry_bytes_max }
+    }
+
+    /// Queues an admitted write. It becomes part of an entry in the next commit round.
+    pub(crate) fn push(&mut self, proposal: Proposal) {
+        self.proposals.push(proposal);
+    }
+
+    /// Queues an admitted request that holds commands. An entry is applied in one go, so few costly requests share one.
+    pub(crate) fn push_commands(&mut self, proposal: Proposal, machine: &StateMachine) {
+        self.clock.is_wanted = true;
+        let cost = wire::view_request(proposal.bytes()).map_or(0, |request| machine.cost(request)) + COMMAND_BYTES;
+        self.push(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
+    }
+
+    /// The writes that are queued, and those that are proposed but not applied.
+    pub(crate) fn open(&self) -> Open {
+        let Proposals { queue, payload_bytes, .. } = &self.proposals;
+        Open { queued: queue.len(), queued_bytes: *payload_bytes, proposed: self.waiters.len() }
+    }
+
+    /// The number of open writes, without clock operations.
+    pub(super) fn len(&self) -> usize {
+        self.proposals.queue.len() - usize::from(self.clock.is_queued) + self.waiters.len()
+    }
+
+    pub(super) fn has_queued(&self) -> bool {
+        !self.proposals.queue.is_empty()
+    }
+
+    /// Whether a write of this requester is open.
+    pub(crate) fn contains(&self, requester: Requester) -> bool {
+        self.proposals.queue.iter().any(|proposal| proposal.requester == requester)
+            || self.waiters.requests.contains(&requester)
+    }
+
+    /// The bytes that the open commands will scan or write.
+    pub(crate) fn cost_bytes(&self) -> u64 {
+        self.proposals.cost_bytes + self.waiters.cost_bytes
+    }
+
+    /// Whether the open commands take so long to apply that more of them would only delay the other clients.
+    pub(crate) fn are_costly(&self) -> bool {
+        self.cost_bytes() > 2 * COSTLY_BYTES
+    }
+
+    /// The last entry in which this leader set the log time, or 0.
+    pub(super) fn clock_index(&self) -> Index {
+        self.clock.index
+    }
+
+    /// Queues a clock operation for `clock_ms` before all other proposals, if one is needed. Returns whether one is queued.
+    ///
+    /// A queued command needs one. A due key or a waiting read (`is_awaited`) needs one unless one is in flight already.
+    pub(super) fn queue_clock(&mut self, clock_ms: u64, is_awaited: bool, machine: &StateMachine, now_us: u64) -> bool {
+        let is_wanted = (self.clock.is_wanted || self.clock.is_queued) && clock_ms > machine.now_ms();
+        let is_due = is_awaited || machine.next_due_ms().is_some_and(|due_ms| due_ms <= clock_ms);
+        if is_wanted || (is_due && self.clock.index <= machine.last_applied()) {
+            if self.clock.is_queued {
+                self.proposals.drain(1).for_each(drop); // a time to live must count from now, not from the older time
+            }
+            (self.clock.is_wanted, self.clock.is_queued) = (false, true);
+            let operation = OperationRef::Clock { unix_ms: clock_ms };
+            self.proposals.push_first(Proposal::own(operation, Requester::TIME, now_us));
+        }
+        self.clock.is_queued
+    }
+
+    /// Turns the queued writes into entries, as many as the core's bound on uncommitted bytes allows.
+    ///
+    /// # Errors
+    /// The log has no room for the next entry. Its writes are still queued.
+    pub(super) fn propose<D: Disk>(
+        &mut self,
+        replication: &mut Replication,
+        port: &mut AppendPort<'_, D>,
+    ) -> Result<(), LogFull> {
+        while let Some(oldest) = self.proposals.queue.front() {
+            let size = self.proposals.next_entry(self.entry_bytes_max);
+            let (length, wal) = (record::padded_length(size.payload_bytes), &port.storage.wal);
+            if !wal.has_room(length) {
+                let passes = !wal.stats().disk_full && (wal.is_making_segment() || wal.in_flight() > 0);
+                return Err(if passes { LogFull::Briefly } else { LogFull::DiskFull });
+            }
+            let Ok(id) = replication.core.propose(length as u32) else { break };
+            if std::mem::take(&mut self.clock.is_queued) {
+                self.clock.index = id.index;
+            }
+            port.metrics.proposed(size.requests, oldest.arrived_us, port.now_us);
+            self.append_entry(id, size, replication, port);
+        }
+        Ok(())
+    }
+
+    /// Appends the entry `id` with the first `size.requests` queued requests, byte for byte.
+    pub(super) fn append_entry<D: Disk>(
+        &mut self,
+        id: EntryId,
+        size: EntrySize,
+        replication: &mut Replication,
+        port: &mut AppendPort<'_, D>,
+    ) {
+        replication.append_entry(id, size, port, |wal, proposed| {
+            self.waiters.open(id, proposed);
+            for proposal in self.proposals.drain(size.requests) {
+                let bytes = proposal.bytes();
+                wal.put(&request_prefix(bytes.len(), proposal.is_new));
+                wal.put(bytes);
+                self.waiters.push(proposal.requester, proposal.cost_bytes);
+            }
+        });
+    }
+
+    /// Refuses the queued writes, because the log has no room.
+    pub(super) fn refuse_full(&mut self, full: LogFull, position: Position, replies: &mut Replies<'_>) {
+        let (why, outcome) = match full {
+            LogFull::Briefly => (Rejection::Overloaded, OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US }),
+            LogFull::DiskFull => (Rejection::DiskFull, OutcomeRef::Unavailable { message: wire::DISK_FULL }),
+        };
+        self.take_queued().for_each(|requester| replies.reject(requester, position, why, outcome));
+    }
+
+    /// Answers all writes of one stage, because this replica does not lead. `leader` is the one that does, if known.
+    pub(super) fn abandon(
+        &mut self,
+        stage: WriteStage,
+        position: Position,
+        leader: Option<NodeId>,
+        replies: &mut Replies<'_>,
+    ) {
+        let requesters = match stage {
+            WriteStage::Queued => self.take_queued().collect(),
+            WriteStage::Proposed => rules::take_abandoned(&mut self.waiters).requests,
+        };
+        for requester in requesters {
+            if rules::may_still_commit(stage) {
+                replies.outcome_unknown(requester, position);
+            } else {
+                replies.not_leader(requester, position, leader);
+            }
+        }
+    }
+
+    fn take_queued(&mut self) -> impl Iterator<Item = Requester> {
+        self.clock = ClockOperation::default();
+        self.proposals.drain(self.proposals.queue.len()).map(|proposal| proposal.requester)
+    }
+}
+
+/// One admitted write: a range of a shared receive buffer, and its requester.
+#[derive(Debug)]
+pub(crate) struct Proposal {
+    buffer: Rc<ReceiveBuffer>,
+    start: u32,
+    length: u32,
+    requester: Requester,
+    arrived_us: u64,
+    /// The previous release does not understand the request.
+    is_new: bool,
+    /// The bytes that applying it scans or writes, in addition to its own. A short command can write a long value.
+    cost_bytes: u32,
+}
+
+impl Proposal {
+    /// Wraps the request at `start..start + length` of the filled part of `buffer`.
+    pub(crate) fn new(
+        buffer: Rc<ReceiveBuffer>,
+        start: usize,
+        length: usize,
+        requester: Requester,
+        arrived_us: u64,
+    ) -> Self {
+        debug_assert!(start + length <= buffer.filled().len());
+        Self { buffer, start: start as u32, length: length as u32, requester, arrived_us, is_new: false, cost_bytes: 0 }
+    }
+
+    /// Builds a write of one operation that the cluster itself makes.
+    pub(crate) fn own(operation: OperationRef<'_>, requester: Requester, now_us: u64) -> Self {
+        let (consistency, operations) = (Consistency::Linearizable, &[operation]);
+        let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
+        RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut bytes);
+        buffer.extend(&bytes);
+        Self::new(Rc::new(buffer), 0, bytes.len(), requester, now_us)
+    }
+
+    /// Marks the request as one that the previous release does not understand.
+    pub(crate) fn in_new_form(self) -> Self {
+        Self { is_new: true, ..self }
+    }
+
+    fn payload_bytes(&self) -> usize {
+        REQUEST_PREFIX_BYTES + self.length as usize
+    }
+
+    /// The request's archive.
+    fn bytes(&self) -> &[u8] {
+        &self.buffer.filled()[self.start as usize..(self.start + self.length) as usize]
+    }
+}
+
+/// The writes that wait to become entries, in order of arrival.
+#[derive(Debug, Default)]
+struct Proposals {
+    queue: VecDeque<Proposal>,
+    /// Their total size as the payload of entries.
+    payload_bytes: usize,
+    /// The sum of their `cost_bytes`.
+    cost_bytes: u64,
+}
+
+impl Proposals {
+    fn push(&mut self, proposal: Proposal) {
+        self.payload_bytes += proposal.payload_bytes();
+        self.cost_bytes += u64::from(proposal.cost_bytes);
+        self.queue.push_back(proposal);
+    }
+
+    /// Adds a write at the front of the queue.
+    fn push_first(&mut self, proposal: Proposal) {
+        self.payload_bytes += proposal.payload_bytes();
+        self.cost_bytes += u64::from(proposal.cost_bytes);
+        self.queue.push_front(proposal);
+    }
+
+    /// Sizes the next entry. It takes at least one request, then as many as fit in `entry_bytes_max` of payload.
+    fn next_entry(&self, entry_bytes_max: usize) -> EntrySize {
+        let (mut next, mut cost_bytes) = (EntrySize { requests: 0, payload_bytes: 0 }, 0);
+        for proposal in &self.queue {
+            let bytes = proposal.payload_bytes();
+            cost_bytes += proposal.cost_bytes as usize;
+            let full = next.payload_bytes + bytes + cost_bytes > entry_bytes_max || next.requests == ENTRY_REQUESTS_MAX;
+            if next.requests > 0 && full {
+                break;
+            }
+            next.requests += 1;
+            next.payload_bytes += bytes;
+        }
+        next
+    }
+
+    /// Takes the first `count` requests.
+    fn drain(&mut self, count: usize) -> impl Iterator<Item = Proposal> + '_ {
+        self.payload_bytes -= self.queue.range(..count).map(Proposal::payload_bytes).sum::<usize>();
+        self.cost_bytes -= self.queue.range(..count).map(|proposal| u64::from(proposal.cost_bytes)).sum::<u64>();
+        self.queue.drain(..count)
+    }
+}
+
+#[derive(Debug)]
+struct EntryWaiters {
+    id: EntryId,
+    count: u32,
+    cost_bytes: u64,
+    proposed: Proposed,
+}
+
+/// Tells whether requesters waited for the index of an applied entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Waited {
+    /// Nobody here waits for this index.
+    Nobody,
+    /// They waited for this entry.
+    ForThis(Proposed),
+    /// They waited for an entry that another leader replaced. Their writes did not happen.
+    ForAnother,
+}
+
+/// The requesters of the entries that are proposed but not applied, oldest entry first.
+#[derive(Debug, Default)]
+pub(super) struct Waiters {
+    entries: VecDeque<EntryWaiters>,
+    requests: VecDeque<Requester>,
+    /// How many of the requests are clock operations. No client waits for those.
+    clock_operations: usize,
+    /// The sum of the `cost_bytes` of the requests.
+    cost_bytes: u64,
+}
+
+impl Waiters {
+    /// Adds an entry that was just proposed. [`Waiters::push`] adds its requesters.
+    pub(super) fn open(&mut self, id: EntryId, proposed: Proposed) {
+        debug_assert!(self.entries.back().is_none_or(|last| last.id.index < id.index));
+        self.entries.push_back(EntryWaiters { id, count: 0, cost_bytes: 0, proposed });
+    }
+
+    /// Adds the next request of the entry opened last.
+    fn push(&mut self, requester: Requester, cost_bytes: u32) {
+        if let Some(last) = self.entries.back_mut() {
+            last.count += 1;
+            last.cost_bytes += u64::from(cost_bytes);
+            self.cost_bytes += u64::from(cost_bytes);
+            self.clock_operations += usize::from(requester == Requester::TIME);
+            self.requests.push_back(requester);
+        }
+    }
+
+    /// Moves the requesters that wait for the index of `applied` into `out`, in the order of their requests.
+    pub(super) fn take(&mut self, applied: EntryId, out: &mut Vec<Requester>) -> Waited {
+        out.clear();
+        let Some(first) = self.entries.front() else { return Waited::Nobody };
+        if first.id.index != applied.index {
+            return Waited::Nobody;
+        }
+        let &EntryWaiters { id, count, cost_bytes, proposed } = first;
+        self.cost_bytes -= cost_bytes;
+        self.entries.pop_front();
+        out.extend(self.requests.drain(..count as usize));
+        // A clock operation is the first of its entry.
+        self.clock_operations -= usize::from(out.first() == Some(&Requester::TIME));
+        if rules::is_same_entry(id, applied) { Waited::ForThis(proposed) } else { Waited::ForAnother }
+    }
+
+    /// The number of requests, without clock operations.
+    fn len(&self) -> usize {
+        self.requests.len() - self.clock_operations
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ports::clients::ConnectionId;
+
+    fn proposal(length: usize) -> Proposal {
+        let requester = Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation: 0 };
+        let mut buffer = ReceiveBuffer::new();
+        buffer.extend(&vec![7; length]);
+        Proposal::new(Rc::new(buffer), 0, length, requester, length as u64)
+    }
+
+    #[test]
+    fn an_entry_takes_what_fits_and_at_least_one() {
+        let mut proposals = Proposals::default();
+        for length in [1000, 10, 10, 10] {
+            proposals.push(proposal(length));
+        }
+        assert_eq!(proposals.next_entry(100), EntrySize { requests: 1, payload_bytes: 1004 });
+        assert_eq!(proposals.drain(1).count(), 1);
+        assert_eq!(proposals.next_entry(28), EntrySize { requests: 2, payload_bytes: 28 });
+        assert_eq!(proposals.next_entry(27), EntrySize { requests: 1, payload_bytes: 14 });
+        assert_eq!((proposals.queue.len(), proposals.payload_bytes), (3, 42));
+    }
+
+    #[test]
+    fn a_command_is_preceded_by_one_clock_operation_with_the_latest_time() {
+        let machine = StateMachine::new(ringraft_raft::GroupId(0), crate::limits::Limits::default());
+        let mut writes = Writes::new(1000);
+        writes.push(proposal(10));
+        assert!(!writes.queue_clock(5, false, &machine, 1), "a put needs no time");
+        writes.push_commands(proposal(10), &machine);
+        assert!(writes.queue_clock(5, false, &machine, 1) && writes.queue_clock(9, false, &machine, 2));
+        let latest = Proposal::own(OperationRef::Clock { unix_ms: 9 }, Requester::TIME, 2);
+        assert_eq!(writes.proposals.queue[0].bytes(), latest.bytes());
+        assert_eq!((writes.open().queued, writes.len()), (3, 2), "no client waits for the clock operation");
+    }
+
+    fn requester(correlation: u32) -> Requester {
+        Requester { connection: ConnectionId { slot: 0, generation: 0 }, correlation }
+    }
+
+    #[test]
+    fn requesters_leave_with_their_entry_in_order() {
+        let mut waiters = Waiters::default();
+        let mut out = Vec::new();
+        let [first, second] = [70, 80].map(|at_us| Proposed { at_us, number: at_us / 10 });
+        waiters.open(EntryId { term: 1, index: 5 }, first);
+        waiters.push(requester(1), 5);
+        waiters.push(requester(2), 5);
+        waiters.open(EntryId { term: 1, index: 6 }, second);
+        waiters.push(requester(3), 5);
+        assert_eq!(waiters.take(EntryId { term: 1, index: 4 }, &mut out), Waited::Nobody);
+        assert!(out.is_empty(), "nobody waits for index 4");
+        assert_eq!(waiters.take(EntryId { term: 1, index: 5 }, &mut out), Waited::ForThis(first));
+        assert_eq!(out.iter().map(|requester| requester.correlation).collect::<Vec<_>>(), [1, 2]);
+        assert_eq!(waiters.requests, [requester(3)]);
+        let replaced = EntryId { term: 2, index: 6 };
+        assert_eq!(waiters.take(replaced, &mut out), Waited::ForAnother, "another term took the index");
+        assert_eq!(out[0].correlation, 3);
+        assert_eq!(waiters.len(), 0);
+    }
+}

@@ -1,0 +1,104 @@
+//! The WAL of a shard with its disk, and the owners of the disk operations that are in flight.
+//!
+//! A part of a replica names itself when it starts a read or an operation on a snapshot file. The completion then goes to
+//! that part alone.
+//! Invariant: an owner is recorded from the start of an operation until its completion, so the WAL's bound on operations
+//! also bounds the records.
+
+use std::collections::BTreeMap;
+
+use ringraft_raft::{GroupId, Index, NOOP_LENGTH, NodeId};
+use ringraft_wal::{Disk, ReadTicket, SnapshotError, Ticket, Wal, WalError};
+
+use super::fatal::Fatal;
+
+/// The part of a replica that reads entries from the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReadOwner {
+    /// The entries are to be applied.
+    Apply,
+    /// The entries are to be sent to this follower.
+    Follower(NodeId),
+}
+
+/// The part of a replica that works on a snapshot file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FileOwner {
+    /// It writes a snapshot of the local state.
+    Taker,
+    /// It reads a snapshot for a follower.
+    Sender,
+    /// It writes a snapshot that the leader sends.
+    Receiver,
+    /// It reads a snapshot for an operator.
+    Backup,
+}
+
+/// The durable storage of a shard.
+pub(crate) struct Storage<D: Disk> {
+    pub(crate) wal: Wal<D>,
+    pub(crate) disk: D,
+    fatal: Option<Fatal>,
+    read_owners: BTreeMap<ReadTicket, ReadOwner>,
+    file_owners: BTreeMap<Ticket, FileOwner>,
+}
+
+impl<D: Disk> Storage<D> {
+    pub(crate) fn new(wal: Wal<D>, disk: D) -> Self {
+        Self { wal, disk, fatal: None, read_owners: BTreeMap::new(), file_owners: BTreeMap::new() }
+    }
+
+    /// Stops the node, because its data cannot be written or trusted any more. Only the first reason is kept.
+    pub(crate) fn fail(&mut self, fatal: Fatal) {
+        self.fatal.get_or_insert(fatal);
+    }
+
+    /// The reason why the node must stop, if there is one.
+    pub(crate) fn fatal(&self) -> Option<&Fatal> {
+        self.fatal.as_ref()
+    }
+
+    /// Whether the first entry of a leader's term would fit in the log.
+    pub(crate) fn has_room_to_lead(&self) -> bool {
+        self.wal.has_room(NOOP_LENGTH as usize)
+    }
+
+    /// The last index in the group's newest durable snapshot, or 0 if it has none.
+    pub(crate) fn snapshot_index(&self, group: GroupId) -> Index {
+        self.wal.snapshot_marks(group.0).last().map_or(0, |mark| mark.index)
+    }
+
+    /// Starts to read about `bytes_max` bytes of entries, from index `first` on.
+    pub(crate) fn read_entries(
+        &mut self,
+        owner: ReadOwner,
+        group: GroupId,
+        first: Index,
+        bytes_max: usize,
+    ) -> Result<ReadTicket, WalError> {
+        let ticket = self.wal.read_entries(group.0, first, bytes_max, &mut self.disk)?;
+        self.read_owners.insert(ticket, owner);
+        Ok(ticket)
+    }
+
+    /// Starts an operation on a snapshot file.
+    pub(crate) fn start_file_operation(
+        &mut self,
+        owner: FileOwner,
+        start: impl FnOnce(&mut Wal<D>, &mut D) -> Result<Ticket, SnapshotError>,
+    ) -> Result<Ticket, SnapshotError> {
+        let ticket = start(&mut self.wal, &mut self.disk)?;
+        self.file_owners.insert(ticket, owner);
+        Ok(ticket)
+    }
+
+    /// Returns and forgets the owner of a read that has completed.
+    pub(crate) fn take_read_owner(&mut self, ticket: ReadTicket) -> Option<ReadOwner> {
+        self.read_owners.remove(&ticket)
+    }
+
+    /// Returns and forgets the owner of a file operation that has completed. The removal of a file has no owner.
+    pub(crate) fn take_file_owner(&mut self, ticket: Ticket) -> Option<FileOwner> {
+        self.file_owners.remove(&ticket)
+    }
+}

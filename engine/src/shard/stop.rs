@@ -1,0 +1,35 @@
+//! The graceful stop of a shard: it refuses new requests, hands leadership over, and waits for the disk.
+
+use ringraft_wal::Disk;
+
+use super::Shard;
+use crate::group::Group;
+use crate::group::leadership::LeaderChange;
+
+impl<D: Disk> Shard<D> {
+    /// Refuses new requests from now on and hands leadership over.
+    pub fn begin_stop(&mut self) {
+        if !std::mem::replace(&mut self.stopping, true) {
+            self.groups.for_each(|group| {
+                group.change_leader(LeaderChange::HandOver, &mut self.io);
+                group.watches.end_all("this node is stopping; ask another node", &mut self.io.clients);
+            });
+        }
+    }
+
+    /// Whether nobody waits for an answer, no leadership is on its way, and everything accepted is durable.
+    #[must_use]
+    pub fn is_drained(&self) -> bool {
+        let waiting: usize = self.groups.iter().map(Group::waiting).sum();
+        let handed_over = !self.groups.iter().any(|group| group.core().transfer_target().is_some());
+        let is_answered = waiting == 0 && !self.io.clients.has_relieved();
+        is_answered && handed_over && self.io.storage.wal.durable_sequence() >= self.io.storage.wal.accepted_sequence()
+    }
+
+    /// Whether the end of the log is marked as durable as often as it is going to be. A log that is still written to, as
+    /// a follower's is for as long as its leader sends, does not come to that.
+    #[must_use]
+    pub fn is_marked(&self) -> bool {
+        !self.io.storage.wal.wants_mark()
+    }
+}

@@ -70,16 +70,20 @@ fn a_watch_resumes_within_an_entry_on_the_next_node_and_ignores_the_old_link() {
 
 #[test]
 fn pauses_begin_after_every_node_was_tried() {
+    let not_here = |watcher: &mut Watcher, link| {
+        watcher.receive(link, ended(WatchEnd::NotHere, 0), 0).unwrap();
+        assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 5 }));
+    };
     let mut watcher = watcher(1);
     let links = [2, 3, 1].map(|node| {
         assert!(!watcher.needs_cluster_info(0));
         let link = connects(&mut watcher, node, 5);
-        watcher.receive(link, ended(WatchEnd::NotHere, 0), 0).unwrap();
+        not_here(&mut watcher, link);
         link
     });
     assert!(watcher.needs_cluster_info(0));
     assert!(matches!(tick(&mut watcher, 0)[..], [Send(link, _)] if link == links[0]));
-    watcher.receive(links[0], ended(WatchEnd::NotHere, 0), 0).unwrap();
+    not_here(&mut watcher, links[0]);
     assert_eq!(watcher.next_deadline_us(), 20_000);
     assert_eq!(tick(&mut watcher, 19_999), []);
     assert!(matches!(tick(&mut watcher, 20_000)[..], [Send(link, _)] if link == links[1]));

@@ -264,6 +264,7 @@ impl<D: Disk> Wal<D> {
             return Err(WalError::Full);
         };
         if let Some(cursor) = cursor {
+            assert!(cursor.next_block < self.config.segment_blocks(), "no block is left for the seal");
             let seal = BatchPlacement {
                 sequence: self.next_sequence,
                 segment_id: cursor.segment_id,
@@ -292,6 +293,8 @@ impl<D: Disk> Wal<D> {
 
     /// Opens a batch of at least `blocks` at the cursor.
     fn start_batch(&mut self, blocks: u64, disk: &mut D) {
+        assert!(self.open.is_none(), "the previous batch is still open");
+        assert!(self.segment_submit_after < self.next_sequence, "a batch would wait for itself or a later one");
         let cursor = self.segments.cursor.expect("a segment is active");
         let left = self.segments.blocks_left();
         assert!((1..=left).contains(&blocks), "a batch of {blocks} blocks where {left} are left");
@@ -322,6 +325,7 @@ impl<D: Disk> Wal<D> {
     /// groups.
     fn carry_forward(&mut self) {
         let open = self.open.as_mut().expect("a batch is open");
+        assert!(open.is_empty(), "carried records must come first, or they would override newer ones");
         let mut groups: Vec<_> = self.groups.iter().collect();
         groups.sort_unstable_by_key(|(group, _)| **group);
         for (group, known) in &groups {
@@ -343,6 +347,7 @@ impl<D: Disk> Wal<D> {
     fn close_with(&mut self, flags: u16) {
         let Some(open) = self.open.take() else { return };
         let (sequence, block) = (open.place.sequence, open.place.block);
+        assert!(self.submitted_sequence < sequence, "batch {sequence} was submitted while it was open");
         let closed = open.close(self.identity, self.segments.live_id(), flags);
         self.segments.declare(sequence);
         self.segments.advance(closed.place.segment_id, block, (closed.length / self.config.block_bytes) as u64);
@@ -351,6 +356,7 @@ impl<D: Disk> Wal<D> {
         self.buffers.note_length(closed.length);
         self.cache_bytes += closed.length;
         self.waiting_bytes += closed.length;
+        assert!(self.waiting_bytes <= self.cache_bytes, "a waiting batch is not counted in the cache");
         self.batches.push_back(QueuedBatch { closed, ticket: None, done: false });
     }
 
@@ -364,7 +370,9 @@ impl<D: Disk> Wal<D> {
             index.summary = (sequence, open.durables.len() as u32);
             open.durables.push(Durable { sequence, group, entry: None, hard_state: None, snapshot: None });
         }
-        &mut open.durables[index.summary.1 as usize]
+        let summary = &mut open.durables[index.summary.1 as usize];
+        assert!(summary.group == group, "the summary belongs to another group");
+        summary
     }
 
     /// Enters an entry into the index, in place of whatever its group has from its index on.
@@ -376,6 +384,7 @@ impl<D: Disk> Wal<D> {
             self.segments.remove_live(replaced.segment_id(newest), 1);
         }
         assert!(known.next() == index, "entry {index} does not follow the one before, {} would", known.next());
+        assert!(location.is_in(newest), "a new entry is not in the newest segment");
         known.locations.push_back(location);
         self.segments.add_live(newest);
         self.summary(group).entry = Some((term, index));

@@ -71,6 +71,7 @@ impl<D: Disk> Wal<D> {
         batch.ticket = Some(ticket);
         let length = batch.closed.length;
         let offset = batch.closed.place.block * self.config.block_bytes as u64;
+        assert!(offset + length as u64 <= self.config.segment_bytes, "batch {sequence} would extend its file");
         disk.submit(DiskOperation::Write {
             ticket,
             file: batch.closed.place.file,
@@ -151,6 +152,7 @@ impl<D: Disk> Wal<D> {
             }
             let batch = &mut self.batches[place];
             self.durable_sequence += 1;
+            assert!(batch.closed.place.sequence == self.durable_sequence, "the durable sequence skipped a batch");
             assert!(self.cache_bytes >= batch.closed.length, "a durable batch was not counted in the cache");
             self.cache_bytes -= batch.closed.length;
             if let Some(buffer) = batch.closed.pack(&mut self.packs) {
@@ -181,6 +183,7 @@ impl<D: Disk> Wal<D> {
                 self.packs.forget(&packed);
             }
         }
+        assert!(self.in_flight() <= self.batches.len(), "a batch was evicted before it was durable");
         assert!(!self.batches.is_empty() || self.cache_bytes == 0, "{} bytes are held by nothing", self.cache_bytes);
     }
 

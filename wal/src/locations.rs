@@ -27,6 +27,7 @@ const _: () = assert!(size_of::<Location>() == 16);
 
 impl Location {
     pub(crate) fn new(segment_id: u64, offset: u64, length: u32, sequence: u64) -> Self {
+        assert!(offset.is_multiple_of(8) && offset / 8 <= u64::from(u32::MAX), "the offset does not fit a location");
         Self { segment: segment_id as u32, offset_words: (offset / 8) as u32, length, batch: sequence as u32 }
     }
 
@@ -111,6 +112,7 @@ impl Locations {
             self.chunks.push_back(Vec::with_capacity(room));
         }
         if let Some(chunk) = self.chunks.back_mut() {
+            assert!(chunk.len() == self.count % CHUNK, "the last chunk does not end at the count");
             chunk.push(location);
             self.count += 1;
         }
@@ -139,6 +141,7 @@ impl Locations {
         self.chunks.drain(..gone);
         self.skipped -= gone * CHUNK;
         self.count -= gone * CHUNK;
+        assert!(self.chunks.len() == self.count.div_ceil(CHUNK), "the chunks do not match the count");
     }
 
     /// Forgets the first `count`, or all if there are fewer: tells `visit` the first and the number of those that are in

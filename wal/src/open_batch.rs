@@ -152,6 +152,7 @@ impl<D: Disk> OpenBatch<D> {
             return;
         }
         let bytes_max = self.place.blocks_max as usize * self.block_bytes;
+        assert!(self.used <= capacity && bytes <= bytes_max, "a batch grows beyond its {bytes_max} bytes");
         let mut larger = buffers.take(bytes.max((2 * capacity).min(bytes_max)), bytes_max, disk);
         let target = D::bytes_mut(Rc::get_mut(&mut larger).expect("a pooled buffer is not shared"));
         target[..self.used].copy_from_slice(&(*self.buffer).as_ref()[..self.used]);
@@ -160,6 +161,15 @@ impl<D: Disk> OpenBatch<D> {
 
     fn bytes_mut(&mut self) -> &mut [u8] {
         D::bytes_mut(Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared"))
+    }
+
+    /// Moves the end of the batch behind a record of `bytes` that was just written there.
+    #[inline]
+    fn advance(&mut self, bytes: usize) {
+        assert!(self.building.is_none(), "a record was appended inside an unfinished entry");
+        self.used += bytes;
+        self.record_count += 1;
+        assert!(self.used.is_multiple_of(record::ALIGNMENT), "the next record would not be aligned");
     }
 
     fn location(&self, start: usize, length: usize) -> Location {
@@ -203,8 +213,7 @@ impl<D: Disk> OpenBatch<D> {
     pub(crate) fn push_record(&mut self, bytes: &[u8]) -> Location {
         let start = self.used;
         self.bytes_mut()[start..start + bytes.len()].copy_from_slice(bytes);
-        self.used += bytes.len();
-        self.record_count += 1;
+        self.advance(bytes.len());
         self.location(start, record::header(bytes).length as usize)
     }
 
@@ -217,37 +226,34 @@ impl<D: Disk> OpenBatch<D> {
         let start = self.used;
         record::write_hard_state(&mut self.bytes_mut()[start..], group, state, false);
         self.hard_states.push((group, start));
-        self.used += HARD_STATE_BYTES;
-        self.record_count += 1;
+        self.advance(HARD_STATE_BYTES);
     }
 
     pub(crate) fn push_snapshot_mark(&mut self, group: u32, mark: &SnapshotMark, carried: bool) {
         let start = self.used;
         record::write_snapshot_mark(&mut self.bytes_mut()[start..], group, mark, carried);
-        self.used += SNAPSHOT_MARK_BYTES;
-        self.record_count += 1;
+        self.advance(SNAPSHOT_MARK_BYTES);
     }
 
     pub(crate) fn push_beginning(&mut self, group: u32, beginning: &Beginning, carried: bool) {
         let start = self.used;
         record::write_beginning(&mut self.bytes_mut()[start..], group, beginning, carried);
-        self.used += BEGINNING_BYTES;
-        self.record_count += 1;
+        self.advance(BEGINNING_BYTES);
     }
 
     pub(crate) fn push_seal(&mut self, next_file: FileNumber, next_segment: u64) {
+        assert!(self.is_empty(), "a seal shares its batch with another record");
+        assert!(next_segment > self.place.segment_id && next_file != self.place.file, "a seal does not point forward");
         let start = self.used;
         record::write_seal(&mut self.bytes_mut()[start..], next_file.0, next_segment);
-        self.used += record::SEAL_BYTES;
-        self.record_count += 1;
+        self.advance(record::SEAL_BYTES);
     }
 
     /// A filler record, so that the batch is not empty.
     pub(crate) fn push_mark(&mut self) {
         let start = self.used;
         record::write_pad(&mut self.bytes_mut()[start..], record::HEADER_BYTES);
-        self.used += record::HEADER_BYTES;
-        self.record_count += 1;
+        self.advance(record::HEADER_BYTES);
     }
 
     /// The padded bytes of a record of this batch.
@@ -265,8 +271,7 @@ impl<D: Disk> OpenBatch<D> {
             let pad = if gap >= record::HEADER_BYTES { gap } else { gap + self.block_bytes };
             let start = self.used;
             record::write_pad(&mut self.bytes_mut()[start..], pad);
-            self.used += pad;
-            self.record_count += 1;
+            self.advance(pad);
         }
         assert!(self.used / self.block_bytes > last_block, "a copy would stand in the block of the first one");
         let hard_states = std::mem::take(&mut self.hard_states);
@@ -278,14 +283,14 @@ impl<D: Disk> OpenBatch<D> {
             let state = HardState { current_term: header.term, voted_for };
             let start = self.used;
             record::write_hard_state(&mut self.bytes_mut()[start..], *group, state, true);
-            self.used += HARD_STATE_BYTES;
-            self.record_count += 1;
+            self.advance(HARD_STATE_BYTES);
         }
     }
 
     /// Ends the batch. What depends on the moment of submission is filled in by [`ClosedBatch::seal_header`].
     pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch<D> {
         assert!(self.building.is_none(), "an entry was not finished");
+        assert!(live_segment <= self.place.segment_id, "a batch declares its own segment dead");
         self.push_copies();
         let used = self.used;
         let length = used.next_multiple_of(self.block_bytes);

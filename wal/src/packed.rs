@@ -59,6 +59,7 @@ impl Packs {
 
     /// Keeps a batch: what its buffer begins with.
     pub(crate) fn push(&mut self, used: &[u8]) -> Packed {
+        assert!(used.len() <= PACKED_BYTES_MAX, "a large batch must stay in its buffer");
         if self.chunks.back().is_none_or(|chunk| chunk.bytes.len() + used.len() > CHUNK_BYTES) {
             let bytes = self.spare.take().unwrap_or_else(|| Vec::with_capacity(CHUNK_BYTES));
             self.chunks.push_back(Chunk { bytes, batches: 0 });

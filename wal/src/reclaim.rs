@@ -30,6 +30,7 @@ impl<D: Disk> Wal<D> {
             self.segments.remove_live(location.segment_id(newest), run);
         });
         known.first += forgotten as u64;
+        assert!(before_index <= known.first, "entries below {before_index} remain after a reclaim");
         known.check();
         Ok(self.segments.release_dead())
     }

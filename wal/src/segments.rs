@@ -217,6 +217,7 @@ impl Segments {
 
     /// Makes the picked segment the active one.
     pub(crate) fn begin(&mut self, place: usize, next: NextSegment) {
+        assert!(self.free[place].1 != Reusable::Undeclared, "no batch declares the segment in {} dead", next.file);
         let taken = self.free.remove(place).map(|(file, _)| file);
         assert!(taken == Some(next.file) && next.id == self.next_id, "another segment was picked");
         self.next_id += 1;
@@ -243,6 +244,7 @@ impl Segments {
 
     /// The disk has no space for another file.
     pub(crate) fn creation_refused(&mut self) {
+        assert!(self.retry_ticks == 0, "a file was requested during the pause after a refusal");
         self.no_space = true;
         self.retry_ticks = RETRY_TICKS;
     }

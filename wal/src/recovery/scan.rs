@@ -190,6 +190,7 @@ impl Scan {
         if let Some(block) = self.claims_from {
             self.claims_from = Some(scanner.read_claims(block, &mut self.found));
         }
+        assert!((base..=self.read_bytes).contains(&self.from()), "a scan moved back, or beyond what was read");
     }
 
     /// All of the file was read.

@@ -111,6 +111,7 @@ impl<D: Disk> Wal<D> {
         known.locations.forget(usize::MAX, |location, run| {
             self.segments.remove_live(location.segment_id(newest), run);
         });
+        assert!(known.locations.is_empty(), "the first index moves, but entries remain");
         known.first = next;
         self.segments.release_dead();
     }

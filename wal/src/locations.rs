@@ -210,6 +210,39 @@ mod tests {
         assert_eq!(list.pop_back(), None);
     }
 
+    #[test]
+    fn a_location_holds_the_last_offset_of_the_largest_segment() {
+        let offset = (16 << 30) - 40;
+        let location = Location::new(1, offset, 33, 1);
+        assert_eq!((location.offset(), location.length(), location.padded()), (offset, 33, 40));
+    }
+
+    #[test]
+    fn numbers_less_than_2_to_the_31_apart_compare_correctly_across_a_wrap() {
+        for number in [(1 << 32) - 1, 1 << 32, (7 << 32) + (1 << 31)] {
+            let location = Location::new(number, 0, 32, number);
+            for distance in [1, (1 << 31) - 1] {
+                let around = [number - distance, number, number + distance];
+                assert_eq!(around.map(|near| location.segment_id(near)), [number; 3]);
+                assert_eq!(around.map(|durable| location.is_durable(durable)), [false, true, true]);
+                assert_eq!(location.batches_after(number - distance), distance as usize);
+            }
+        }
+    }
+
+    #[test]
+    fn forgetting_visits_each_segment_once_wherever_the_chunks_end() {
+        let mut list = Locations::default();
+        (0..2_000).for_each(|number| list.push_back(location(number / 700, number)));
+        let mut forget = |count| {
+            let mut runs = Vec::new();
+            (list.forget(count, |first, run| runs.push((first.segment_id(0), run))), runs)
+        };
+        assert_eq!(forget(0), (0, vec![]));
+        assert_eq!(forget(701), (701, vec![(0, 700), (1, 1)]));
+        assert_eq!(forget(usize::MAX), (1_299, vec![(1, 699), (2, 600)]));
+    }
+
     proptest! {
         #[test]
         fn it_is_a_list(steps in prop::collection::vec((0..4_u8, 1..900_u64), 0..60)) {

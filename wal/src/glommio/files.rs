@@ -90,3 +90,35 @@ pub(crate) async fn wait_for_direct_writes(file: &DmaFile, bytes: u64) {
         file.pre_allocate(bytes, true).await.ok();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::FileNumber;
+
+    /// Converts an error number in both forms in which glommio reports it.
+    fn converted(errno: i32) -> [DiskError; 2] {
+        let source = || io::Error::from_raw_os_error(errno);
+        let enhanced = GlommioError::EnhancedIoError { source: source(), op: "Writing", path: None, fd: Some(3) };
+        [GlommioError::IoError(source()), enhanced].map(|error| disk_error("write", FileNumber(4), error))
+    }
+
+    /// A node survives these errors when it creates a segment. Any other error stops it.
+    #[test]
+    fn shortages_of_space_and_descriptors_are_recognised() {
+        for errno in [libc::ENOSPC, libc::EDQUOT] {
+            assert_eq!(converted(errno), [DiskError::NoSpace, DiskError::NoSpace]);
+        }
+        for errno in [libc::EMFILE, libc::ENFILE] {
+            assert_eq!(converted(errno), [DiskError::NoDescriptors, DiskError::NoDescriptors]);
+        }
+    }
+
+    #[test]
+    fn any_other_error_keeps_its_number_and_names_the_file() {
+        for error in converted(libc::EROFS) {
+            assert!(matches!(error, DiskError::Io { errno: libc::EROFS, .. }), "{error:?}");
+            assert!(error.to_string().starts_with("write of 0004.segment failed: "), "{error}");
+        }
+    }
+}

@@ -9,7 +9,6 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glommio::{LocalExecutorBuilder, Placement};
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::opening::OpenProgress;
 use ringraft_wal::{
@@ -17,16 +16,8 @@ use ringraft_wal::{
     inspect,
 };
 
+use crate::common::files::{folder, run};
 use crate::common::{identity, payload};
-
-fn run<T: 'static>(future: impl Future<Output = T> + 'static) -> T {
-    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
-    builder.make().expect("io_uring is there").run(future)
-}
-
-fn folder() -> tempfile::TempDir {
-    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
-}
 
 fn config() -> ValidConfig {
     config_of(identity())

@@ -5,26 +5,17 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use glommio::{LocalExecutorBuilder, Placement};
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::{
     Completed, DiskError, Done, Durable, FileName, Recovered, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName,
     Ticket, ValidConfig, Wal, WalConfig, inspect,
 };
 
+use crate::common::files::{folder, run};
 use crate::common::identity;
 
 const BLOCK: usize = 4096;
 const NAME: SnapshotName = SnapshotName { group: 1, index: 20 };
-
-fn run<T: 'static>(future: impl Future<Output = T> + 'static) -> T {
-    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
-    builder.make().expect("io_uring is there").run(future)
-}
-
-fn folder() -> tempfile::TempDir {
-    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
-}
 
 fn config() -> ValidConfig {
     let config = WalConfig {

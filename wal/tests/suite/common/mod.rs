@@ -1,5 +1,8 @@
 //! What the tests share: a small WAL on a disk in memory, and a model of what it must hold.
 
+pub(crate) mod files;
+pub(crate) mod operations;
+pub(crate) mod random;
 pub(crate) mod steps;
 pub(crate) mod written;
 

@@ -1,0 +1,73 @@
+//! Real folders, and an executor for the production disk.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use glommio::{LocalExecutorBuilder, Placement};
+use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::{DiskCompletion, ValidConfig, WalConfig};
+
+use super::identity;
+use crate::reference::bytes::meta_file;
+use crate::reference::writer::Writer;
+
+/// A block size that every device supports.
+pub(crate) const PAGE: usize = 4_096;
+
+pub(crate) fn run<T>(future: impl Future<Output = T>) -> T {
+    let builder = LocalExecutorBuilder::new(Placement::Unbound).preempt_timer(Duration::from_secs(3600));
+    builder.make().expect("io_uring is there").run(future)
+}
+
+pub(crate) fn folder() -> tempfile::TempDir {
+    tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
+}
+
+/// A folder with the files of the reference writer.
+pub(crate) fn folder_of(writer: &Writer) -> tempfile::TempDir {
+    let folder = folder();
+    let write = |name: &str, bytes: &[u8]| fs::write(folder.path().join(name), bytes).unwrap();
+    write("wal.meta", &meta_file(&writer.config, 1, writer.files.len() as u64));
+    for (number, image) in writer.files.iter().enumerate() {
+        write(&format!("{number:04}.segment"), image);
+    }
+    for (name, bytes) in &writer.snapshots {
+        write(&format!("{:08x}-{:016x}.snapshot", name.group, name.index), bytes);
+    }
+    folder
+}
+
+/// The sorted names of the files that contain `pattern`.
+pub(crate) fn names(directory: &Path, pattern: &str) -> Vec<String> {
+    let all = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let mut names: Vec<String> = all.filter(|name| name.contains(pattern)).collect();
+    names.sort();
+    names
+}
+
+/// Segments of 16 pages, one of them kept ready, unless `edit` changes that.
+pub(crate) fn paged(edit: impl FnOnce(&mut WalConfig)) -> ValidConfig {
+    let mut config = WalConfig {
+        segment_bytes: 16 * PAGE as u64,
+        segments_ready: 1,
+        batch_bytes_max: 4 * PAGE,
+        record_bytes_max: 8 * PAGE,
+        ..WalConfig::default()
+    };
+    edit(&mut config);
+    config.validate(identity()).unwrap()
+}
+
+pub(crate) async fn open(directory: &Path, config: &ValidConfig) -> Result<Opened, OpenError> {
+    ringraft_wal::glommio::open(directory, config, FlushMethod::Fdatasync, DiskCompletions::new(|| {}), &|_| {}).await
+}
+
+pub(crate) async fn next_completion(disk: &GlommioDisk) -> DiskCompletion<Buffer> {
+    loop {
+        if let Some(completion) = disk.completions().pop() {
+            return completion;
+        }
+        glommio::timer::sleep(Duration::from_micros(50)).await;
+    }
+}

@@ -226,11 +226,17 @@ impl Segments {
         self.check();
     }
 
+    /// Whether too few files are free, or none of them can be used. After a torn end, released files stay unusable until a
+    /// batch in a new file declares their segments dead.
+    fn lacks_files(&self, config: &ValidConfig) -> bool {
+        self.free.len() < config.segments_ready as usize || !self.can_roll()
+    }
+
     /// Whether another file should be made now.
     pub(crate) fn wants_file(&self, config: &ValidConfig) -> bool {
         self.creating.is_none()
             && self.retry_ticks == 0
-            && self.free.len() < config.segments_ready as usize
+            && self.lacks_files(config)
             && self.file_count < config.segments_max
     }
 
@@ -256,6 +262,6 @@ impl Segments {
 
     /// Whether a file is needed and the disk has no space for it.
     pub(crate) fn disk_full(&self, config: &ValidConfig) -> bool {
-        self.no_space && self.free.len() < config.segments_ready as usize
+        self.no_space && self.lacks_files(config)
     }
 }

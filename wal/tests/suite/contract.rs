@@ -259,3 +259,21 @@ fn every_call_does_what_the_model_predicts() {
     }
     assert_eq!(Vec::from_iter(reached), ["backlog", "full", "lost write", "recycled", "unreported write"]);
 }
+
+#[test]
+fn whatever_happened_a_log_takes_entries_again_when_it_may_create_a_file() {
+    for seed in 100..160 {
+        let mut run = Run::new(seed);
+        for term in 1..=300 {
+            run.log.disk.files_max = Some(3);
+            run.step(term);
+        }
+        for group in 0..GROUPS {
+            run.reclaim(group as u32, run.groups[group].covered() + 1);
+        }
+        run.log.disk.files_max = None;
+        run.log.ticks(8);
+        run.log.flush();
+        assert_eq!(run.log.try_entry(9, 1, 1, 1_000).err(), None, "seed {seed}");
+    }
+}

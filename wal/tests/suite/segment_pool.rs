@@ -297,3 +297,29 @@ fn two_files_are_enough_for_an_endless_log_and_silent_groups_keep_their_state() 
     }
     assert_eq!((log.wal.stats().files, log.wal.stats().segments_recycled), (2, 9));
 }
+
+/// Such files are free but cannot be used yet, so they must not count as ready.
+#[test]
+fn a_torn_log_with_only_released_files_continues_when_there_is_space_for_another() {
+    for is_released_at_the_start in [false, true] {
+        let mut log = Log::new(config());
+        log.disk.files_max = Some(3);
+        log.flushed_entries(1, 1, 70, 100);
+        let last = if is_released_at_the_start { 1 } else { 71 };
+        log.entry(1, 2, last, 100);
+        log.mark(1, last, false);
+        log.flush();
+        log.hard_state(1, 2, None);
+        log.submit();
+        let (mut log, _) = Log::open(config(), log.disk.crash(&mut |_, _| Survival::Torn(20))).unwrap();
+        log.flush();
+        log.wal.reclaim(1, last).unwrap();
+        let while_full = log.wal.stats();
+        log.disk.files_max = None;
+        log.ticks(8);
+        log.flush();
+        log.flushed_entries(1, last + 1, last + 40, 100);
+        assert_eq!((while_full.pool_free, while_full.disk_full), (2, true));
+        assert_eq!(log.restarted().wal.entry_range(1).unwrap().1, last + 40);
+    }
+}

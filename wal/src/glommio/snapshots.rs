@@ -164,7 +164,9 @@ impl SnapshotFolder {
     /// The file is gone, or is the spare one.
     async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
-        if fs::metadata(&path)?.len() < SPARE_BYTES_MIN {
+        // The same snapshot may be being written again. The rename below would replace its part file.
+        let has_other_part = path != part && part.try_exists()?;
+        if fs::metadata(&path)?.len() < SPARE_BYTES_MIN || has_other_part {
             return Ok(fs::remove_file(path)?);
         }
         fs::rename(path, &part)?;

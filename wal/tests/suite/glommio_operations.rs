@@ -267,3 +267,15 @@ fn an_operator_may_delete_the_spare() {
         assert_snapshot(directory, 5, 1);
     });
 }
+
+#[test]
+fn removing_a_large_snapshot_leaves_the_part_file_of_the_same_name_alone() {
+    with_disk(async |disk, directory| {
+        put_snapshot(directory, 5, LARGE);
+        write_page(disk, 5, 0).await;
+        remove(disk, 5).await.unwrap();
+        write_page(disk, 5, 1).await;
+        finish(disk, 5, 2).await.unwrap();
+        assert_snapshot(directory, 5, 2);
+    });
+}

@@ -394,9 +394,8 @@ pub(crate) fn is_entry_index(index: u64) -> bool {
 
 /// Reads a snapshot mark record.
 pub(crate) fn snapshot_mark(view: &RecordView<'_>) -> Result<SnapshotMark, RecordError> {
-    let sound =
-        view.kind == RecordKind::SnapshotMark && view.payload.len() == 24 && view.index > 0 && view.payload[16] <= 1;
-    if !sound || (view.payload[16] == 1 && !is_entry_index(view.index)) {
+    let sound = view.kind == RecordKind::SnapshotMark && view.payload.len() == 24 && view.payload[16] <= 1;
+    if !sound || !is_entry_index(view.index) {
         return Err(RecordError::Unexpected);
     }
     Ok(SnapshotMark {

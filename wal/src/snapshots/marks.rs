@@ -99,7 +99,7 @@ impl<D: Disk> Wal<D> {
         let fits = if mark.replaces_log {
             mark.index > covered && mark.index < u64::MAX
         } else {
-            mark.index > 0 && mark.index + 1 >= first && mark.index <= last
+            mark.index > 0 && mark.index >= first - 1 && mark.index <= last
         };
         if fits { Ok(()) } else { Err(WalError::SnapshotMark { group, index: mark.index, first, last, covered }) }
     }

@@ -239,3 +239,12 @@ fn replay_stops_at_a_record_that_changed_since_recovery() {
     writer.files[0][2 * BLOCK + 100] ^= 1;
     assert!(matches!(replay(&writer.files[0]), (Err(RecordError::Checksum { .. }), 2)));
 }
+
+/// No entry could follow it, so a WAL could not start from it.
+#[test]
+fn a_mark_at_the_highest_number_is_damage() {
+    for record in [replacing(u64::MAX), mark(u64::MAX)] {
+        let started = Log::open(config(), Writer::new().batch(&[record]).confirm().disk());
+        assert!(matches!(started, Err(RecoveryError::Corruption(_))));
+    }
+}

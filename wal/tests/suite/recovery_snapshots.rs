@@ -58,8 +58,8 @@ fn row_32_a_log_that_ends_below_its_mark() {
     log.flush();
     assert_eq!(gap(&log, 3, 7), RecoveryError::Gap { group: 1, last_index: 3, index: 7, covered: 7 });
     assert_eq!(
-        gap(&log, 3, u64::MAX),
-        RecoveryError::Gap { group: 1, last_index: 3, index: u64::MAX, covered: u64::MAX }
+        gap(&log, 3, u64::MAX - 1),
+        RecoveryError::Gap { group: 1, last_index: 3, index: u64::MAX - 1, covered: u64::MAX - 1 }
     );
 }
 

@@ -1,7 +1,7 @@
 //! When a snapshot file may be replaced or removed, and how many operations and part files there may be.
 
 use ringraft_wal::snapshots::{OPERATIONS_MAX, PIECE_BYTES_MAX};
-use ringraft_wal::{Beginning, Completed, SnapshotError, SnapshotMark, SnapshotName};
+use ringraft_wal::{Beginning, Completed, SnapshotError, SnapshotMark, SnapshotName, WalError};
 
 use crate::common::operations::io_error;
 use crate::common::{BLOCK, Log, config, mark, ten};
@@ -147,5 +147,14 @@ fn a_second_mark_for_the_same_entry_replaces_the_first_and_keeps_the_older_one()
     log.flush();
     for log in [log.restarted(), log] {
         assert_eq!(log.wal.snapshot_marks(1), [mark(1, 3, false), again]);
+    }
+}
+
+#[test]
+fn no_mark_covers_the_highest_number() {
+    let mut log = marked();
+    for replaces_log in [true, false] {
+        let refused = WalError::SnapshotMark { group: 1, index: u64::MAX, first: 1, last: 10, covered: 6 };
+        assert_eq!(log.try_mark(1, u64::MAX, replaces_log), Err(refused));
     }
 }

@@ -53,7 +53,7 @@ impl<D: Disk> Wal<D> {
         let first = Beginning { held: true, term, index, is_first: true };
         let beginning = self.beginning(group).map_or(first, |known| Beginning { term, index, ..known });
         let accepted = self.push_beginning(group, beginning, true, disk)?; // as carried forward: it voids nothing
-        self.summary(group); // the group hears when it is durable
+        self.summary(group); // so that the group gets a `Durable` for this batch
         Ok(accepted)
     }
 

@@ -63,7 +63,7 @@ impl Host {
         }
         if let Err(error) = self.log.try_entry(1, 1, next, ENTRY_BYTES) {
             assert_eq!(error, WalError::Full);
-        } else if next % 7 == 0 && self.log.wal.has_room_for_hard_state() {
+        } else if next.is_multiple_of(7) && self.log.wal.has_room_for_hard_state() {
             self.log.hard_state(1, next, Some(2));
         }
     }

@@ -17,7 +17,7 @@ fn encoded(group: u32, term: u64, index: u64, count: u16, payload: &[u8]) -> Vec
 proptest! {
     #[test]
     fn a_record_is_read_as_it_was_built(
-        (group, term, index, count) in any::<(u32, u64, u64, u16)>(),
+        group in any::<u32>(), term in any::<u64>(), index in any::<u64>(), count in any::<u16>(),
         payload in prop::collection::vec(any::<u8>(), 0..300),
         behind in prop::collection::vec(any::<u8>(), 0..20),
     ) {
@@ -66,7 +66,8 @@ proptest! {
 
     #[test]
     fn wal_meta_is_read_as_it_was_written(
-        (cluster, node, shard, file_count) in any::<([u8; 16], u64, u32, u32)>(), power in 9..17_u32, damaged in 0..64_usize,
+        cluster in any::<[u8; 16]>(), node in any::<u64>(), shard in any::<u32>(), file_count in any::<u32>(),
+        power in 9..17_u32, damaged in 0..64_usize,
     ) {
         let block_bytes = 1 << power;
         let defaults = WalConfig { batch_bytes_max: 1 << 18, record_bytes_max: 1 << 18, ..WalConfig::default() };

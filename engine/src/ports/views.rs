@@ -1,6 +1,6 @@
-//! What a replica shows of itself: plain values, for reports to other nodes and for checkers.
+//! The reports on a replica, as plain values: for operators, for other nodes and for checkers.
 //!
-//! What a shard shows beside is in `shard/inspect.rs`.
+//! `group/status.rs` fills them in. The reports on a shard are in `shard/status.rs` and `shard/inspect.rs`.
 
 use ringraft_raft::{EntryId, HardState, Index, Membership, NodeId, Role, Term};
 

@@ -225,6 +225,8 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/raft/src/",
         "engine/src/group/",
         "engine/src/metrics/",
+        "engine/src/node/",
+        "engine/src/ports/",
         "engine/src/shard/",
         "engine/src/state_machine/",
         "engine/src/topology/",

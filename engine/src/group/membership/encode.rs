@@ -1,11 +1,11 @@
-//! The payload of an entry that brings a configuration.
+//! The payload of an entry that carries a configuration.
 //!
 //! ```text
 //!  0         4
 //!  | version | members (see `snapshot/members.rs`) |
 //! ```
-//! Invariants: reading never panics, whatever the bytes are; what was written is read unchanged; an entry with another
-//! version or other bytes is damage, never a guess.
+//! Invariants: reading never panics, whatever the bytes are. Decoding returns exactly what was encoded. An unknown version
+//! or invalid bytes are an error.
 
 use ringraft_raft::{Membership, NodeId};
 
@@ -14,21 +14,21 @@ use crate::snapshot::{MembersError, MembersProblem, SnapshotMembers};
 /// Version of the encoding.
 const VERSION: u32 = 1;
 
-/// Why a payload is no configuration.
+/// The reason why a payload is not a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigurationError {
     /// Too short, or written by another version.
     #[error("it is not a configuration of version {VERSION}")]
     Version,
-    /// These are no members.
+    /// The list of members is invalid.
     #[error(transparent)]
     Members(#[from] MembersProblem),
 }
 
-/// The payload of an entry that brings `membership`.
+/// The payload of an entry that carries `membership`.
 ///
 /// # Errors
-/// The membership is longer than what can be written, or has no voters.
+/// The membership has too many nodes, or has no voters.
 pub(crate) fn encode(membership: &Membership) -> Result<Vec<u8>, MembersError> {
     let members = members_of(membership)?;
     let mut payload = VERSION.to_le_bytes().to_vec();
@@ -49,13 +49,13 @@ pub(crate) fn decode(payload: &[u8]) -> Result<Membership, ConfigurationError> {
     }
 }
 
-/// The members of a group as they are written.
+/// Converts members to their stored form.
 pub(crate) fn members_of(membership: &Membership) -> Result<SnapshotMembers, MembersError> {
     let list = |nodes: &[NodeId]| nodes.to_vec();
     SnapshotMembers::new(list(membership.voters()), list(membership.outgoing()), list(membership.learners()))
 }
 
-/// And back.
+/// Converts members from their stored form.
 pub(crate) fn membership_of(members: &SnapshotMembers) -> Membership {
     let list = |nodes: &[NodeId]| nodes.to_vec();
     Membership::with(list(members.voters()), list(members.outgoing()), list(members.learners()))

@@ -1,29 +1,28 @@
-//! The next step from the members a group has to those it is to have, as a pure function of both.
+//! Plans the next step from the current members of a group to its target. The step is a pure function of both.
 //!
 //! Thesis 4.2, 4.3.
 //!
 //! ```text
 //!   {1,2,3}  target {3,4,5}
-//!      |  learners = what the target has and is no voter yet      {1,2,3} + 4,5
+//!      |  the new nodes of the target become learners             {1,2,3} + 4,5
 //!      |  all of them have caught up, a majority of the target answers
 //!      |  a leader outside the target hands over, if it can
 //!      v  joint configuration                                     {3,4,5} and {1,2,3}
 //!      |  committed: the core asks to leave it
 //!      v                                                          {3,4,5}
 //! ```
-//! Invariants: every step is allowed from where it starts; from any plain configuration the steps reach the target, and
-//! then there are none (nothing flaps); voters change only to the target's, so an interrupted change is carried on by
-//! whoever leads next, from whatever is in force.
-//! It keeps nothing between two calls, and does not know how steps are made.
+//! Invariants: every step is allowed from where it starts. From any configuration that is not joint, the steps reach the
+//! target and then stop. The voters change only to those of the target, so the next leader can continue an interrupted
+//! change. `driver.rs` carries the steps out.
 
 use ringraft_raft::{Membership, NodeId};
 
 use crate::topology::FIRST_EPOCH;
 
-/// Nodes of each kind that a target has at most: half of what a configuration can hold, since a change needs both.
+/// The most voters, and the most learners, of a target. During a change, a configuration must hold twice as many.
 pub const TARGET_NODES_MAX: usize = crate::snapshot::MEMBERS_MAX / 2;
 
-/// The members a group is to have.
+/// The members that a group should have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
     epoch: u64,
@@ -31,22 +30,22 @@ pub struct Target {
     learners: Vec<NodeId>,
 }
 
-/// Why nodes are no target.
+/// The reason why a target is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
     /// Nobody would have a vote.
     #[error("a group needs a voter")]
     NoVoter,
-    /// More than a configuration can hold.
+    /// A configuration cannot hold so many nodes.
     #[error("more than {TARGET_NODES_MAX} voters or learners")]
     TooMany,
 }
 
 impl Target {
-    /// These voters and, of the others, these learners, in any order.
+    /// Builds a target from nodes in any order. A node that is in both lists is a voter.
     ///
     /// # Errors
-    /// No voters, or too many of either.
+    /// There is no voter, or a list is too long.
     pub fn new(voters: Vec<NodeId>, learners: Vec<NodeId>) -> Result<Self, TargetError> {
         let [voters, mut learners] = [voters, learners].map(|mut nodes| {
             nodes.sort_unstable();
@@ -63,25 +62,25 @@ impl Target {
         Ok(Self { epoch: FIRST_EPOCH, voters, learners })
     }
 
-    /// The same as the topology of this epoch wants it. Without that it is the first one's.
+    /// Sets the epoch of the topology that the target comes from. The default is the first epoch.
     #[must_use]
     pub fn of_epoch(self, epoch: u64) -> Self {
         Self { epoch, ..self }
     }
 
-    /// The epoch of the topology that wants it.
+    /// The epoch of the topology that the target comes from.
     #[must_use]
     pub fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// Who is to have a vote, sorted.
+    /// The intended voters, sorted.
     #[must_use]
     pub fn voters(&self) -> &[NodeId] {
         &self.voters
     }
 
-    /// Who is to have the data without a vote, sorted.
+    /// The intended learners, sorted.
     #[must_use]
     pub fn learners(&self) -> &[NodeId] {
         &self.learners
@@ -92,23 +91,23 @@ impl Target {
     }
 }
 
-/// What is to be done next.
+/// The next step toward a target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum MembershipStep {
-    /// Nothing: the members are the target's.
+    /// The members match the target.
     Settled,
-    /// Nothing yet: the core says when the joint configuration is to be left.
+    /// Wait until the core asks to leave the joint configuration.
     Joint,
-    /// Nothing yet: new voters lag behind, or too few of the target's voters answer.
+    /// Wait, because new voters lag behind, or too few of the target's voters answer.
     CatchUp,
-    /// This leader is to go: it hands over to one of these, and if that does not work goes on with the configuration.
+    /// This leader must leave. It hands over to one of `to`. If that fails, it proposes `otherwise`.
     HandOver { to: Vec<NodeId>, otherwise: Membership },
     /// Propose this configuration.
     Propose(Membership),
 }
 
-/// The step of the leader `me` from `membership`, which is committed. `has_caught_up`: whether another member answers and
-/// holds nearly everything.
+/// Plans the step of the leader `me` from the committed `membership`. `has_caught_up` says whether another member answers
+/// and holds nearly all entries.
 pub(crate) fn next_step(
     membership: &Membership,
     target: &Target,

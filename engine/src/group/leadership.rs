@@ -2,7 +2,8 @@
 //!
 //! It may look at the links to the peers. It sends nothing itself, and cannot make a node lead: the successor still needs
 //! the votes of a quorum.
-//! Invariant: at most one operator waits here, and gets one reply within two election timeouts.
+//! Invariant: at most one operator waits here, and gets one reply within two election timeouts. The time does not
+//! run while the disk is stalled, because the shard then does not tick its groups.
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};

@@ -148,7 +148,8 @@ impl Group {
     /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
     fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
-        self.writes.queue_clock(clock_ms, self.reads.need_log_time(machine.now_ms(), clock_ms), machine, io.now_us)
+        let is_awaited = || self.reads.need_log_time(machine.now_ms(), clock_ms);
+        self.writes.queue_clock(clock_ms, is_awaited, machine, io.now_us)
     }
 
     /// Answers the reads whose wait is over. Those that `ready` confirms stay valid even if it also ends the leadership.

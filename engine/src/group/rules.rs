@@ -81,7 +81,7 @@ pub(crate) fn follower_may_serve(read_index: Index, applied: Index) -> bool {
     read_index <= applied
 }
 
-/// Only a stale read may show a key that is due at `clock_ms` (redis #1768).
+/// Unless it is stale, a read waits rather than show a key that is due at `clock_ms` (redis #1768).
 #[inline]
 pub(crate) fn must_await_expiry(read: &ArchivedRequest, clock_ms: u64, machine: &StateMachine) -> bool {
     read.consistency.to_native() != Consistency::Stale && machine.shows_due(read, clock_ms)

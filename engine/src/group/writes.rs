@@ -124,10 +124,16 @@ impl Writes {
     /// Queues a clock operation for `clock_ms` before all other proposals, if one is needed. Returns whether one is queued.
     ///
     /// A queued command needs one. A due key or a waiting read (`is_awaited`) needs one unless one is in flight already.
-    pub(super) fn queue_clock(&mut self, clock_ms: u64, is_awaited: bool, machine: &StateMachine, now_us: u64) -> bool {
+    pub(super) fn queue_clock(
+        &mut self,
+        clock_ms: u64,
+        is_awaited: impl FnOnce() -> bool,
+        machine: &StateMachine,
+        now_us: u64,
+    ) -> bool {
         let is_wanted = (self.clock.is_wanted || self.clock.is_queued) && clock_ms > machine.now_ms();
-        let is_due = is_awaited || machine.next_due_ms().is_some_and(|due_ms| due_ms <= clock_ms);
-        if is_wanted || (is_due && self.clock.index <= machine.last_applied()) {
+        let is_due = || machine.next_due_ms().is_some_and(|due_ms| due_ms <= clock_ms) || is_awaited();
+        if is_wanted || (self.clock.index <= machine.last_applied() && is_due()) {
             if self.clock.is_queued {
                 self.proposals.drain(1).for_each(drop); // a time to live must count from now, not from the older time
             }
@@ -418,9 +424,9 @@ mod tests {
         let machine = StateMachine::new(ringraft_raft::GroupId(0), crate::limits::Limits::default());
         let mut writes = Writes::new(1000);
         writes.push(proposal(10));
-        assert!(!writes.queue_clock(5, false, &machine, 1), "a put needs no time");
+        assert!(!writes.queue_clock(5, || false, &machine, 1), "a put needs no time");
         writes.push_commands(proposal(10), &machine);
-        assert!(writes.queue_clock(5, false, &machine, 1) && writes.queue_clock(9, false, &machine, 2));
+        assert!(writes.queue_clock(5, || false, &machine, 1) && writes.queue_clock(9, || false, &machine, 2));
         let latest = Proposal::own(OperationRef::Clock { unix_ms: 9 }, Requester::TIME, 2);
         assert_eq!(writes.proposals.queue[0].bytes(), latest.bytes());
         assert_eq!((writes.open().queued, writes.len()), (3, 2), "no client waits for the clock operation");

@@ -1,6 +1,6 @@
 //! The resources that the groups of a shard share, and the narrow ports through which a part of a group reaches them.
 //!
-//! Only the shard and `Group` see all of [`Io`]. A part of a group gets one port:
+//! Only the shard and `Group` see all of [`Io`]. A part of a group gets single fields of it, or these ports:
 //!
 //! | port | storage | peers | clients |
 //! |---|---|---|---|

@@ -2,10 +2,11 @@
 //!
 //! Invariants:
 //! - A read is answered once, from a state at least as new as the one that it waited for.
-//! - A leader never shows a key that was due by its clock when the read arrived. The clock of a follower may be ahead. So
-//!   a follower waits for at most one election timeout, and then shows what the log says.
+//! - Unless the read is stale, a leader never shows a key that was due by its clock when the read arrived.
+//! - The clock of a follower may be ahead. So a follower waits at most one election timeout for a key to expire. Then it
+//!   shows what the log says, or fails if the read is a scan.
 //! - A follower read fails if the leader changes, if the link to it breaks, or if an election timeout passes without a
-//!   response. Once confirmed, it fails only if nothing is applied for an election timeout.
+//!   response. Once confirmed, it no longer needs that leader. It times out if nothing is applied for an election timeout.
 //! - A read that fails is always safe to repeat.
 
 use ringraft_net::wire::{self, ArchivedRequest, Consistency, OutcomeRef};

@@ -182,8 +182,8 @@ impl Replication {
             let index = append.prev.index + 1 + metas.len() as u64;
             if view.kind != record::RecordKind::Entry || view.group != group.0 || view.index != index {
                 return Err(format!(
-                    "record {} of group {} stands where entry {index} of group {group} belongs",
-                    view.index, view.group
+                    "record {} of group {} stands where entry {index} of group {} belongs",
+                    view.index, view.group, group.0
                 ));
             }
             if view.flags & record::FLAG_MEMBERSHIP != 0 {

@@ -80,11 +80,11 @@ impl BackupReaders {
         catalog: &Catalog,
         storage: &Storage<D>,
     ) -> Result<(), AdminReply> {
-        let group = catalog.group;
+        let group = catalog.group.0;
         let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
         let known = self.readers.iter().position(continues).map(|at| self.readers.swap_remove(at));
         let known = known.filter(|known| known.index == index).map(|known| known.file_bytes);
-        let mark = storage.wal.snapshot_marks(group.0).iter().find(|mark| mark.index == index);
+        let mark = storage.wal.snapshot_marks(group).iter().find(|mark| mark.index == index);
         let refuse = |message| Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
         let file_bytes = match (known, mark) {
             (Some(file_bytes), _) => file_bytes,
@@ -116,7 +116,7 @@ impl BackupReaders {
             let started = port.storage.start_file_operation(FileOwner::Backup, |wal, disk| {
                 wal.read_snapshot(catalog.name(reader.index), reader.offset, length as usize, disk)
             });
-            // The WAL refuses while another operation on the file is in flight. The next turn then tries again.
+            // If the WAL is busy and refuses, the next turn tries again.
             if let Ok(ticket) = started {
                 port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length);
                 reader.stage = PieceStage::Reading(ticket);

@@ -12,7 +12,7 @@
 //!
 //! Invariants:
 //! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
-//! - A failed snapshot has no other effect, and is tried again after a pause.
+//! - A snapshot that cannot be taken or sent does not stop the node. It is tried again.
 //! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick.
 
 mod backup;
@@ -111,7 +111,7 @@ impl Snapshots {
 
     /// The second part of a tick: replies to operators. `durable` is the index of the newest durable snapshot.
     pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
-        self.requests.tick(self.catalog.group, durable, replies);
+        self.requests.tick(self.catalog.group.0, durable, replies);
         self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
         self.backups.tick(replies.clients);
     }

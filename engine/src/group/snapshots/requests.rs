@@ -3,7 +3,7 @@
 //! Invariant: each operator gets one reply, when the snapshot is durable or the request times out.
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
-use ringraft_raft::{GroupId, Index};
+use ringraft_raft::Index;
 
 use super::catalog::Catalog;
 use crate::ports::clients::Requester;
@@ -43,7 +43,7 @@ impl SnapshotRequests {
         catalog: &Catalog,
     ) -> Result<(), AdminReply> {
         let (group, refuse) =
-            (catalog.group, |message| Err(AdminReply::Refused { code: AdminRefusal::Pending, message }));
+            (catalog.group.0, |message| Err(AdminReply::Refused { code: AdminRefusal::Pending, message }));
         if index > applied {
             return refuse(format!("this replica of group {group} is at entry {applied}, and {index} is needed"));
         }
@@ -55,14 +55,14 @@ impl SnapshotRequests {
     }
 
     /// Replies to the requests that the snapshot `durable` covers, and to those that time out.
-    pub(super) fn tick(&mut self, group: GroupId, durable: Index, replies: &mut Replies<'_>) {
+    pub(super) fn tick(&mut self, group: u32, durable: Index, replies: &mut Replies<'_>) {
         self.waiting.retain_mut(|request| {
             if !replies.clients.is_open(request.requester.connection) {
                 return false;
             }
             request.ticks_left = request.ticks_left.saturating_sub(1);
             let reply = if durable >= request.index {
-                AdminReply::SnapshotTaken { group: group.0, index: durable }
+                AdminReply::SnapshotTaken { group, index: durable }
             } else if request.ticks_left == 0 {
                 let message = format!("no snapshot of group {group} was durable in time; see the log and the status");
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message }

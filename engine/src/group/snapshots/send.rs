@@ -43,7 +43,7 @@ impl Sending {
         let started = storage.start_file_operation(FileOwner::Sender, |wal, disk| {
             wal.read_snapshot(catalog.name(self.mark.index), self.offset, length, disk)
         });
-        // The WAL refuses while another operation on the file is in flight. The next turn then tries again.
+        // If the WAL is busy and refuses, the next turn tries again.
         if let Ok(ticket) = started {
             self.stage = SendStage::Reading(ticket);
         }

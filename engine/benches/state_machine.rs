@@ -73,20 +73,13 @@ fn entry(client: u64, sequence: u64, keys: u64) -> Vec<u8> {
 
 /// `encode`: the reply's frame is written too, as the group does for its own clients.
 fn apply(criterion: &mut Criterion, name: &str, keys: u64, with_session: bool, encode: bool) {
-    apply_to(criterion, name, filled(keys), keys, with_session, encode);
+    let (machine, client) = filled(keys);
+    apply_to(criterion, name, machine, if with_session { client } else { 0 }, keys, encode);
 }
 
-fn apply_to(
-    criterion: &mut Criterion,
-    name: &str,
-    (mut machine, client): (StateMachine, u64),
-    keys: u64,
-    with_session: bool,
-    encode: bool,
-) {
+fn apply_to(criterion: &mut Criterion, name: &str, mut machine: StateMachine, client: u64, keys: u64, encode: bool) {
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH));
-    let client = if with_session { client } else { 0 };
     let mut sequence = 1;
     let mut replies = Vec::with_capacity(64 << 10);
     group.bench_function(name, |bencher| {
@@ -121,12 +114,12 @@ fn applies(criterion: &mut Criterion) {
     apply(criterion, "put 128 B with session and reply, 10 k keys, entry of 64", 10_000, true, true);
     apply(criterion, "put 128 B with session, 1 M keys, entry of 64", 1_000_000, true, false);
     apply(criterion, "put 128 B without session, 10 k keys, entry of 64", 10_000, false, false);
-    let mut watched = filled(10_000);
-    watched.0.keep_recent(RING_BYTES);
-    apply_to(criterion, "put 128 B with session, 10 k keys, entry of 64, changes kept", watched, 10_000, true, false);
-    let mut listed = filled(1_000_000);
-    order(&mut listed.0);
-    apply_to(criterion, "put 128 B with session, 1 M keys in order, entry of 64", listed, 1_000_000, true, false);
+    let (mut watched, client) = filled(10_000);
+    watched.keep_recent(RING_BYTES);
+    apply_to(criterion, "put 128 B with session, 10 k keys, entry of 64, changes kept", watched, client, 10_000, false);
+    let (mut listed, client) = filled(1_000_000);
+    order(&mut listed);
+    apply_to(criterion, "put 128 B with session, 1 M keys in order, entry of 64", listed, client, 1_000_000, false);
 }
 
 /// Puts all keys in order; how long the longest slice took.

@@ -507,8 +507,7 @@ fn a_log_with_a_configuration_of_another_program_is_not_guessed_at() {
     wal.submit(&mut disk).expect("submitted");
     disk.run(&mut wal, &mut Vec::new()).expect("flushed");
     let recovered = disk.recover(&config).expect("a sound log");
-    let found = (recovered, BTreeMap::new());
-    let restored = Shard::restore(cluster::settings(1, 3), config, found, disk).map(|_| ());
+    let restored = Shard::restore(cluster::settings(1, 3), config, recovered, BTreeMap::new(), disk).map(|_| ());
     assert_eq!(restored, Err(RestoreError::Configuration { group: 1, index: 1, error: ConfigurationError::Version }),);
 }
 

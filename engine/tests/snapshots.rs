@@ -148,7 +148,7 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     assert!(error.contains("has no snapshot that is whole") && error.contains("snapshot"), "{error}");
     assert!(skipped.len() == 2 && skipped[0] > skipped[1], "the newest first: {skipped:?}");
     for other in recovered.groups.keys() {
-        let loaded = load_group(&recovered, *other, (7, limits), &mut { read }, &mut |_, _| {});
+        let loaded = load_group(&recovered, *other, 7, limits, &mut { read }, &mut |_, _| {});
         assert_eq!(loaded.is_err(), *other == group, "a recovery takes the others without it");
     }
 }

@@ -39,7 +39,7 @@ impl Usages {
     /// # Errors
     /// He has to wait so many microseconds first, and has used nothing.
     #[inline]
-    pub fn take(&mut self, caller: &Caller, (operations, bytes): (usize, usize), now_us: u64) -> Result<(), u64> {
+    pub fn take(&mut self, caller: &Caller, operations: usize, bytes: usize, now_us: u64) -> Result<(), u64> {
         let Some((user, limits)) = caller.limits() else { return Ok(()) };
         if !self.of.contains_key(user) {
             self.of.insert(user.to_owned(), Usage::default());
@@ -92,7 +92,7 @@ mod tests {
     fn taken(limits: UserLimits, at_once: usize, bytes: usize, seconds: u64) -> usize {
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
         let asked = (0..seconds * 1_000).map(|millisecond| 5_000_000 + millisecond * 1_000);
-        asked.filter(|now_us| usages.take(&caller, (at_once, bytes), *now_us).is_ok()).count() * at_once
+        asked.filter(|now_us| usages.take(&caller, at_once, bytes, *now_us).is_ok()).count() * at_once
     }
 
     #[test]
@@ -111,16 +111,16 @@ mod tests {
     fn who_has_to_wait_is_told_for_how_long() {
         let limits = UserLimits { bytes: Some(1_000), ..UserLimits::default() };
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
-        assert_eq!(usages.take(&caller, (1, 3_000), 0), Ok(()));
-        let wait_us = usages.take(&caller, (1, 1), 0).unwrap_err();
+        assert_eq!(usages.take(&caller, 1, 3_000, 0), Ok(()));
+        let wait_us = usages.take(&caller, 1, 1, 0).unwrap_err();
         assert_eq!(wait_us, 2_000_000);
-        assert_eq!(usages.take(&caller, (1, 0), wait_us), Ok(()));
+        assert_eq!(usages.take(&caller, 1, 0, wait_us), Ok(()));
         usages.add(&caller, 500, wait_us);
-        assert_eq!(usages.take(&caller, (1, 0), wait_us), Err(500_000));
+        assert_eq!(usages.take(&caller, 1, 0, wait_us), Err(500_000));
         assert!(usages.has_to_wait(&caller, wait_us) && !usages.has_to_wait(&caller, wait_us + 500_000));
-        assert_eq!(usages.take(&Caller::UNBOUND, (9, 9), 0), Ok(()));
+        assert_eq!(usages.take(&Caller::UNBOUND, 9, 9, 0), Ok(()));
         let more = Caller::limited("shop", UserLimits { bytes: Some(2_000), ..UserLimits::default() });
-        assert_eq!(usages.clone().take(&more, (1, 0), wait_us), Ok(()), "other limits begin anew");
+        assert_eq!(usages.clone().take(&more, 1, 0, wait_us), Ok(()), "other limits begin anew");
         usages.forget(3_000_000);
         assert_eq!(usages.of.len(), 1);
         usages.forget(9_000_000);

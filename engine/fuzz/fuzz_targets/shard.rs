@@ -58,7 +58,7 @@ fn shard() -> Shard<MemDisk> {
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (4 << 10, 0);
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
-    Shard::restore(settings, wal_config(), (recovered, BTreeMap::new()), disk).expect("settings")
+    Shard::restore(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings")
 }
 
 fn request(input: &mut Unstructured<'_>) -> Result<Request> {

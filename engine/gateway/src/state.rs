@@ -339,7 +339,7 @@ impl GatewayState {
         let now_us = self.inner.started.elapsed().as_micros() as u64;
         let mut usages = self.inner.usages.lock().unwrap_or_else(PoisonError::into_inner);
         usages.forget(now_us);
-        usages.take(&caller, (operations, bytes), now_us).map_err(|wait_us| {
+        usages.take(&caller, operations, bytes, now_us).map_err(|wait_us| {
             let user = caller.name().unwrap_or_default();
             let failure = Failure::new(Code::Overloaded, format!("user {user} has reached a limit: try again later"));
             Failure { retry_after: Some(Duration::from_micros(wait_us)), ..failure }

@@ -10,7 +10,7 @@ const DEPTH_MAX: usize = 64;
 
 pub(super) fn library(lua: &Lua, deadline: Deadline) -> mlua::Result<Table> {
     let library = lua.create_table()?;
-    let encode = move |lua: &Lua, value: Value| lua.create_string(json_of(&value, (0, deadline))?.to_string());
+    let encode = move |lua: &Lua, value: Value| lua.create_string(json_of(&value, 0, deadline)?.to_string());
     let decode = move |lua: &Lua, text: LuaString| {
         deadline.check()?;
         let json = serde_json::from_slice(&text.as_bytes());
@@ -22,7 +22,7 @@ pub(super) fn library(lua: &Lua, deadline: Deadline) -> mlua::Result<Table> {
     Ok(library)
 }
 
-fn json_of(value: &Value, (depth, deadline): (usize, Deadline)) -> mlua::Result<Json> {
+fn json_of(value: &Value, depth: usize, deadline: Deadline) -> mlua::Result<Json> {
     deadline.check()?;
     if depth > DEPTH_MAX {
         return Err(mlua::Error::runtime("too many tables within tables for JSON"));
@@ -38,7 +38,7 @@ fn json_of(value: &Value, (depth, deadline): (usize, Deadline)) -> mlua::Result<
             Json::Number(number.ok_or_else(|| mlua::Error::runtime("JSON has no infinite numbers"))?)
         }
         Value::String(text) => Json::String(name(text)?),
-        Value::Table(table) => json_of_table(table, (depth, deadline))?,
+        Value::Table(table) => json_of_table(table, depth, deadline)?,
         other => return Err(mlua::Error::runtime(format!("JSON has no {}", other.type_name()))),
     })
 }
@@ -48,7 +48,7 @@ fn name(text: &LuaString) -> mlua::Result<String> {
 }
 
 /// A list if its names are the numbers from 1 on, with few of them missing.
-fn json_of_table(table: &Table, (depth, deadline): (usize, Deadline)) -> mlua::Result<Json> {
+fn json_of_table(table: &Table, depth: usize, deadline: Deadline) -> mlua::Result<Json> {
     let (mut count, mut last, mut is_list) = (0, 0_usize, true);
     for pair in table.pairs::<Value, Value>() {
         let place = match pair?.0 {
@@ -60,7 +60,7 @@ fn json_of_table(table: &Table, (depth, deadline): (usize, Deadline)) -> mlua::R
         (count, last) = (count + 1, last.max(place.unwrap_or(0)));
     }
     if is_list && count > 0 && last <= 2 * count + 10 {
-        let members = (1..=last).map(|place| json_of(&table.raw_get(place)?, (depth + 1, deadline)));
+        let members = (1..=last).map(|place| json_of(&table.raw_get(place)?, depth + 1, deadline));
         return Ok(Json::Array(members.collect::<mlua::Result<_>>()?));
     }
     let mut members = Map::new();
@@ -70,7 +70,7 @@ fn json_of_table(table: &Table, (depth, deadline): (usize, Deadline)) -> mlua::R
             Value::String(text) => name(text)?,
             other => String::from_utf8_lossy(&word(other)?).into_owned(),
         };
-        members.insert(key, json_of(&value, (depth + 1, deadline))?);
+        members.insert(key, json_of(&value, depth + 1, deadline)?);
     }
     Ok(Json::Object(members))
 }

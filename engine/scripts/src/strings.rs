@@ -12,10 +12,11 @@ pub(super) fn replace(lua: &Lua, string: &Table, deadline: Deadline) -> mlua::Re
     }
     type Arguments = (LuaString, LuaString, Option<f64>, Option<bool>);
     let tell_place = move |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
-        find(lua, (&text.as_bytes(), &pattern.as_bytes()), (start, is_plain.unwrap_or(false)), (deadline, true))
+        let mode = if is_plain == Some(true) { FindMode::Plain } else { FindMode::Pattern };
+        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, mode, deadline)
     };
     let match_ = move |lua: &Lua, (text, pattern, start): (LuaString, LuaString, Option<f64>)| {
-        find(lua, (&text.as_bytes(), &pattern.as_bytes()), (start, false), (deadline, false))
+        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, FindMode::Captures, deadline)
     };
     let gmatch = move |lua: &Lua, (text, pattern): (LuaString, LuaString)| {
         let mut start = 0;
@@ -26,11 +27,11 @@ pub(super) fn replace(lua: &Lua, string: &Table, deadline: Deadline) -> mlua::Re
             let found = if start <= text.len() { search.find(start)? } else { None };
             let Some((first, end)) = found else { return Ok(MultiValue::new()) };
             start = end + usize::from(first == end);
-            captures(lua, &search, (first, end))
+            captures(lua, &search, first, end)
         })
     };
     let gsub = move |lua: &Lua, (text, pattern, by, count): (LuaString, LuaString, Value, Option<f64>)| {
-        let (changed, done) = replace_all(lua, (&text.as_bytes(), &pattern.as_bytes()), &by, (count, deadline))?;
+        let (changed, done) = replace_all(lua, &text.as_bytes(), &pattern.as_bytes(), &by, count, deadline)?;
         Ok((lua.create_string(&changed)?, done))
     };
     let rep = move |lua: &Lua, (text, count): (LuaString, f64)| {
@@ -56,26 +57,39 @@ fn begin(start: Option<f64>, length: usize) -> usize {
     }
 }
 
+/// How [`find`] searches, and what it returns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FindMode {
+    /// `string.find` for plain text: returns the position.
+    Plain,
+    /// `string.find` for a pattern: returns the position and the captures.
+    Pattern,
+    /// `string.match`: returns only the captures.
+    Captures,
+}
+
 /// `string.find`, which tells where, and `string.match`.
 fn find(
     lua: &Lua,
-    (text, pattern): (&[u8], &[u8]),
-    (start, is_plain): (Option<f64>, bool),
-    (deadline, tells_place): (Deadline, bool),
+    text: &[u8],
+    pattern: &[u8],
+    start: Option<f64>,
+    mode: FindMode,
+    deadline: Deadline,
 ) -> mlua::Result<MultiValue> {
     deadline.check()?;
     let start = begin(start, text.len());
     let nothing = || Ok(MultiValue::from_vec(vec![Value::Nil]));
     let place = |(first, end): (usize, usize)| vec![Value::Number(first as f64 + 1.0), Value::Number(end as f64)];
-    if is_plain {
+    if mode == FindMode::Plain {
         let found = memchr::memmem::find(&text[start..], pattern).map(|found| start + found);
         let found = found.map(|first| place((first, first + pattern.len())));
         return found.map_or_else(nothing, |found| Ok(MultiValue::from_vec(found)));
     }
     let mut search = Search::new(text, pattern, deadline);
     let Some(found) = search.find(start)? else { return nothing() };
-    if !tells_place {
-        return captures(lua, &search, found);
+    if mode == FindMode::Captures {
+        return captures(lua, &search, found.0, found.1);
     }
     let mut values = place(found);
     for capture in &search.captures {
@@ -85,7 +99,7 @@ fn find(
 }
 
 /// What a match captured; all of it if it captures nothing.
-fn captures(lua: &Lua, search: &Search<'_>, (first, end): (usize, usize)) -> mlua::Result<MultiValue> {
+fn captures(lua: &Lua, search: &Search<'_>, first: usize, end: usize) -> mlua::Result<MultiValue> {
     let whole = [Capture::Text(first, end)];
     let captures = if search.captures.is_empty() { &whole[..] } else { &search.captures };
     captures.iter().map(|capture| value_of(lua, search.text, capture)).collect()
@@ -102,9 +116,11 @@ fn value_of(lua: &Lua, text: &[u8], capture: &Capture) -> mlua::Result<Value> {
 /// `string.gsub`
 fn replace_all(
     lua: &Lua,
-    (text, pattern): (&[u8], &[u8]),
+    text: &[u8],
+    pattern: &[u8],
     by: &Value,
-    (count, deadline): (Option<f64>, Deadline),
+    count: Option<f64>,
+    deadline: Deadline,
 ) -> mlua::Result<(Vec<u8>, usize)> {
     deadline.check()?;
     let mut search = Search::new(text, pattern, deadline);
@@ -114,7 +130,7 @@ fn replace_all(
         let found = search.matches_at(place)?;
         if let Some(end) = found {
             done += 1;
-            substitute(lua, &search, (place, end), by, &mut out)?;
+            substitute(lua, &search, place, end, by, &mut out)?;
             check_length(&out)?;
         }
         match found {
@@ -142,11 +158,12 @@ fn check_length(out: &[u8]) -> mlua::Result<()> {
 fn substitute(
     lua: &Lua,
     search: &Search<'_>,
-    (first, end): (usize, usize),
+    first: usize,
+    end: usize,
     by: &Value,
     out: &mut Vec<u8>,
 ) -> mlua::Result<()> {
-    let mut found = captures(lua, search, (first, end))?;
+    let mut found = captures(lua, search, first, end)?;
     let value = match by {
         Value::Table(table) => table.get(found.pop_front().unwrap_or(Value::Nil))?,
         Value::Function(function) => function.call::<Value>(found)?,

@@ -40,7 +40,7 @@ impl TestShard {
         let identity = settings.live.snapshots.identity;
         let loaded = load_newest(&recovered, identity, settings.limits, read, |_, _| {});
         let loaded = loaded.map_err(|error| error.to_string())?;
-        let restored = Shard::restore(settings, config.clone(), (recovered, loaded), disk);
+        let restored = Shard::restore(settings, config.clone(), recovered, loaded, disk);
         let mut shard = restored.map_err(|error| error.to_string())?;
         let client = shard.clients().open().ok_or_else(|| String::from("there is no room for one client"))?;
         Ok(Self { shard, client, flushing: true })

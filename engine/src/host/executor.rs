@@ -95,7 +95,8 @@ pub(super) struct ShardHost {
 impl ShardHost {
     pub(super) fn new(
         server: ShardServer<GlommioDisk, ConnectionHandle>,
-        (work, completions): (Signal, DiskCompletions),
+        work: Signal,
+        completions: DiskCompletions,
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> Rc<Self> {

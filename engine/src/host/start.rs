@@ -112,7 +112,7 @@ async fn run_shard(
         connections_per_address_max: config.connections_per_address_max as usize,
         stop_ticks_max: config.ticks(STOP_MS),
     };
-    let host = ShardHost::new(ShardServer::new(machine, local), (work, completions), counter, node);
+    let host = ShardHost::new(ShardServer::new(machine, local), work, completions, counter, node);
     host.exchange(); // the links
     let acceptor = glommio::spawn_local(accept_forever(Rc::clone(&host), listener)).detach();
     let tick = Duration::from_millis(config.tick_ms);
@@ -253,7 +253,7 @@ fn restore(
     let mut settings = config.shard_settings(shard, topology, initial, clock::incarnation());
     settings.shared = Arc::clone(&node.shared);
     settings.security.random = (config.tls == Mode::Require).then_some(random as fn() -> u64);
-    Shard::restore(settings, config.wal(shard), (opened.recovered, loaded), opened.disk)
+    Shard::restore(settings, config.wal(shard), opened.recovered, loaded, opened.disk)
         .map_err(|error| error.to_string())
 }
 

@@ -357,7 +357,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return AfterReceive::Over;
         }
         let waiting = received.filled().len();
-        let longest = self.guests.unfinished.note(&mut guest.unfinished, waiting, (&guest.link, guest.from));
+        let longest = self.guests.unfinished.note(&mut guest.unfinished, waiting, &guest.link, guest.from);
         if let Some((link, from)) = longest {
             let reason = "too many bytes wait for the ends of their frames, and its frame was the longest";
             self.tell_refused(from, String::from(reason));
@@ -367,7 +367,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if self.shard.clients().is_full(*id) {
             return AfterReceive::Full;
         }
-        let may_rest = habit.came((count, READ_BYTES_MIN), waiting, now.clock_us);
+        let may_rest = habit.came(count, READ_BYTES_MIN, waiting, now.clock_us);
         if may_rest && self.shard.next_look_us().is_some() {
             self.resting.push(guest.link.clone());
             return AfterReceive::Rest;
@@ -403,7 +403,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// A connection is over, whatever became of it.
     pub fn left(&mut self, mut guest: Guest<L>) {
-        self.guests.unfinished.note(&mut guest.unfinished, 0, (&guest.link, guest.from));
+        self.guests.unfinished.note(&mut guest.unfinished, 0, &guest.link, guest.from);
         match guest.role {
             RemoteRole::Unknown => {}
             RemoteRole::Peer { node, number, .. } => self.guests.links.end(node.0, number),
@@ -459,7 +459,7 @@ struct Habit {
 impl Habit {
     /// Whether it may be left alone now that `count` bytes of at most `count_max` were read, and `rest` of them are no whole
     /// frame yet.
-    fn came(&mut self, (count, count_max): (usize, usize), rest: usize, now_us: u64) -> bool {
+    fn came(&mut self, count: usize, count_max: usize, rest: usize, now_us: u64) -> bool {
         let is_often = now_us < std::mem::replace(&mut self.came_us, now_us) + OFTEN_US;
         is_often && count < count_max && rest == 0
     }
@@ -472,11 +472,11 @@ mod tests {
     #[test]
     fn who_sends_often_and_whole_frames_may_rest() {
         let mut habit = Habit::default();
-        assert!(!habit.came((100, 1_000), 0, 1_000_000), "nothing is known of it");
-        assert!(habit.came((100, 1_000), 0, 1_000_000 + OFTEN_US - 1));
-        assert!(!habit.came((100, 1_000), 7, 1_000_000 + OFTEN_US), "the rest of a frame is on its way");
-        assert!(!habit.came((1_000, 1_000), 0, 1_000_000 + OFTEN_US), "there may be more");
-        assert!(habit.came((999, 1_000), 0, 1_000_000 + OFTEN_US));
-        assert!(!habit.came((100, 1_000), 0, 1_000_000 + 2 * OFTEN_US), "it sends seldom");
+        assert!(!habit.came(100, 1_000, 0, 1_000_000), "nothing is known of it");
+        assert!(habit.came(100, 1_000, 0, 1_000_000 + OFTEN_US - 1));
+        assert!(!habit.came(100, 1_000, 7, 1_000_000 + OFTEN_US), "the rest of a frame is on its way");
+        assert!(!habit.came(1_000, 1_000, 0, 1_000_000 + OFTEN_US), "there may be more");
+        assert!(habit.came(999, 1_000, 0, 1_000_000 + OFTEN_US));
+        assert!(!habit.came(100, 1_000, 0, 1_000_000 + 2 * OFTEN_US), "it sends seldom");
     }
 }

@@ -223,12 +223,13 @@ impl<L: Clone> Unfinished<L> {
         &mut self,
         part: &mut UnfinishedShare,
         bytes: usize,
-        (link, from): (&L, IpAddr),
+        link: &L,
+        from: IpAddr,
     ) -> Option<(L, IpAddr)> {
-        if bytes <= SHORT_BYTES && part.0.is_none() { None } else { self.change(part, bytes, (link, from)) }
+        if bytes <= SHORT_BYTES && part.0.is_none() { None } else { self.change(part, bytes, link, from) }
     }
 
-    fn change(&mut self, part: &mut UnfinishedShare, bytes: usize, (link, from): (&L, IpAddr)) -> Option<(L, IpAddr)> {
+    fn change(&mut self, part: &mut UnfinishedShare, bytes: usize, link: &L, from: IpAddr) -> Option<(L, IpAddr)> {
         if let Some(before) = part.0.take().and_then(|number| self.frames.remove(&number)) {
             self.bytes -= before.bytes;
         }
@@ -365,7 +366,7 @@ mod tests {
     fn the_longest_unfinished_frame_goes_when_all_are_too_many() {
         let mut unfinished = Unfinished::default();
         let mut note = |part: &mut UnfinishedShare, bytes, link: i32| {
-            let longest = unfinished.note(part, bytes, (&link, HERE)).map(|(link, _)| link);
+            let longest = unfinished.note(part, bytes, &link, HERE).map(|(link, _)| link);
             (longest, unfinished.bytes, unfinished.frames.len())
         };
         let mut parts: Vec<UnfinishedShare> = (0..64).map(|_| UnfinishedShare::default()).collect();

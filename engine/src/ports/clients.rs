@@ -28,7 +28,7 @@ use ringraft_raft::GroupId;
 
 use self::audit::Audit;
 
-pub(crate) use self::redis::{Blocked, Path, RedisClient, Running, ScanCursor, Then, Transaction, Whole};
+pub(crate) use self::redis::{Blocked, OpenRequest, Path, RedisClient, Running, ScanCursor, Then, Transaction, Whole};
 
 /// So many connections are kept for the machines of the cluster, for operators and gateways there; a quarter of few.
 const KEPT_PLACES: usize = 64;
@@ -326,7 +326,7 @@ impl Clients {
     }
 
     /// Keeps a read until the next turn, or until its connection takes more if it has enough; `false`: too many wait already.
-    pub(crate) fn hold(&mut self, (group, applied): (GroupId, u64), requester: Requester, request: &[u8]) -> bool {
+    pub(crate) fn hold(&mut self, group: GroupId, applied: u64, requester: Requester, request: &[u8]) -> bool {
         let bytes_max = self.outgoing_bytes_max;
         let Some(client) = self.find(requester.connection) else { return true };
         let bytes = client.held_bytes + request.len() + HELD_BYTES;

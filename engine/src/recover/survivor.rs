@@ -79,7 +79,7 @@ impl Survivor {
         let initial = if identity.joined() { Vec::new() } else { founders.memberships() };
         for shard in 0..config.shards {
             let folder = wal_directory.join(format!("shard-{shard}"));
-            match Shard::read(&folder, (&config, identity.node(), shard), &initial) {
+            match Shard::read(&folder, &config, identity.node(), shard, &initial) {
                 Ok(found) => {
                     report.damage.extend(found.damage);
                     report.replicas.extend(found.replicas);
@@ -195,7 +195,9 @@ struct Shard {
 impl Shard {
     fn read(
         folder: &Path,
-        (config, node, shard): (&NodeConfig, u64, u16),
+        config: &NodeConfig,
+        node: u64,
+        shard: u16,
         initial: &[Membership],
     ) -> Result<Self, Problem> {
         let log = Log::open(folder).map_err(|error| match error {
@@ -218,7 +220,7 @@ impl Shard {
             if !is_held(initial, NodeId(node), found) {
                 continue;
             }
-            match begin(config, (*group, found, initial), log.recovered(), &mut read) {
+            match begin(config, *group, found, initial, log.recovered(), &mut read) {
                 Ok((machine, last)) => {
                     members.insert(*group, last);
                     states.insert(*group, machine);
@@ -238,13 +240,15 @@ impl Shard {
 /// What the log of a group goes on from, and the last members that it names.
 fn begin(
     config: &NodeConfig,
-    (group, found, initial): (u32, &RecoveredGroup, Option<&Membership>),
+    group: u32,
+    found: &RecoveredGroup,
+    initial: Option<&Membership>,
     recovered: &Recovered,
     read: &mut impl FnMut(SnapshotName, &mut FileLoader) -> Result<(), String>,
 ) -> Result<(StateMachine, Membership), String> {
     recovered.check_snapshots(group).map_err(|error| error.to_string())?;
     let (identity, limits) = (crc32c::crc32c(&config.cluster_id.0), config.limits());
-    let loaded = load_group(recovered, group, (identity, limits), read, &mut |_, _| {});
+    let loaded = load_group(recovered, group, identity, limits, read, &mut |_, _| {});
     let (machine, base) = match loaded.map_err(|error| error.to_string())? {
         Some(loaded) => (loaded.machine, membership_of(&loaded.head.members)),
         None => (StateMachine::new(GroupId(group), limits), first_members(initial, found)),

@@ -161,7 +161,7 @@ impl<D: Disk> Shard<D> {
             }
             return Err(NotAdmitted { reason: Some(Rejection::Denied), outcome });
         }
-        let taken = self.io.clients.take(connection, (request.operations().len(), bytes), now_us);
+        let taken = self.io.clients.take(connection, request.operations().len(), bytes, now_us);
         taken.map_err(|wait_us| NotAdmitted {
             reason: Some(Rejection::Limited),
             outcome: Outcome::Overloaded { retry_after_us: wait_us },
@@ -201,7 +201,7 @@ impl<D: Disk> Shard<D> {
             let (why, now_us) = (denied.to_string(), self.io.now_us);
             match change(&request) {
                 Some(action) => {
-                    self.io.clients.note_denied_as(requester.connection, ("change", &action), &why, now_us);
+                    self.io.clients.note_denied_as(requester.connection, "change", &action, &why, now_us);
                 }
                 None => self.io.clients.note_denied(requester.connection, "see the state of the cluster", &why, now_us),
             }

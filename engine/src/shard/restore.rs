@@ -29,7 +29,8 @@ impl<D: Disk> Shard<D> {
     pub fn restore(
         settings: ShardSettings,
         wal_config: ValidWalConfig,
-        (recovered, mut loaded): (Recovered, BTreeMap<u32, Loaded>),
+        recovered: Recovered,
+        mut loaded: BTreeMap<u32, Loaded>,
         mut disk: D,
     ) -> Result<Self, RestoreError> {
         let mut groups = Groups::new(settings.shard, settings.shards, settings.groups);

@@ -66,7 +66,7 @@ pub fn load_newest(
 ) -> Result<BTreeMap<u32, Loaded>, NoBeginning> {
     let mut all = BTreeMap::new();
     for group in recovered.groups.keys() {
-        if let Some(loaded) = load_group(recovered, *group, (identity, limits), &mut read, &mut skipped)? {
+        if let Some(loaded) = load_group(recovered, *group, identity, limits, &mut read, &mut skipped)? {
             all.insert(*group, loaded);
         }
     }
@@ -80,7 +80,8 @@ pub fn load_newest(
 pub fn load_group(
     recovered: &Recovered,
     group: u32,
-    (identity, limits): (u32, Limits),
+    identity: u32,
+    limits: Limits,
     read: &mut impl FnMut(SnapshotName, &mut FileLoader) -> Result<(), String>,
     skipped: &mut impl FnMut(SnapshotName, &str),
 ) -> Result<Option<Loaded>, NoBeginning> {

@@ -86,15 +86,15 @@ impl Leaders {
         let mut moves = Vec::new();
         while moves.len() < moves_max {
             let Some(chain) = self.shortest_chain() else { break };
-            for place in chain.into_iter().rev().take(moves_max - moves.len()) {
-                moves.push(self.follow(place));
+            for (place, to) in chain.into_iter().rev().take(moves_max - moves.len()) {
+                moves.push(self.follow(place, to));
             }
         }
         moves
     }
 
     /// Makes one link of a chain and takes its group off the offer.
-    fn follow(&mut self, (place, to): (usize, NodeId)) -> Move {
+    fn follow(&mut self, place: usize, to: NodeId) -> Move {
         let led = &mut self.groups[place];
         let (group, from) = (led.group, led.leader);
         led.candidates.clear();

@@ -145,7 +145,7 @@ impl ReadServer<'_> {
             return true;
         }
         self.replies.counters.replies_put_off += u64::from(is_full);
-        if !clients.hold((self.reads.group, self.state.last_applied()), requester, request) {
+        if !clients.hold(self.reads.group, self.state.last_applied(), requester, request) {
             let outcome = OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US };
             self.replies.reject(requester, self.state.position(), Rejection::Overloaded, outcome);
         }

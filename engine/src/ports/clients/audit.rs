@@ -41,14 +41,15 @@ impl Clients {
 
     /// Something is refused since its user may not do it.
     pub(crate) fn note_denied(&mut self, id: ConnectionId, kind: &'static str, why: &str, now_us: u64) {
-        self.note_denied_as(id, (kind, kind), why, now_us);
+        self.note_denied_as(id, kind, kind, why, now_us);
     }
 
     /// The same for an action of some kind.
     pub(crate) fn note_denied_as(
         &mut self,
         id: ConnectionId,
-        (kind, action): (&'static str, &str),
+        kind: &'static str,
+        action: &str,
         why: &str,
         now_us: u64,
     ) {

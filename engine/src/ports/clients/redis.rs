@@ -95,10 +95,23 @@ pub(crate) struct Blocked {
     pub(crate) is_parked: bool,
 }
 
+/// A request that was made from a command and has no outcome yet.
+#[derive(Debug)]
+pub(crate) struct OpenRequest {
+    pub(crate) group: u32,
+    pub(crate) class: Class,
+    pub(crate) path: Path,
+    /// The size of the encoded request.
+    pub(crate) bytes: usize,
+    pub(crate) slot: u16,
+    pub(crate) answer: Answer,
+    pub(crate) then: Then,
+}
+
 #[derive(Debug)]
 enum PendingReply {
     /// A request of this group is to be answered.
-    Waits { group: u32, class: Class, path: Path, bytes: usize, slot: u16, answer: Answer, then: Then },
+    Waits(OpenRequest),
     /// The reply, which waits for its turn.
     Answered(Vec<u8>, Then),
 }
@@ -146,17 +159,11 @@ impl RedisClient {
     }
 
     /// A place for the reply to a request of so many bytes. Its number is that of the request.
-    pub(crate) fn begin(
-        &mut self,
-        (group, slot): (u32, u16),
-        (class, path): (Class, Path),
-        bytes: usize,
-        (answer, then): (Answer, Then),
-    ) -> u32 {
+    pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
         let number = self.first.wrapping_add(self.places.len() as u32);
-        self.places.push_back(PendingReply::Waits { group, class, path, bytes, slot, answer, then });
-        self.under_way_bytes += bytes;
-        self.count(group, class, path, 1);
+        self.under_way_bytes += request.bytes;
+        self.count(request.group, request.class, request.path, 1);
+        self.places.push_back(PendingReply::Waits(request));
         number
     }
 
@@ -179,7 +186,9 @@ impl RedisClient {
     /// A request has its outcome: appends the reply if it is its turn, and those behind it that waited for this one.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
         let place = number.wrapping_sub(self.first) as usize;
-        let Some(PendingReply::Waits { group, class, path, bytes, slot, answer, then }) = self.places.get(place) else {
+        let Some(PendingReply::Waits(OpenRequest { group, class, path, bytes, slot, answer, then })) =
+            self.places.get(place)
+        else {
             return;
         };
         let (group, class, path, then) = (*group, *class, *path, *then);
@@ -212,7 +221,7 @@ impl RedisClient {
                 Then::Block => self.unblock(&reply, out),
                 Then::Script => self.end_script(&reply, out),
                 Then::Watch => self.note_versions(&reply, out),
-                Then::Scan { cursor, next } => gathered::scanned(&reply, (cursor, next), self.version, out),
+                Then::Scan { cursor, next } => gathered::scanned(&reply, cursor, next, self.version, out),
                 Then::Part(_) => self.gathered.add(&reply),
                 Then::Last(whole) => {
                     self.gathered.add(&reply);
@@ -369,7 +378,7 @@ mod tests {
     fn begin(redis: &mut RedisClient, group: u32, class: Class) -> Option<u32> {
         let path = redis.path(group, class)?;
         let answer = if class == Class::Write { Answer::Ok } else { Answer::Value };
-        Some(redis.begin((group, 7), (class, path), 100, (answer, Then::Reply)))
+        Some(redis.begin(OpenRequest { group, class, path, bytes: 100, slot: 7, answer, then: Then::Reply }))
     }
 
     #[test]

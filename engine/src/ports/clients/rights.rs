@@ -58,9 +58,9 @@ impl Clients {
     /// # Errors
     /// Its user has used what he may, and has to wait so many microseconds.
     #[inline]
-    pub(crate) fn take(&mut self, id: ConnectionId, amount: (usize, usize), now_us: u64) -> Result<(), u64> {
+    pub(crate) fn take(&mut self, id: ConnectionId, operations: usize, bytes: usize, now_us: u64) -> Result<(), u64> {
         let client = self.slots.get(id.slot as usize);
-        client.map_or(Ok(()), |client| self.usages.take(&client.caller, amount, now_us))
+        client.map_or(Ok(()), |client| self.usages.take(&client.caller, operations, bytes, now_us))
     }
 
     /// Whether the user of a connection has used more than he may.

@@ -19,7 +19,7 @@ use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
 use super::data::DataRequest;
-use super::{Next, RequestBatch};
+use super::{Destination, Next, RequestBatch};
 use crate::group::Group;
 use crate::ports::clients::{Blocked, ConnectionId, Then};
 use crate::shard::Shard;
@@ -58,7 +58,7 @@ impl<D: Disk> Shard<D> {
         let operations = vec![OperationRef::Command { group: None, text: words.text() }];
         let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
         let slot = asked.slot().unwrap_or_default();
-        let next = self.ask(connection, (&asked, Then::Block), batch);
+        let next = self.ask(connection, &asked, Then::Block, batch);
         let client = self.io.clients.redis(connection).filter(|client| !client.is_idle()); // else it was refused
         if let (Next::Taken, Some(client)) = (&next, client) {
             let group = GroupId(slots::group_of_slot(slot, self.settings.groups));
@@ -110,11 +110,11 @@ impl<D: Disk> Shard<D> {
         let Some(client) = self.io.clients.redis(connection) else { return };
         let Some(blocked) = &mut client.blocked else { return };
         blocked.is_parked = false;
-        let (place, text) = ((blocked.group, blocked.slot), blocked.text.clone());
+        let (destination, text) = (Destination { group: blocked.group, slot: blocked.slot }, blocked.text.clone());
         let operations = vec![OperationRef::Command { group: None, text: &text }];
         let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
         let mut batch = RequestBatch::default();
-        self.begin(connection, place, (&asked, Then::Block), &mut batch);
+        self.begin(connection, destination, &asked, Then::Block, &mut batch);
         self.request_all(connection, batch);
     }
 

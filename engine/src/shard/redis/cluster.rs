@@ -84,7 +84,7 @@ fn endpoints(Reachable { topology, shown }: &Reachable) -> Vec<Endpoint> {
 }
 
 /// Answers `CLUSTER ...` for the shard `own` of a node.
-pub(super) fn tell(reachable: &Reachable, own: (u64, u16), (words, version): (&Words<'_>, Version), out: &mut Vec<u8>) {
+pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     let endpoints = endpoints(reachable);
     let me = || endpoints.iter().find(|endpoint| (endpoint.node, endpoint.shard) == own);
     match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {

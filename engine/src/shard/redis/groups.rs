@@ -19,7 +19,7 @@ use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
 use super::data::DataRequest;
-use super::{Next, RequestBatch};
+use super::{Destination, Next, RequestBatch};
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, ScanCursor, Then, Whole};
 use crate::shard::Shard;
@@ -28,6 +28,14 @@ use crate::shard::Shard;
 const RECENT_US: u64 = 300_000_000;
 /// Keys of all groups that `KEYS` looks at.
 const KEYS_MAX: usize = 100_000;
+
+/// A command that is addressed to a whole group, not to a key.
+#[derive(Clone, Copy)]
+struct GroupCommand<'a> {
+    group: GroupId,
+    text: &'a [u8],
+    class: Class,
+}
 
 impl<D: Disk> Shard<D> {
     pub(super) fn ask_groups(
@@ -61,14 +69,14 @@ impl<D: Disk> Shard<D> {
         };
         let whole = match command.verb {
             Verb::Scan => return self.scan(connection, &groups, words, batch),
-            Verb::RandomKey => return self.choose(connection, (&groups, *last), keys, batch),
+            Verb::RandomKey => return self.choose(connection, &groups, *last, keys, batch),
             Verb::DbSize => Whole::Sum,
             Verb::Keys => Whole::List,
             _ => Whole::Ok,
         };
         let class = if command.reads() { Class::Read } else { Class::Write };
         for (group, then) in others.iter().map(|group| (group, Then::Part(whole))).chain([(last, Then::Last(whole))]) {
-            self.ask_group(connection, (*group, words.text()), (class, then), batch);
+            self.ask_group(connection, GroupCommand { group: *group, text: words.text(), class }, then, batch);
         }
         Next::Taken
     }
@@ -114,7 +122,12 @@ impl<D: Disk> Shard<D> {
         let next = groups.iter().find(|group| group.0 > cursor.group);
         let next = next.map(|group| ScanCursor { group: group.0, position: 0 });
         let (text, then) = (reply::command(&all), Then::Scan { cursor, next });
-        self.ask_group(connection, (GroupId(cursor.group), &text), (Class::Read, then), batch);
+        self.ask_group(
+            connection,
+            GroupCommand { group: GroupId(cursor.group), text: &text, class: Class::Read },
+            then,
+            batch,
+        );
         Next::Taken
     }
 
@@ -122,7 +135,8 @@ impl<D: Disk> Shard<D> {
     fn choose(
         &mut self,
         connection: ConnectionId,
-        (groups, last): (&[GroupId], GroupId),
+        groups: &[GroupId],
+        last: GroupId,
         keys: usize,
         batch: &mut RequestBatch,
     ) -> Next {
@@ -137,19 +151,14 @@ impl<D: Disk> Shard<D> {
         };
         let group = groups.iter().find(has_it).copied().unwrap_or(last);
         let text = reply::command(&[b"RANDOMKEY", number.to_string().as_bytes()]);
-        self.ask_group(connection, (group, &text), (Class::Read, Then::Reply), batch);
+        self.ask_group(connection, GroupCommand { group, text: &text, class: Class::Read }, Then::Reply, batch);
         Next::Taken
     }
 
-    fn ask_group(
-        &mut self,
-        connection: ConnectionId,
-        (group, text): (GroupId, &[u8]),
-        (class, then): (Class, Then),
-        batch: &mut RequestBatch,
-    ) {
+    fn ask_group(&mut self, connection: ConnectionId, command: GroupCommand<'_>, then: Then, batch: &mut RequestBatch) {
+        let GroupCommand { group, text, class } = command;
         let operations = vec![OperationRef::Command { group: Some(group.0), text }];
         let asked = DataRequest { operations, class, answer: Answer::Reply };
-        self.begin(connection, (group, 0), (&asked, then), batch);
+        self.begin(connection, Destination { group, slot: 0 }, &asked, then, batch);
     }
 }

@@ -34,7 +34,7 @@ use self::transaction::TransactionCommand;
 use super::Shard;
 use crate::group::Group;
 use crate::group::writes::COSTLY_BYTES;
-use crate::ports::clients::{ConnectionId, Path, RedisClient, Then};
+use crate::ports::clients::{ConnectionId, OpenRequest, Path, RedisClient, Then};
 
 /// What becomes of a command.
 enum Next {
@@ -58,6 +58,13 @@ struct RequestBatch {
     requests: Vec<(usize, u32, Path)>,
     /// Bytes of values that their commands look through.
     cost_bytes: u64,
+}
+
+/// The group that a request goes to, and the slot that a redirection would name.
+#[derive(Clone, Copy)]
+struct Destination {
+    group: GroupId,
+    slot: u16,
 }
 
 /// Who is to answer.
@@ -180,14 +187,14 @@ impl<D: Disk> Shard<D> {
             CommandAction::Keys(command) if command.is_about_group() => {
                 self.ask_groups(connection, command, words, batch)
             }
-            CommandAction::Keys(command) => self.ask(connection, (&data::ask(command, words), Then::Reply), batch),
+            CommandAction::Keys(command) => self.ask(connection, &data::ask(command, words), Then::Reply, batch),
             CommandAction::Script(_) if is_kept => {
                 self.refuse_command(connection, "ERR a transaction has no scripts: a script is one already");
                 Next::Taken
             }
             CommandAction::Script(eval) => {
                 let is_read_only = command.name.ends_with("_ro");
-                self.eval(connection, (eval, is_read_only), words, batch)
+                self.eval(connection, eval, is_read_only, words, batch)
             }
             CommandAction::Here(action) if is_kept && !action.ends_transaction() => {
                 self.refuse_command(connection, "ERR a transaction has only commands about keys");
@@ -213,12 +220,7 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Makes a request of a command, if it may go now.
-    fn ask(
-        &mut self,
-        connection: ConnectionId,
-        (asked, then): (&DataRequest<'_>, Then),
-        batch: &mut RequestBatch,
-    ) -> Next {
+    fn ask(&mut self, connection: ConnectionId, asked: &DataRequest<'_>, then: Then, batch: &mut RequestBatch) -> Next {
         let slot = match asked.slot() {
             Ok(slot) => slot,
             Err(text) => {
@@ -232,7 +234,7 @@ impl<D: Disk> Shard<D> {
         if client.path(group.0, asked.class).is_none() {
             return Next::Waits;
         }
-        if let Some(next) = self.find_leader(connection, (group, slot), reads_here) {
+        if let Some(next) = self.find_leader(connection, group, slot, reads_here) {
             return next;
         }
         let cost_bytes = self.groups.get(group).map_or(0, |replica| replica.state.cost_bytes(&asked.operations));
@@ -241,7 +243,7 @@ impl<D: Disk> Shard<D> {
             return Next::Waits; // a pipeline of them goes on when some are done
         }
         batch.cost_bytes += cost_bytes;
-        self.begin(connection, (group, slot), (asked, then), batch);
+        self.begin(connection, Destination { group, slot }, asked, then, batch);
         Next::Taken
     }
 
@@ -249,10 +251,12 @@ impl<D: Disk> Shard<D> {
     fn begin(
         &mut self,
         connection: ConnectionId,
-        (group, slot): (GroupId, u16),
-        (asked, then): (&DataRequest<'_>, Then),
+        destination: Destination,
+        asked: &DataRequest<'_>,
+        then: Then,
         batch: &mut RequestBatch,
     ) {
+        let Destination { group, slot } = destination;
         let Some(client) = self.io.clients.redis(connection) else { return };
         let default = if asked.class == Class::Read { Path::Direct } else { Path::Log };
         let path = client.path(group.0, asked.class).unwrap_or(default); // several groups are asked at once for their keys
@@ -264,19 +268,14 @@ impl<D: Disk> Shard<D> {
         let start = batch.bytes.len();
         request.append_to(&mut batch.bytes);
         if let Some(client) = self.io.clients.redis(connection) {
-            let bytes = batch.bytes.len() - start;
-            let number = client.begin((group.0, slot), (asked.class, path), bytes, (asked.answer, then));
+            let (bytes, class, answer) = (batch.bytes.len() - start, asked.class, asked.answer);
+            let number = client.begin(OpenRequest { group: group.0, class, path, bytes, slot, answer, then });
             batch.requests.push((batch.bytes.len(), number, path));
         }
     }
 
     /// What becomes of a command for a group that is led elsewhere, or by nobody; `None`: this shard answers it.
-    fn find_leader(
-        &mut self,
-        connection: ConnectionId,
-        (group, slot): (GroupId, u16),
-        reads_here: bool,
-    ) -> Option<Next> {
+    fn find_leader(&mut self, connection: ConnectionId, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
         let leader = self.leader_for(group, reads_here);
         let (ticks, patience) = (self.ticks, 2 * u64::from(self.settings.consensus.election_ticks_max));
         let client = self.io.clients.redis(connection)?;

@@ -21,7 +21,7 @@ use ringraft_wal::Disk;
 use super::data::{DataRequest, script_keys};
 use super::server::tell_time;
 use super::table::{CommandAction, Eval, Here, find, refuse_part};
-use super::{Next, RequestBatch};
+use super::{Destination, Next, RequestBatch};
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Running, Then};
 use crate::ports::io::Io;
@@ -65,7 +65,8 @@ impl<D: Disk> Shard<D> {
     pub(super) fn eval(
         &mut self,
         connection: ConnectionId,
-        (eval, is_read_only): (Eval, bool),
+        eval: Eval,
+        is_read_only: bool,
         words: &Words<'_>,
         batch: &mut RequestBatch,
     ) -> Next {
@@ -120,7 +121,7 @@ impl<D: Disk> Shard<D> {
             return Next::Taken;
         };
         let group = GroupId(slots::group_of_slot(slot, self.settings.groups));
-        if let Some(next) = self.find_leader(connection, (group, slot), false) {
+        if let Some(next) = self.find_leader(connection, group, slot, false) {
             return next;
         }
         if !self.groups.get(group).is_some_and(Group::has_taken_over) {
@@ -172,7 +173,7 @@ impl<D: Disk> Shard<D> {
         running.reply = reply;
         let operations = operations.iter().map(Operation::as_operation_ref).collect();
         let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction };
-        self.begin(connection, (running.group, running.slot), (&asked, Then::Script), batch);
+        self.begin(connection, Destination { group: running.group, slot: running.slot }, &asked, Then::Script, batch);
         if let Some(client) = self.io.clients.redis(connection) {
             client.running = Some(running);
         }

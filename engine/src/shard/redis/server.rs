@@ -31,7 +31,7 @@ const SETTINGS: &[(&str, &str)] = &[
 
 impl<D: Disk> Shard<D> {
     pub(super) fn reply_here(&mut self, connection: ConnectionId, action: Here, words: &Words<'_>) -> Next {
-        if self.io.clients.take(connection, (1, 0), self.io.now_us).is_err() {
+        if self.io.clients.take(connection, 1, 0, self.io.now_us).is_err() {
             return Next::WaitsForTick; // its user has a limit
         }
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
@@ -68,7 +68,7 @@ impl<D: Disk> Shard<D> {
             Here::Client => self.tell_client(connection, words, &mut out),
             Here::Cluster => {
                 let own = (self.settings.node.0, self.settings.shard);
-                cluster::tell(&self.reachable_topology(), own, (words, version), &mut out);
+                cluster::tell(&self.reachable_topology(), own, words, version, &mut out);
             }
             Here::Command => tell_commands(words, version, &mut out),
             Here::Config if words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"RESETSTAT")) => {

@@ -124,7 +124,7 @@ impl<D: Disk> Shard<D> {
             return Next::Taken;
         }
         let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction };
-        let next = self.ask(connection, (&asked, Then::Reply), batch);
+        let next = self.ask(connection, &asked, Then::Reply, batch);
         if !matches!(next, Next::Taken)
             && let Some(client) = self.io.clients.redis(connection)
         {
@@ -146,7 +146,7 @@ impl<D: Disk> Shard<D> {
         }
         let operations = vec![OperationRef::Command { group: None, text: words.text() }];
         let asked = DataRequest { operations, class: Class::Read, answer: Answer::Reply };
-        let next = self.ask(connection, (&asked, Then::Watch), batch);
+        let next = self.ask(connection, &asked, Then::Watch, batch);
         if matches!(next, Next::Taken)
             && let Some(client) = self.io.clients.redis(connection).filter(|client| !client.is_idle())
         {

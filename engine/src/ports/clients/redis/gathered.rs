@@ -105,7 +105,8 @@ fn bytes_of(value: &Value) -> Option<&[u8]> {
 /// The reply to a `SCAN` from what the group said: a position of its own, and keys.
 pub(super) fn scanned(
     answer: &[u8],
-    (cursor, next): (ScanCursor, Option<ScanCursor>),
+    cursor: ScanCursor,
+    next: Option<ScanCursor>,
     version: Version,
     out: &mut Vec<u8>,
 ) {
@@ -148,7 +149,7 @@ mod tests {
         let next = ScanCursor { group: 3, position: 0 };
         let told = |answer: &[u8], next| {
             let mut out = Vec::new();
-            scanned(answer, (cursor, next), Version::Two, &mut out);
+            scanned(answer, cursor, next, Version::Two, &mut out);
             let Some(Value::List(parts)) = Value::parse(&out) else { panic!("{out:?}") };
             ScanCursor::of(std::str::from_utf8(bytes_of(&parts[0]).unwrap()).unwrap().parse().unwrap())
         };

@@ -111,8 +111,8 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
         V::LPop | V::RPop => queues::pop(keys, verb, words, out),
         V::BLPop | V::BRPop => queues::pop_first(keys, verb, words, out),
         V::LMove | V::RPopLPush | V::BLMove | V::BRPopLPush => queues::move_one(keys, verb, words, out),
-        V::LMPop => queues::pop_any(keys, (words, 1), out),
-        V::BLMPop => queues::pop_any(keys, (words, 2), out),
+        V::LMPop => queues::pop_any(keys, words, 1, out),
+        V::BLMPop => queues::pop_any(keys, words, 2, out),
         V::SAdd | V::SDiffStore | V::SInterStore | V::SMove | V::SPop | V::SRem | V::SUnionStore => {
             sets::write(keys, verb, words, out)
         }

@@ -153,7 +153,8 @@ pub(super) fn move_one(
 /// `LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count]`: from the first list that has members.
 pub(super) fn pop_any(
     keys: &mut Keyspace<'_>,
-    (words, place): (&Words<'_>, usize),
+    words: &Words<'_>,
+    place: usize,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
     let (names, behind) = counted_keys(words, place)?;

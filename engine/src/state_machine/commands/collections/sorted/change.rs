@@ -133,7 +133,8 @@ pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out
 fn take(
     keys: &mut Keyspace<'_>,
     key: &[u8],
-    (is_lowest, count): (bool, usize),
+    is_lowest: bool,
+    count: usize,
     mut tell: impl FnMut(Vec<ScoredMember<'_>>),
 ) -> Result<bool, Failed> {
     let entries = entries(keys.view(), key)?;
@@ -162,7 +163,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
         return Err(Failed::syntax());
     }
     let wanted = count(words, 2)?;
-    let is_done = take(keys, word(words, 1), (verb == Verb::ZPopMin, wanted.unwrap_or(1)), |taken| match wanted {
+    let is_done = take(keys, word(words, 1), verb == Verb::ZPopMin, wanted.unwrap_or(1), |taken| match wanted {
         Some(_) => tell(taken.into_iter(), true, out),
         None => tell_one(&[], &taken, out), // without a list around it
     })?;
@@ -190,7 +191,7 @@ pub(super) fn pop_first(
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
     for key in words.from(1).take(words.len() - 2) {
-        if take(keys, key, (verb == Verb::BZPopMin, 1), |taken| tell_one(&[key], &taken, out))? {
+        if take(keys, key, verb == Verb::BZPopMin, 1, |taken| tell_one(&[key], &taken, out))? {
             return Ok(());
         }
     }
@@ -201,7 +202,8 @@ pub(super) fn pop_first(
 /// `ZMPOP numkeys key [key ...] MIN|MAX [COUNT count]`: from the first sorted set that has members.
 pub(super) fn pop_any(
     keys: &mut Keyspace<'_>,
-    (words, place): (&Words<'_>, usize),
+    words: &Words<'_>,
+    place: usize,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
     let (names, behind) = counted_keys(words, place)?;
@@ -212,7 +214,7 @@ pub(super) fn pop_any(
     };
     let wanted = count_option(words, behind + 1)?;
     for key in names {
-        let is_done = take(keys, key, (is_lowest, wanted), |taken| {
+        let is_done = take(keys, key, is_lowest, wanted, |taken| {
             reply::array(out, 2);
             reply::bulk(out, key);
             tell_lists(&taken, out);

@@ -123,5 +123,5 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
 pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let Combined { entries, .. } = combine(keys.view(), verb, words, 2)?;
     let (built, count) = (build(&entries), entries.len());
-    store(keys, word(words, 1), (&built, count), out)
+    store(keys, word(words, 1), &built, count, out)
 }

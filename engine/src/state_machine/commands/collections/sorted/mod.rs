@@ -167,27 +167,22 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
         }
         Verb::ZPopMin | Verb::ZPopMax => change::pop(keys, verb, words, out),
         Verb::BZPopMin | Verb::BZPopMax => change::pop_first(keys, verb, words, out),
-        Verb::ZMPop => change::pop_any(keys, (words, 1), out),
-        Verb::BZMPop => change::pop_any(keys, (words, 2), out),
+        Verb::ZMPop => change::pop_any(keys, words, 1, out),
+        Verb::BZMPop => change::pop_any(keys, words, 2, out),
         Verb::ZRangeStore => {
             let Some(range) = Range::of(verb, words)? else { return Err(Failed::syntax()) };
             let entries = entries(keys.view(), word(words, 2))?;
             let mut found = range.select(&entries);
             sort(&mut found);
             let (built, count) = (build(&found), found.len());
-            store(keys, word(words, 1), (&built, count), out)
+            store(keys, word(words, 1), &built, count, out)
         }
         _ => combine::write(keys, verb, words, out),
     }
 }
 
 /// Puts members in the place of whatever a key has, and tells how many.
-fn store(
-    keys: &mut Keyspace<'_>,
-    key: &[u8],
-    (built, count): (&Built, usize),
-    out: &mut Vec<u8>,
-) -> Result<(), Failed> {
+fn store(keys: &mut Keyspace<'_>, key: &[u8], built: &Built, count: usize, out: &mut Vec<u8>) -> Result<(), Failed> {
     keys.admit(&[built])?;
     keys.put(key, built, None);
     integer(count as i64, out)

@@ -8,9 +8,9 @@
 
 use std::rc::Rc;
 
-use ringraft_access::change;
+use ringraft_access::{ClusterRight, change};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::frame::Frame;
+use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::slots;
 use ringraft_net::wire::{
     self, AdminRefusal, AdminReply, AdminRequest, ArchivedRequest, Consistency, OperationRef, Outcome, Position,
@@ -21,6 +21,7 @@ use ringraft_wal::Disk;
 
 use super::control::TopologyChange;
 use super::rules;
+use super::status::error_json;
 use super::{Shard, ShardSettings};
 use crate::group::Group;
 use crate::group::writes::Proposal;
@@ -31,6 +32,92 @@ use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::state_machine::RESERVED;
 
 impl<D: Disk> Shard<D> {
+    /// Processes the bytes that a client sent. It takes complete frames together with their buffer, and leaves an incomplete
+    /// frame in a fresh one. While the connection is [full](crate::ports::clients::Clients::is_full), complete frames stay
+    /// too: the host stops reading, and calls again after it has sent some replies.
+    ///
+    /// # Errors
+    /// The connection must close; the error says why. Its earlier requests are still answered if possible.
+    pub fn client_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), String> {
+        if self.io.clients.speaks_redis(connection) {
+            return self.redis_bytes(connection, received);
+        }
+        if matches!(frame::bytes_needed(received.filled(), &self.frame_limits), Ok(needed) if needed > received.filled().len())
+            || self.io.clients.is_full(connection)
+        {
+            return Ok(());
+        }
+        let mut buffer = self.take_buffer();
+        std::mem::swap(Rc::get_mut(&mut buffer).expect("a spare buffer is not shared"), received);
+        let mut start = 0;
+        let result = loop {
+            match frame::parse(&buffer.filled()[start..], &self.frame_limits) {
+                Ok(Some(parsed)) => {
+                    if let Err(error) = self.client_frame(connection, &buffer, &parsed) {
+                        break Err(error);
+                    }
+                    start += parsed.total_bytes;
+                    if self.io.clients.is_full(connection) {
+                        break Ok(());
+                    }
+                }
+                Ok(None) => break Ok(()),
+                Err(error) => break Err(error.to_string()),
+            }
+        };
+        if result.is_err() {
+            self.io.counters.bad_frames += 1;
+        }
+        received.extend(&buffer.filled()[start..]);
+        self.held_buffers.push(buffer);
+        result
+    }
+
+    /// A buffer that nobody shares.
+    pub(super) fn take_buffer(&mut self) -> Rc<ReceiveBuffer> {
+        self.spare_buffers.pop().unwrap_or_else(|| {
+            self.io.counters.buffers_allocated += 1;
+            Rc::new(ReceiveBuffer::new())
+        })
+    }
+
+    fn client_frame(
+        &mut self,
+        connection: ConnectionId,
+        buffer: &Rc<ReceiveBuffer>,
+        parsed: &Frame<'_>,
+    ) -> Result<(), String> {
+        match parsed.kind {
+            FrameKind::Request => {
+                self.request(connection, buffer, parsed, Path::Direct);
+                Ok(())
+            }
+            FrameKind::Status => {
+                let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
+                let json = denied.map_or_else(|denied| error_json(&denied.to_string()), |()| self.status_json());
+                let out = self.io.clients.outgoing(connection);
+                wire::append_status_reply(out, parsed.correlation, &json);
+                Ok(())
+            }
+            FrameKind::Admin => {
+                let request = wire::view_admin_request(parsed.head).map_err(|error| error.to_string())?;
+                self.administrate(Requester { connection, correlation: parsed.correlation }, request);
+                Ok(())
+            }
+            FrameKind::Watch => {
+                let request = wire::view_watch_request(parsed.head).map_err(|error| error.to_string())?;
+                self.watch(Requester { connection, correlation: parsed.correlation }, request);
+                Ok(())
+            }
+            FrameKind::Unwatch => {
+                self.unwatch(Requester { connection, correlation: parsed.correlation });
+                Ok(())
+            }
+            FrameKind::Goodbye => Err(String::from("the client said goodbye")),
+            other => Err(format!("a client may not send a frame of kind {other:?}")),
+        }
+    }
+
     /// Takes one request of a client. With [`Path::Log`] also one that only reads becomes part of an entry: it is answered
     /// after the writes before it.
     pub(super) fn request(

@@ -31,7 +31,6 @@ mod watches;
 
 use std::rc::Rc;
 
-use ringraft_access::ClusterRight;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::limits::Limits;
@@ -46,14 +45,13 @@ use self::founding::Founding;
 use self::groups::Groups;
 use self::live::Reloads;
 use self::replicas::Dropped;
-use self::status::error_json;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::group::ordering::TurnPlan;
 use crate::group::reads::ReadIndexId;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::Recorder;
-use crate::ports::clients::{Clients, ConnectionId, Path, Requester};
+use crate::ports::clients::Clients;
 use crate::ports::convert::{self, Append};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Budget, Io, Now};
@@ -232,92 +230,6 @@ impl<D: Disk> Shard<D> {
             });
         }
         self.stalled = stalled;
-    }
-
-    /// Bytes of a client connection. Complete frames are taken together with the buffer; the beginning of an incomplete
-    /// one stays, in a fresh buffer to read on into. While the connection is full ([`Clients::is_full`]) whole frames stay
-    /// too: the host reads no more of it, and calls again when it took some of what is to be sent.
-    ///
-    /// # Errors
-    /// The connection must close: why, for the log. What it had asked for before is still answered if possible.
-    pub fn client_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), String> {
-        if self.io.clients.speaks_redis(connection) {
-            return self.redis_bytes(connection, received);
-        }
-        if matches!(frame::bytes_needed(received.filled(), &self.frame_limits), Ok(needed) if needed > received.filled().len())
-            || self.io.clients.is_full(connection)
-        {
-            return Ok(());
-        }
-        let mut buffer = self.take_buffer();
-        std::mem::swap(Rc::get_mut(&mut buffer).expect("a spare buffer is not shared"), received);
-        let mut start = 0;
-        let result = loop {
-            match frame::parse(&buffer.filled()[start..], &self.frame_limits) {
-                Ok(Some(parsed)) => {
-                    if let Err(error) = self.client_frame(connection, &buffer, &parsed) {
-                        break Err(error);
-                    }
-                    start += parsed.total_bytes;
-                    if self.io.clients.is_full(connection) {
-                        break Ok(());
-                    }
-                }
-                Ok(None) => break Ok(()),
-                Err(error) => break Err(error.to_string()),
-            }
-        };
-        if result.is_err() {
-            self.io.counters.bad_frames += 1;
-        }
-        received.extend(&buffer.filled()[start..]);
-        self.held_buffers.push(buffer);
-        result
-    }
-
-    /// A buffer that nobody shares.
-    fn take_buffer(&mut self) -> Rc<ReceiveBuffer> {
-        self.spare_buffers.pop().unwrap_or_else(|| {
-            self.io.counters.buffers_allocated += 1;
-            Rc::new(ReceiveBuffer::new())
-        })
-    }
-
-    fn client_frame(
-        &mut self,
-        connection: ConnectionId,
-        buffer: &Rc<ReceiveBuffer>,
-        parsed: &Frame<'_>,
-    ) -> Result<(), String> {
-        match parsed.kind {
-            FrameKind::Request => {
-                self.request(connection, buffer, parsed, Path::Direct);
-                Ok(())
-            }
-            FrameKind::Status => {
-                let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
-                let json = denied.map_or_else(|denied| error_json(&denied.to_string()), |()| self.status_json());
-                let out = self.io.clients.outgoing(connection);
-                wire::append_status_reply(out, parsed.correlation, &json);
-                Ok(())
-            }
-            FrameKind::Admin => {
-                let request = wire::view_admin_request(parsed.head).map_err(|error| error.to_string())?;
-                self.administrate(Requester { connection, correlation: parsed.correlation }, request);
-                Ok(())
-            }
-            FrameKind::Watch => {
-                let request = wire::view_watch_request(parsed.head).map_err(|error| error.to_string())?;
-                self.watch(Requester { connection, correlation: parsed.correlation }, request);
-                Ok(())
-            }
-            FrameKind::Unwatch => {
-                self.unwatch(Requester { connection, correlation: parsed.correlation });
-                Ok(())
-            }
-            FrameKind::Goodbye => Err(String::from("the client said goodbye")),
-            other => Err(format!("a client may not send a frame of kind {other:?}")),
-        }
     }
 
     /// Bytes of the link from `from`. Returns how many were taken; the rest is an incomplete frame.

@@ -14,13 +14,13 @@
 
 pub mod oracle;
 pub mod quiesce;
+mod snapshots;
 pub mod solo;
 
 use oracle::Oracle;
 use ringraft_raft::{
-    AppendOutcome, ChangeError, Config, EntryId, EntryMeta, HardState, IncomingEntries, Index, InstallOutcome,
-    LogTerms, Membership, Memberships, Message, NOOP_LENGTH, NodeId, ProposeError, RaftCore, ReadContext, ReadError,
-    Ready, Role, Term,
+    AppendOutcome, ChangeError, Config, EntryId, EntryMeta, HardState, IncomingEntries, Index, LogTerms, Membership,
+    Memberships, Message, NOOP_LENGTH, NodeId, ProposeError, RaftCore, ReadContext, ReadError, Ready, Role, Term,
 };
 use std::collections::BTreeMap;
 
@@ -424,60 +424,6 @@ impl Cluster {
                 assert_eq!(node.entries[prev.index as usize + offset], *entry, "what is held is the same");
             }
             entries[skip..].iter().for_each(|entry| node.append(*entry));
-        }
-        self.run(to);
-    }
-
-    fn send_snapshot(&mut self, from: NodeId, to: NodeId) {
-        let node = self.node(from.0);
-        let (term, base) = (node.core().term(), node.base);
-        let entries = node.entries[..base.index as usize].to_vec();
-        self.note(format!("{from} -> {to}: snapshot up to {base}"));
-        self.snapshots.push(SnapshotOnItsWay { from, to, term, entries });
-    }
-
-    /// The node takes a snapshot of what it has applied and compacts its log up to `index`.
-    pub fn compact(&mut self, id: u64, index: Index) {
-        let node = self.node(id);
-        let index = index.min(node.applied);
-        if node.core.is_none() || index <= node.base.index {
-            return;
-        }
-        node.base = node.entries[index as usize - 1].id;
-        node.wal.push(Record::Base(node.base));
-        node.core().compact(index);
-        self.note(format!("n{id} compacts up to {index}"));
-        self.run(NodeId(id));
-    }
-
-    /// Hands the oldest snapshot on its way to its node, on whose disk it is durable before the core hears of it.
-    pub fn deliver_snapshot(&mut self) {
-        if self.snapshots.is_empty() {
-            return;
-        }
-        let SnapshotOnItsWay { from, to, term, entries } = self.snapshots.remove(0);
-        let reaches = self.is_up(to) && !self.cut.contains(&(from, to));
-        if let Some(core) = self.node(from.0).core.as_mut() {
-            if reaches {
-                core.snapshot_sent(to, entries.len() as u64);
-            } else {
-                core.snapshot_failed(to);
-            }
-            self.run(from);
-        }
-        if !reaches {
-            return;
-        }
-        let last = entries.last().map_or(EntryId::ZERO, |entry| entry.id);
-        let membership = self.memberships_of(&entries, last.index).current().clone();
-        let node = self.nodes.get_mut(&to).expect("a node of the cluster");
-        if node.core().install_snapshot(from, term, last, membership) == InstallOutcome::Replaced {
-            assert!(last.index > node.applied, "a snapshot never takes state back");
-            node.entries.clone_from(&entries);
-            node.base = last;
-            node.applied = last.index;
-            node.wal.push(Record::Snapshot(entries));
-            self.note(format!("{to} begins anew at {last}"));
         }
         self.run(to);
     }

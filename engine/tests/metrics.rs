@@ -92,7 +92,7 @@ fn what_is_not_taken_is_counted_by_its_reason() {
 }
 
 #[test]
-fn a_follower_that_hears_nothing_lags() {
+fn a_follower_that_receives_nothing_lags() {
     let (mut cluster, number, leader) = serving();
     let lost = leader % 3 + 1;
     cluster.cut = vec![(leader, lost), (lost, leader)];

@@ -107,7 +107,7 @@ fn sleeping_groups_elect_when_their_leader_is_gone() {
 }
 
 #[test]
-fn a_leader_that_hears_nobody_gives_up_although_it_is_idle() {
+fn a_leader_that_gets_no_answers_gives_up_although_it_is_idle() {
     let mut cluster = idle();
     assert!(!led(&cluster, 1).is_empty());
     cluster.cut = vec![(2, 1), (3, 1)];

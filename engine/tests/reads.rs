@@ -190,7 +190,7 @@ fn a_follower_answers_with_what_is_acknowledged() {
 }
 
 #[test]
-fn reads_of_a_turn_share_a_question_and_later_ones_gather() {
+fn reads_of_a_turn_share_a_read_index_request_and_later_ones_gather() {
     let (mut cluster, _, leader, [node, _]) = written();
     let turns = |cluster: &Cluster| cluster.nodes[leader as usize - 1].shard.status().counters.turns;
     let asked: Vec<u32> = (0..5).map(|_| cluster.send(node, &follower())).collect();

@@ -118,7 +118,7 @@ fn what_cannot_be_done_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn an_operator_hears_of_another_leader_than_the_one_asked_for() {
+fn an_operator_learns_of_another_leader_than_the_one_asked_for() {
     let (mut cluster, group, leader) = written();
     let (to, other) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     // The target is never told, and while the leader is not heard the third node wins an election.
@@ -153,7 +153,7 @@ fn a_leader_whose_disk_stands_still_tells_another_to_campaign() {
 }
 
 #[test]
-fn a_wish_for_a_leader_whose_disk_stands_still_is_not_followed() {
+fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
     let (mut cluster, group, leader) = written();
     let (place, still) = (leader as usize - 1, leader % 3 + 1);
     cluster.nodes[still as usize - 1].flushing = false;

@@ -160,7 +160,7 @@ fn a_full_connection_is_told_the_rest_when_it_has_room() {
 }
 
 #[test]
-fn a_turn_spends_a_bounded_time_on_however_many_watches_and_all_hear_everything() {
+fn a_turn_spends_a_bounded_time_on_however_many_watches_and_all_receive_everything() {
     let (mut cluster, group, leader) = started();
     let place = leader as usize - 1;
     let watches: Vec<_> = (0..400)

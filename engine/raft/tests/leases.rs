@@ -242,7 +242,7 @@ fn the_promise_outlives_a_higher_term_and_the_own_candidacy() {
 }
 
 #[test]
-fn a_restarted_voter_has_perhaps_heard_a_leader_and_a_new_one_has_not() {
+fn a_restarted_voter_has_perhaps_followed_a_leader_and_a_new_one_has_not() {
     let pre_vote = Message::PreVote { term: 6, last: id(5, 9) };
     let granted = |solo: &mut Solo| {
         solo.step(3, pre_vote);

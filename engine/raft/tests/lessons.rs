@@ -222,7 +222,7 @@ fn a_pre_vote_is_refused_for_an_old_log_or_term() {
 }
 
 #[test]
-fn whoever_hears_a_leader_refuses_pre_votes_and_ignores_votes() {
+fn a_node_with_a_live_leader_refuses_pre_votes_and_ignores_votes() {
     // thesis 4.2.3: not even the term is taken over.
     let mut solo = Solo::follower(3, 5, &[1]);
     solo.tick(9);

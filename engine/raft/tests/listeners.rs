@@ -38,7 +38,7 @@ fn pre_vote_of(solo: &mut Solo, from: u64, term: u64, last: EntryId) -> bool {
 }
 
 #[test]
-fn a_replica_without_members_never_campaigns_whatever_it_hears() {
+fn a_replica_without_members_never_campaigns_whatever_it_receives() {
     let mut solo = empty_replica(0);
     for _ in 0..200 {
         solo.core.tick();

@@ -112,7 +112,7 @@ proptest! {
 }
 
 #[test]
-fn idle_replicas_sleep_for_as_long_as_they_hear_each_other() {
+fn idle_replicas_sleep_for_as_long_as_they_reach_each_other() {
     let heartbeat = Event::Heartbeat { from: 1, term: 1, leader_commit: 1, read_sequence: 0, sent_us: 0 };
     let follower: Vec<Event> = [Event::Tick, Event::Tick, heartbeat].repeat(200);
     assert_eq!(sleep(idle().core(2), &follower), follower.len());

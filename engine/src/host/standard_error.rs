@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn last_words_are_heard_and_never_waited_for() {
+    fn last_words_are_written_and_never_waited_for() {
         const CHILD: &str = "RINGRAFT_TEST_LAST_WORDS";
         if let Ok(code) = std::env::var(CHILD) {
             end_as(&code);
@@ -311,7 +311,7 @@ mod tests {
             for is_read in [true, false] {
                 let (reader, writer, before) = full_pipe();
                 let mut command = Command::new(std::env::current_exe().unwrap());
-                command.args(["--exact", "host::standard_error::tests::last_words_are_heard_and_never_waited_for"]);
+                command.args(["--exact", "host::standard_error::tests::last_words_are_written_and_never_waited_for"]);
                 command.arg("--nocapture").env(CHILD, code.to_string());
                 let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(writer).spawn().unwrap();
                 drop(command); // and with it the pipe's end that this process holds

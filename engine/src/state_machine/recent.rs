@@ -198,7 +198,7 @@ mod tests {
     proptest! {
         /// A log of entries with any number of changes, read from anywhere in portions of any size while it grows.
         #[test]
-        fn whoever_keeps_up_hears_everything_once_and_in_order(
+        fn whoever_keeps_up_receives_everything_once_and_in_order(
             entries in prop::collection::vec(prop::collection::vec((0..3_u8, 0..30_usize), 0..4), 1..60),
             bytes_max in 1..2_000_usize, start in 0..20_usize, prefix in prop::option::of(0..3_u8),
             portion in (1..5_usize, 1..200_usize, 1..400_usize), slow in any::<bool>(),

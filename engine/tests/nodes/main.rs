@@ -88,7 +88,7 @@ fn two_nodes_join_and_get_their_share_and_one_leaves() {
 }
 
 #[test]
-fn nodes_that_were_removed_while_they_were_away_hear_of_it_though_they_have_each_other() {
+fn nodes_that_were_removed_while_they_were_away_learn_of_it_though_they_have_each_other() {
     let mut cluster = cluster(5);
     for gone in [4, 5] {
         cluster.crash(gone);
@@ -191,7 +191,7 @@ fn a_leader_that_knows_only_an_older_topology_brings_back_no_removed_node() {
 }
 
 #[test]
-fn who_was_away_hears_of_new_nodes_from_those_it_knows() {
+fn who_was_away_learns_of_new_nodes_from_those_it_knows() {
     let mut cluster = cluster(3);
     cluster.crash(1);
     grow(&mut cluster, &[4, 5]);
@@ -416,7 +416,7 @@ fn operators_are_answered() {
 }
 
 #[test]
-fn new_settings_reach_every_shard_and_who_asked_hears_of_it() {
+fn new_settings_reach_every_shard_and_who_asked_learns_of_it() {
     let mut cluster = cluster(3);
     assert!(
         (0..2).all(|shard| cluster.node(1).shard(shard).clients().open().is_some()),

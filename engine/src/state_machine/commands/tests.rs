@@ -335,7 +335,7 @@ fn a_reply_is_bounded_and_what_does_not_fit_says_so() {
 }
 
 #[test]
-fn who_watches_hears_of_keys_that_expire() {
+fn who_watches_learns_of_keys_that_expire() {
     let mut group = Group::new();
     let from = group.machine.last_applied() + 1;
     group.run("SET a 1 PX 10");
@@ -351,7 +351,7 @@ fn who_watches_hears_of_keys_that_expire() {
 }
 
 #[test]
-fn who_watches_hears_of_a_due_key_that_somebody_deletes() {
+fn who_watches_learns_of_a_due_key_that_somebody_deletes() {
     let mut group = Group::new();
     for number in 0..1_100 {
         group.run(&format!("SET {number} x PX 10"));

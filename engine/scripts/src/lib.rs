@@ -74,7 +74,7 @@ impl Script<'_> {
         let (begun, mut out) = (now(), Vec::new());
         if let Err(error) = sandbox::new_state().and_then(|lua| self.run_in(&lua, &mut call, &mut out)) {
             out.clear();
-            reply::error(&mut out, &told(&error));
+            reply::error(&mut out, &error_text(&error));
         }
         (out, now().saturating_sub(begun))
     }
@@ -135,9 +135,9 @@ fn first_line(error: &mlua::Error) -> String {
 }
 
 /// An error as Redis tells it. Those that a command gave begin with their own word.
-fn told(error: &mlua::Error) -> String {
+fn error_text(error: &mlua::Error) -> String {
     match error {
-        mlua::Error::CallbackError { cause, .. } => told(cause),
+        mlua::Error::CallbackError { cause, .. } => error_text(cause),
         mlua::Error::MemoryError(_) => {
             format!("ERR the script needs more than {} MiB of memory", MEMORY_BYTES_MAX >> 20)
         }

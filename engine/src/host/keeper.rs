@@ -67,7 +67,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Tells when the node's certificate is about to end.
 #[derive(Default)]
 struct CertificateKeeper {
-    told: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
 fn protection(node: &NodeContext) -> Protection {
@@ -78,10 +78,10 @@ fn protection(node: &NodeContext) -> Protection {
 
 impl CertificateKeeper {
     fn round(&mut self, node: &NodeContext, id: u64) {
-        if self.told.is_some_and(|told| told.elapsed() < DAY) {
+        if self.warned_at.is_some_and(|warned_at| warned_at.elapsed() < DAY) {
             return;
         }
-        self.told = Some(Instant::now());
+        self.warned_at = Some(Instant::now());
         let Some(keys) = node.tls.keys() else { return };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let days = keys.expires() as i64 / 86_400 - now.as_secs() as i64 / 86_400;

@@ -48,13 +48,13 @@ impl Repeats {
     /// Begins a new round; what is to be written of the old one.
     pub(super) fn end_round(&mut self) -> Vec<Vec<u8>> {
         let seen = std::mem::take(&mut self.seen);
-        let told = std::mem::take(&mut self.last).into_iter().map(|(text, mut line)| {
+        let lines = std::mem::take(&mut self.last).into_iter().map(|(text, mut line)| {
             let count = seen.get(&text).map_or(0, |count| count - EQUAL_MAX);
             line.truncate(line.trim_ascii_end().len());
             line.extend_from_slice(format!(" (the last of {count} equal lines left out)\n").as_bytes());
             line
         });
-        told.collect()
+        lines.collect()
     }
 }
 
@@ -77,8 +77,8 @@ mod tests {
         }
         assert_eq!(written, EQUAL_MAX);
         assert!(repeats.are_left_out());
-        let told = repeats.end_round();
-        assert_eq!(told, [b"99 WARN cannot accept (the last of 90 equal lines left out)\n"]);
+        let lines = repeats.end_round();
+        assert_eq!(lines, [b"99 WARN cannot accept (the last of 90 equal lines left out)\n"]);
         assert!(!repeats.are_left_out() && repeats.takes(b"100 WARN cannot accept\n"));
     }
 

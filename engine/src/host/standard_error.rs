@@ -66,7 +66,7 @@ pub(super) fn left_out() -> u64 {
 ///
 /// It takes no lock that others hold, runs no handler of the process's end, and leaves all writing to another thread.
 pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
-    let (done, told) = mpsc::channel::<()>();
+    let (done, reported) = mpsc::channel::<()>();
     let tell = move || {
         let words = format!("{last_words}\n");
         finish();
@@ -74,7 +74,7 @@ pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
         drop(done);
     };
     if thread::Builder::new().name(String::from("last-words")).spawn(tell).is_ok() {
-        let _ = told.recv_timeout(LAST_WORDS_MAX);
+        let _ = reported.recv_timeout(LAST_WORDS_MAX);
     }
     signal_hook::low_level::exit(code)
 }
@@ -116,7 +116,7 @@ impl Lines {
     fn to(output: impl AsFd + Send + 'static) -> io::Result<Self> {
         let (queue, messages) = mpsc::channel();
         let counts = Arc::new(QueueCounts::default());
-        let writer = Writer { output, counts: Arc::clone(&counts), told: 0, repeats: Repeats::default() };
+        let writer = Writer { output, counts: Arc::clone(&counts), reported: 0, repeats: Repeats::default() };
         thread::Builder::new().name(String::from("standard-error")).spawn(move || writer.run(&messages))?;
         Ok(Self { queue, counts })
     }
@@ -149,7 +149,7 @@ struct Writer<W> {
     output: W,
     counts: Arc<QueueCounts>,
     /// So many lines left out were told.
-    told: u64,
+    reported: u64,
     repeats: Repeats,
 }
 
@@ -186,7 +186,7 @@ impl<W: AsFd> Writer<W> {
 
     /// Lines left out that were not told yet.
     fn left_out(&self) -> u64 {
-        self.counts.left_out.load(Ordering::Relaxed) - self.told
+        self.counts.left_out.load(Ordering::Relaxed) - self.reported
     }
 
     fn tell(&mut self) {
@@ -195,7 +195,7 @@ impl<W: AsFd> Writer<W> {
         }
         let left_out = self.left_out();
         if left_out > 0 {
-            self.told += left_out;
+            self.reported += left_out;
             let line =
                 format!("ringraft: {left_out} lines are missing here: standard error was not read fast enough\n");
             write(&self.output, line.as_bytes(), &self.counts.writes);

@@ -180,7 +180,7 @@ async fn open_wal(
         };
         HostError::Start { shard, reason: error.to_string(), exit_code }
     };
-    let told = |progress: OpenProgress<'_>| {
+    let on_progress = |progress: OpenProgress<'_>| {
         counter.fetch_add(1, Ordering::Relaxed);
         if let OpenProgress::Waiting { file, tries } = progress
             && tries % TRIES_PER_LINE == 1
@@ -198,7 +198,7 @@ async fn open_wal(
                 reason: format!("cannot create {}: {error}", directory.display()),
                 exit_code: exit::CANNOT_START,
             })?;
-            match ringraft_wal::glommio::measure(&directory, wal.block_bytes, MEASURE_ROUNDS, &told).await {
+            match ringraft_wal::glommio::measure(&directory, wal.block_bytes, MEASURE_ROUNDS, &on_progress).await {
                 Ok(measured) => measured.better(),
                 Err(error) if error.is_disk_full() => {
                     warn!(shard, %error, "flushes are not measured because the disk is full: using fdatasync (flush_method)");
@@ -209,7 +209,8 @@ async fn open_wal(
         }
     };
     let started = Instant::now();
-    let opened = ringraft_wal::glommio::open(&directory, &wal, method, completions, &told).await.map_err(failed)?;
+    let opened =
+        ringraft_wal::glommio::open(&directory, &wal, method, completions, &on_progress).await.map_err(failed)?;
     let seconds = started.elapsed().as_secs_f64();
     let live = || opened.recovered.groups.values().flat_map(|group| &group.entries);
     let (entries, bytes) = (live().count(), live().map(|entry| u64::from(entry.length)).sum());

@@ -73,7 +73,7 @@ pub enum Proof {
 #[derive(Clone, Copy, Debug)]
 enum RemoteRole {
     Unknown,
-    Peer { node: NodeId, number: u64, told: bool },
+    Peer { node: NodeId, number: u64, reported: bool },
     Client { id: ConnectionId, habit: Habit },
 }
 
@@ -327,7 +327,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     fn open_link(&mut self, guest: &mut Guest<L>, node: NodeId, now_us: u64) {
         let (number, silent) = self.guests.links.accept(node.0, guest.link.clone(), guest.from, now_us);
-        guest.role = RemoteRole::Peer { node, number, told: false };
+        guest.role = RemoteRole::Peer { node, number, reported: false };
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
             self.command(HostCommand::Close(link));
@@ -381,13 +381,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         received: &mut ReceiveBuffer,
         now_us: u64,
     ) -> Result<(), String> {
-        let RemoteRole::Peer { node, number, told } = &mut guest.role else { return Ok(()) };
+        let RemoteRole::Peer { node, number, reported } = &mut guest.role else { return Ok(()) };
         if received.filled().is_empty() {
             return Ok(());
         }
         if self.guests.links.note_activity(node.0, *number, now_us) {
             self.shard.peers().note_double(*node, now_us);
-            if !std::mem::replace(told, true) {
+            if !std::mem::replace(reported, true) {
                 self.command(HostCommand::Tell(Notice::Double { node: *node }));
             }
         }

@@ -126,7 +126,7 @@ struct Attempt<L> {
     protocol: u16,
     greeting: Option<(L, Dialer)>,
     /// What tells most of those that were tried.
-    told: Option<NotLinked>,
+    failure: Option<NotLinked>,
 }
 
 impl<L: Clone> Sender<L> {
@@ -249,7 +249,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                     sender.found = addresses.iter().map(|address| address.ip().to_canonical()).collect();
                 }
                 let (addresses, protocol) = (addresses.into(), PROTOCOL_VERSION);
-                sender.stage = DialStage::Trying(Attempt { name, addresses, protocol, greeting: None, told: None });
+                sender.stage = DialStage::Trying(Attempt { name, addresses, protocol, greeting: None, failure: None });
                 return;
             }
             Some(Ok(_)) => (format!("{name} has no address"), false),
@@ -315,14 +315,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         attempt.protocol = PROTOCOL_VERSION;
         attempt.addresses.pop_front();
-        if attempt.told.as_ref().is_none_or(|told| told.weight() <= why.weight()) {
-            attempt.told = Some(why);
+        if attempt.failure.as_ref().is_none_or(|failure| failure.weight() <= why.weight()) {
+            attempt.failure = Some(why);
         }
         if attempt.addresses.is_empty()
-            && let Some(told) = attempt.told.take()
+            && let Some(failure) = attempt.failure.take()
         {
             let name = std::mem::take(&mut attempt.name);
-            self.give_up(id, &name, told, board);
+            self.give_up(id, &name, failure, board);
         }
     }
 

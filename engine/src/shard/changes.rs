@@ -84,7 +84,7 @@ struct ReportedState {
 /// What was told, by the place of the group.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    told: Vec<Option<ReportedState>>,
+    reported: Vec<Option<ReportedState>>,
     /// In this second.
     reported_now: usize,
     left_out: usize,
@@ -94,13 +94,13 @@ impl<D: Disk> Shard<D> {
     /// A tick is over: what changed in some of the groups. Each is looked at once a second.
     pub(crate) fn changes(&mut self) -> Vec<GroupChange> {
         let (ticks, period) = (self.ticks as usize, self.settings.report_ticks.max(1) as usize);
-        let Changes { told, reported_now, left_out } = &mut self.changes;
+        let Changes { reported, reported_now, left_out } = &mut self.changes;
         let mut changes = Vec::new();
-        told.resize(self.groups.ids().count(), None);
-        for (group, told) in self.groups.ids().zip(told).skip(ticks % period).step_by(period) {
+        reported.resize(self.groups.ids().count(), None);
+        for (group, reported) in self.groups.ids().zip(reported).skip(ticks % period).step_by(period) {
             match self.groups.get(group) {
-                Some(replica) => look(replica, told, &mut changes, &self.io),
-                None => *told = None,
+                Some(replica) => look(replica, reported, &mut changes, &self.io),
+                None => *reported = None,
             }
         }
         *left_out += changes.len().saturating_sub(REPORTED_MAX - *reported_now);
@@ -114,44 +114,44 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-fn look<D: Disk>(replica: &Group, told: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
+fn look<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
     let (group, term) = (replica.id().0, replica.core().term());
     let (members, snapshot_index) =
         (replica.core().memberships().at(replica.core().commit_index()), io.storage.snapshot_index(replica.id()));
-    let told = told.get_or_insert_with(|| {
+    let reported = reported.get_or_insert_with(|| {
         let (members, behind) = (members.clone(), Vec::new());
         ReportedState { led: None, members, snapshot_index, behind, looks: 0 }
     });
     let led = replica.core().leader().map(|leader| (term, leader));
-    if led != told.led {
+    if led != reported.led {
         changes.push(match led {
             Some((term, leader)) => GroupChange::Led { group, term, leader: leader.0 },
             None => GroupChange::Leaderless { group, term },
         });
-        told.led = led;
+        reported.led = led;
     }
-    if *members != told.members && !members.is_joint() {
+    if *members != reported.members && !members.is_joint() {
         let [voters, learners] =
             [members.voters(), members.learners()].map(|nodes| nodes.iter().map(|node| node.0).collect());
         changes.push(GroupChange::Members { group, voters, learners });
-        told.members = members.clone();
+        reported.members = members.clone();
     }
-    if snapshot_index > told.snapshot_index {
+    if snapshot_index > reported.snapshot_index {
         changes.push(GroupChange::Snapshot { group, index: snapshot_index });
-        told.snapshot_index = snapshot_index;
+        reported.snapshot_index = snapshot_index;
     }
     if !replica.is_leader() {
-        (told.behind, told.looks) = (Vec::new(), 0);
+        (reported.behind, reported.looks) = (Vec::new(), 0);
         return;
     }
     let behind = replica.members.lagging(replica.core());
-    told.looks = if behind == told.behind { 0 } else { told.looks + 1 };
-    if told.looks == LOOKS {
-        let new = behind.iter().filter(|node| !told.behind.contains(node));
+    reported.looks = if behind == reported.behind { 0 } else { reported.looks + 1 };
+    if reported.looks == LOOKS {
+        let new = behind.iter().filter(|node| !reported.behind.contains(node));
         changes.extend(new.map(|node| GroupChange::Lags { group, node: node.0 }));
         // One that was removed has not caught up.
-        let over = told.behind.iter().filter(|node| !behind.contains(node) && members.contains(**node));
+        let over = reported.behind.iter().filter(|node| !behind.contains(node) && members.contains(**node));
         changes.extend(over.map(|node| GroupChange::CaughtUp { group, node: node.0 }));
-        (told.behind, told.looks) = (behind, 0);
+        (reported.behind, reported.looks) = (behind, 0);
     }
 }

@@ -280,7 +280,7 @@ impl BackupReader {
             return Ok(());
         }
         let Some(group) = &mut self.under_way else {
-            let expected = Expected::told(GroupId(number), chunk).map_err(|problem| self.wrong(problem))?;
+            let expected = Expected::from_first_chunk(GroupId(number), chunk).map_err(|problem| self.wrong(problem))?;
             let mut chunks = ChunkReader::new(expected);
             let taken = chunks.take(chunk).map_err(|error| BackupError::Chunk { group: number, error })?;
             let Chunk::Head(head) = taken else { return Err(self.wrong(ChunkProblem::Kind(0))) };

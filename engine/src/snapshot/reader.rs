@@ -27,7 +27,7 @@ pub struct Expected {
 
 impl Expected {
     /// What the first chunk of a snapshot says that it belongs to: for snapshots of any cluster.
-    pub(super) fn told(group: GroupId, chunk: &[u8]) -> Result<Self, ChunkProblem> {
+    pub(super) fn from_first_chunk(group: GroupId, chunk: &[u8]) -> Result<Self, ChunkProblem> {
         let (header, _, payload) = Header::open(chunk)?;
         if header.kind != ChunkKind::Head {
             return Err(ChunkProblem::Kind(header.kind as u8));

@@ -85,9 +85,9 @@ impl Trial<'_> {
             write_bytes_left: limits.value_bytes_max,
             written_bytes: &mut self.written_bytes,
         };
-        let mut told = Vec::new();
-        carried::write(&mut keys, text, &mut told);
-        reply::translated(out, &told, Version::Two);
+        let mut replied = Vec::new();
+        carried::write(&mut keys, text, &mut replied);
+        reply::translated(out, &replied, Version::Two);
         Ok(())
     }
 

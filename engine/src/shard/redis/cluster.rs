@@ -124,19 +124,19 @@ fn replicas(endpoints: &[Endpoint], master: usize) -> impl Iterator<Item = &Endp
 /// wrong if the master still leads another group. So such a master tells its replicas for its last slot only: clients know
 /// them, and hardly ever see them take over just that one.
 fn advertised_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
-    let mut told = Vec::new();
+    let mut advertised = Vec::new();
     for ((first, last), master) in ranges(endpoints) {
         let Endpoint { slots, groups, .. } = &endpoints[master];
         if *groups == 1 {
-            told.push(((first, last), master, true));
+            advertised.push(((first, last), master, true));
             continue;
         }
         let is_last = slots.last() == Some(&(first, last));
         let end = if is_last { last.checked_sub(1) } else { Some(last) };
-        told.extend(end.filter(|end| *end >= first).map(|end| ((first, end), master, false)));
-        told.extend(is_last.then_some(((last, last), master, true)));
+        advertised.extend(end.filter(|end| *end >= first).map(|end| ((first, end), master, false)));
+        advertised.extend(is_last.then_some(((last, last), master, true)));
     }
-    told
+    advertised
 }
 
 fn tell_slots(endpoints: &[Endpoint], out: &mut Vec<u8>) {
@@ -277,9 +277,9 @@ mod tests {
     #[test]
     fn a_master_of_several_groups_tells_its_replicas_for_one_slot() {
         let endpoints = endpoints(&topology());
-        let told = advertised_ranges(&endpoints);
+        let advertised = advertised_ranges(&endpoints);
         for (place, endpoint) in endpoints.iter().enumerate().filter(|(_, endpoint)| !endpoint.slots.is_empty()) {
-            let own: Vec<_> = told.iter().filter(|(_, master, _)| *master == place).collect();
+            let own: Vec<_> = advertised.iter().filter(|(_, master, _)| *master == place).collect();
             let slots =
                 |ranges: &[(u16, u16)]| ranges.iter().flat_map(|(first, last)| *first..=*last).collect::<Vec<_>>();
             assert_eq!(slots(&own.iter().map(|(range, ..)| *range).collect::<Vec<_>>()), slots(&endpoint.slots));

@@ -312,9 +312,9 @@ fn tell_settings(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     }
     let is_asked =
         |name: &str| words.from(2).any(|wanted| wanted == b"*" || wanted.eq_ignore_ascii_case(name.as_bytes()));
-    let told: Vec<_> = SETTINGS.iter().filter(|(name, _)| is_asked(name)).collect();
-    reply::map(out, told.len(), version);
-    for (name, value) in told {
+    let matching: Vec<_> = SETTINGS.iter().filter(|(name, _)| is_asked(name)).collect();
+    reply::map(out, matching.len(), version);
+    for (name, value) in matching {
         reply::bulk(out, name.as_bytes());
         reply::bulk(out, value.as_bytes());
     }

@@ -62,13 +62,13 @@ pub(super) fn tell(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
     let Some(item) = view.store.item(key) else { return -2 };
     let Some(expires_ms) = item.expires_ms() else { return -1 };
     let left_ms = expires_ms.saturating_sub(view.now_ms);
-    let told = match verb {
+    let shown = match verb {
         Verb::Ttl => (left_ms + 500) / 1_000,
         Verb::PTtl => left_ms,
         Verb::ExpireTime => expires_ms / 1_000,
         _ => expires_ms,
     };
-    told.cast_signed()
+    shown.cast_signed()
 }
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`, and the same in milliseconds or with a time. A time in the past removes the key.

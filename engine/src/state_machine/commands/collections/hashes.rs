@@ -37,8 +37,8 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         }
         _ => {
             reply::array(out, fields.clone().count());
-            let told = fields.map(|(field, value)| if verb == Verb::HKeys { field } else { value });
-            told.for_each(|part| reply::bulk(out, part));
+            let listed = fields.map(|(field, value)| if verb == Verb::HKeys { field } else { value });
+            listed.for_each(|part| reply::bulk(out, part));
             Ok(())
         }
     }

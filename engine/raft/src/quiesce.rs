@@ -1,12 +1,12 @@
-//! A core that sleeps: what heartbeats need of an idle replica, in a few words, so that the replica need not be looked at.
+//! Quiescence: a small copy of an idle replica's state handles heartbeats, so that the host need not touch the replica.
 //!
 //! ```text
-//!   doze() ──> Doze ── tick, step ──> heartbeats, answers         the core itself stands still meanwhile
-//!                └── Wakes: wake(doze, ticks), then the same event for the core
+//!   quiesce ──> stand-in ── tick, step ──> heartbeats, responses      the core does not change meanwhile
+//!                └── any other event: wake the core, then give it that event
 //! ```
 //!
-//! Relations: a core that dozed and was woken is in the very state, and has said the very messages, of one that took every
-//! tick and message itself, with a `ready` after each; whatever a doze cannot do exactly wakes the core first.
+//! Relations: quiescence is invisible. State and messages equal those of a core that handled every tick and message
+//! itself, with a `ready` after each. An event that the stand-in cannot handle exactly wakes the core first.
 //!
 //! Deliberately absent: anything but heartbeats, their answers and the counting of ticks between them.
 
@@ -20,10 +20,10 @@ use crate::{
     rules,
 };
 
-/// Leaders with more other members do not doze.
+/// A leader with more peers than this does not quiesce.
 pub const QUIESCED_PEERS_MAX: usize = 4;
 
-/// The words.
+/// The stand-in for a quiesced core: the state that heartbeats need.
 #[derive(Clone, Copy, Debug)]
 pub struct Quiesced {
     term: Term,
@@ -37,16 +37,16 @@ enum QuiescedRole {
     Leader(Leading),
 }
 
-/// Ticks are counted from the one the core fell asleep with.
+/// A quiesced follower. Ticks count from the moment it quiesced.
 #[derive(Clone, Copy, Debug)]
 struct Following {
     leader: NodeId,
-    /// The highest `leader_commit` heard.
+    /// The highest `leader_commit` received.
     acknowledged: Index,
     shield_us: u64,
-    /// The tick of its last heartbeat.
+    /// The tick of the last heartbeat received.
     heartbeat_tick: Option<u64>,
-    /// The tick of the election timeout if none is heard.
+    /// The tick at which the election timeout expires if no heartbeat arrives.
     due: u64,
     election_timeout: u32,
 }
@@ -67,27 +67,27 @@ struct Leading {
 struct Peer {
     id: NodeId,
     ack: HeartbeatAck,
-    /// Ticks of silence when the core fell asleep.
+    /// How many ticks the peer had been silent when the core quiesced.
     silent: u32,
-    /// The tick of its last answer since.
+    /// The tick of the peer's last response since the core quiesced.
     answered: Option<u64>,
 }
 
-/// What became of a message.
+/// The result of giving a message to a quiesced core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum QuiescedStep {
-    /// It is for the core itself, which is to be woken.
+    /// The host must wake the core and give it the message.
     Wake,
-    /// It was taken.
+    /// The message was handled and needs no response.
     Handled,
-    /// It was taken, and this is the answer.
+    /// The message was handled; this is the response.
     Reply(Message),
 }
 
 impl RaftCore {
-    /// What sleeps in the place of this core, if it is idle: to be asked for when a `ready` was taken. Until
-    /// [`RaftCore::wake`] nothing else may be done with the core; it may be looked at, and shows what it knew.
+    /// Returns a stand-in for this core if it is idle. Call it after a `ready`. Until [`RaftCore::wake`] the core may
+    /// only be read, and shows its state from before it quiesced.
     #[must_use]
     pub fn quiesce(&self) -> Option<Quiesced> {
         let (term, commit_index) = (self.hard_state.current_term, self.commit_index);
@@ -108,7 +108,7 @@ impl RaftCore {
         Some(Quiesced { term, commit_index, role })
     }
 
-    /// A leader dozes when every member has everything and answered the last read round.
+    /// A leader quiesces when every member has the whole log and has acknowledged the last read round.
     fn leading(&self, leader: &Leader) -> Option<Leading> {
         let Leader { peers, heartbeat_elapsed, reads, .. } = leader;
         if !rules::leader_is_idle(self, leader)
@@ -134,7 +134,7 @@ impl RaftCore {
         })
     }
 
-    /// Ends the sleep of a core that fell asleep `ticks` ago.
+    /// Wakes a core that quiesced `ticks` ago.
     pub fn wake(&mut self, quiesced: &Quiesced, ticks: u64) {
         let quiesced_tick = self.now;
         self.now += ticks;
@@ -172,7 +172,7 @@ impl RaftCore {
 }
 
 impl Quiesced {
-    /// The tick, counted from the one the core fell asleep with, that has to be told by [`Doze::tick`]; none before it has.
+    /// The next tick that the host must pass to `tick`, counted since the core quiesced. Earlier ticks may be skipped.
     #[must_use]
     pub fn due(&self) -> u64 {
         match &self.role {
@@ -184,8 +184,8 @@ impl Quiesced {
         }
     }
 
-    /// The tick `ticks` after the one the core fell asleep with: sends heartbeats that are due. `false`: the core is to be
-    /// woken as of the tick before, and takes this one itself.
+    /// Handles tick number `ticks` since the core quiesced, and sends the heartbeats that are due. On `false` the host
+    /// must wake the core as of the previous tick and give it this tick.
     pub fn tick(&mut self, ticks: u64, now_us: u64, mut send: impl FnMut(NodeId, Message)) -> bool {
         if ticks < self.due() {
             return true;
@@ -204,7 +204,7 @@ impl Quiesced {
         true
     }
 
-    /// A message came, `ticks` after the core fell asleep.
+    /// Handles a message that arrived `ticks` after the core quiesced.
     pub fn step(&mut self, ticks: u64, from: NodeId, message: &Message) -> QuiescedStep {
         let term = self.term;
         match (&mut self.role, *message) {
@@ -221,7 +221,7 @@ impl Quiesced {
                     shield_us: following.shield_us,
                 })
             }
-            // Every round was answered: an answer confirms nothing.
+            // Every read round is already acknowledged, so this response confirms no read.
             (QuiescedRole::Leader(leading), Message::HeartbeatResponse { term: of, sent_us, shield_us, .. })
                 if of == term =>
             {
@@ -244,7 +244,7 @@ impl Quiesced {
 }
 
 impl Leading {
-    /// The tick with which the first peer has been silent for too long.
+    /// The first tick at which some peer has been silent for too long.
     fn silence(&self) -> u64 {
         let patience = u64::from(self.patience);
         let until = |peer: &Peer| match peer.answered {
@@ -256,7 +256,7 @@ impl Leading {
 }
 
 impl Outbox {
-    /// Nothing waits for a `ready`, but what the host may be told of role, term and commit index.
+    /// Whether nothing is pending for a `ready`, apart from changes of role, term and commit index.
     fn is_empty(&self) -> bool {
         self.messages.is_empty()
             && self.after_flush.is_empty()

@@ -1,7 +1,8 @@
 //! New entries go to a quorum first; the others get them together with the next ones.
 //!
-//! Data path 5/9. "Thrifty" replication (Moraru 2013): a commit needs a quorum, and each message costs its
-//! receiver a wake-up, a write and a flush.
+//! Data path 5/9.
+//! Quorum-first replication (Moraru 2013): a commit needs a quorum, and each message costs its receiver a wake-up, a
+//! write and a flush.
 //!
 //! ```text
 //!   round      1        2        3        4
@@ -9,18 +10,19 @@
 //!   node 3     . ------ 1+2 ---- . ------ 3+4       a slow one is chosen less often
 //! ```
 //!
-//! Relations: who is left out gets the rest when it is its turn, and with the second tick after the last proposal at the
-//! latest; it lacks no more than half a message takes; with every proposal the choice is made anew; nobody is left out while
-//! members change or leadership is handed over.
+//! Relations: a skipped member receives the missing entries on its turn, or at the latest on the second tick after the
+//! last proposal. It lacks at most half of `append_bytes_max`. The members are chosen again for every proposal. No
+//! member is skipped during a membership change or a leadership transfer.
 //!
-//! Deliberately absent: when this is worth while, how long a turn lasts, and when a quorum is late. The host decides these.
+//! Deliberately absent: when this is worthwhile, how long a turn lasts, and when a quorum is late. The host decides
+//! these.
 
 use crate::{core::RaftCore, progress::Progress, ready::ProgressState, role::RoleState, rules};
 
 impl RaftCore {
-    /// What was proposed since the last [`RaftCore::ready`] goes to no more members than a commit needs: to those that have
-    /// least to acknowledge, and by turns. Groups that are told the same `turn` choose the same nodes, so that only these
-    /// are woken up. When a commit takes too long, [`RaftCore::send_to_all`].
+    /// Sends the entries proposed since the last [`RaftCore::ready`] to only as many members as a commit needs. It
+    /// prefers members with the fewest entries in flight, and rotates among equals. Groups given the same `turn` choose
+    /// the same nodes, so only those wake up. If a commit takes too long, call [`RaftCore::send_to_all`].
     pub fn send_to_quorum(&mut self, turn: usize) {
         let membership = self.memberships.current();
         let needed = membership.voters().len() / 2;
@@ -48,20 +50,20 @@ impl RaftCore {
         }
     }
 
-    /// Nobody is left out any more.
+    /// Resumes sending to all members.
     pub fn send_to_all(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.peers.iter_mut().for_each(|peer| peer.waits_since = None);
         }
     }
 
-    /// Whether a member was left out and has not got everything since.
+    /// Whether entries are being held back from any member.
     #[must_use]
     pub fn leaves_out_any(&self) -> bool {
         matches!(&self.role, RoleState::Leader(leader) if leader.peers.iter().any(|peer| peer.waits_since.is_some()))
     }
 
-    /// Who was left out for a whole tick is so no longer.
+    /// Resumes sending to members that were skipped for a whole tick.
     pub(crate) fn tick_left_out(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         for peer in &mut leader.peers {

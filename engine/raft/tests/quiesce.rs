@@ -1,6 +1,6 @@
-//! Long sleeps: a replica that dozes through any ticks and heartbeats is, when it wakes, what it would have become awake.
+//! Long quiescence: after any ticks and heartbeats, a woken replica is in the same state as if it had stayed awake.
 //!
-//! Relations: every doze of these tests is compared with the same core awake, message by message and at its end.
+//! Relations: every quiesced core is compared with a copy that is awake, message by message and when it wakes.
 
 mod common;
 
@@ -54,7 +54,7 @@ fn idle() -> Cluster {
     cluster
 }
 
-/// Takes the events awake and dozing until one wakes the sleeper; how many it slept through.
+/// Gives the events to an awake and a quiesced core until the latter wakes. Returns how many it handled quiesced.
 fn sleep(core: &RaftCore, events: &[Event]) -> usize {
     let (mut awake, mut quiesced, mut ticks) = (core.clone(), core.quiesce().expect("it is idle"), 0);
     for (place, event) in events.iter().enumerate() {
@@ -92,7 +92,7 @@ fn sleep(core: &RaftCore, events: &[Event]) -> usize {
     events.len()
 }
 
-/// The time a core was told when it said nothing is of no use to it.
+/// Compares the cores apart from the observed time, which does not matter while a core sends nothing.
 fn compare(mut awake: RaftCore, mut slept: RaftCore) {
     awake.observe_time(1 << 40);
     slept.observe_time(1 << 40);

@@ -1,18 +1,18 @@
-//! Entries that go to a quorum first: who is left out, for how long, and when nobody is.
+//! Quorum-first replication: which members are skipped, for how long, and when none is.
 //!
-//! Deliberately absent: that nothing else changes by it; `properties.rs` mixes it into every schedule.
+//! Deliberately absent: a check that it changes nothing else; `properties.rs` mixes it into every schedule.
 
 mod common;
 
 use common::solo::{Solo, appends, id};
 use ringraft_raft::{Membership, NodeId};
 
-/// A leader in term 5 of so many nodes, with one committed entry.
+/// The leader of `nodes` nodes in term 5, with one committed entry.
 fn leader(nodes: u64) -> Solo {
     Solo::settled_leader(nodes, 5, &[])
 }
 
-/// Proposes an entry for a quorum. The members that get something: (node, index before it, count).
+/// Proposes an entry to a quorum. Returns the resulting messages as (node, previous index, count).
 fn propose(solo: &mut Solo, turn: usize) -> Vec<(u64, u64, u32)> {
     solo.core.propose(10).expect("a leader");
     solo.core.send_to_quorum(turn);

@@ -1,13 +1,13 @@
-//! A timer that ticks while a shard's log is opened, and nothing but the disk would wake its executor.
+//! A timer that wakes the executor while the shard's log is being opened, when only the disk would wake it otherwise.
 //!
-//! An executor can miss a wake, and then sleeps until something else wakes it. A shard that serves has its tick for that.
+//! An executor can miss a wake-up, and then sleeps until the next one. In a running shard the tick covers this.
 
 use std::time::Duration;
 
 use glommio::task::JoinHandle;
 use glommio::timer::sleep;
 
-/// A missed wake costs so much.
+/// The longest delay that a missed wake-up causes.
 const PERIOD: Duration = Duration::from_millis(20);
 
 /// Ticks until it is dropped.

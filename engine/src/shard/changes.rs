@@ -1,8 +1,9 @@
-//! What changed in the groups of a shard, for the log of the node.
+//! Detects changes in a shard's groups, for the node's log.
 //!
-//! Once a second each replica is compared with what was told of it, a part of them with every tick. What is over by then is
-//! seen by the term alone.
-//! Invariants: at most `TOLD_MAX` changes are told in a second, and the others are counted; nothing here decides anything.
+//! Once a second, each replica is compared with its last reported state. The work is spread over the ticks. A change
+//! that is reverted between two checks shows only in the term.
+//! Invariants: at most `REPORTED_MAX` changes are reported per second, and the rest are counted. This code does not affect
+//! behaviour.
 
 use ringraft_raft::{Index, Membership, NodeId, Term};
 use ringraft_wal::Disk;
@@ -11,47 +12,47 @@ use super::Shard;
 use crate::group::Group;
 use crate::ports::io::Io;
 
-/// Changes that are told of in a second.
+/// Limit on changes reported per second.
 const REPORTED_MAX: usize = 16;
-/// A member lags, or has caught up, when it was seen so many times in a row.
+/// Consecutive checks needed before a member is reported as lagging or caught up.
 const LOOKS: u8 = 3;
 
 /// A change in a group, as its replica on this node sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupChange {
-    /// It has another leader, or the same one again.
+    /// The group has a new leader, or the same one again.
     Led {
         /// The group.
         group: u32,
         /// The term.
         term: Term,
-        /// Who leads.
+        /// The leader's node.
         leader: u64,
     },
-    /// It hears no leader any more.
+    /// The replica no longer knows a leader.
     Leaderless {
         /// The group.
         group: u32,
         /// The term.
         term: Term,
     },
-    /// Its members are others, or have other rights.
+    /// The members or their roles have changed.
     Members {
         /// The group.
         group: u32,
-        /// Who votes.
+        /// The voting members.
         voters: Vec<u64>,
-        /// Who has the data without a vote.
+        /// The members without a vote.
         learners: Vec<u64>,
     },
-    /// This node leads, and a member has for some seconds not answered, or lacked much of the log.
+    /// This node leads, and a member has been unresponsive or far behind for some seconds.
     Lags {
         /// The group.
         group: u32,
         /// The member.
         node: u64,
     },
-    /// That is over.
+    /// A lagging member has caught up.
     CaughtUp {
         /// The group.
         group: u32,
@@ -65,11 +66,11 @@ pub enum GroupChange {
         /// The last entry it covers.
         index: Index,
     },
-    /// So many more changes in this second.
+    /// The number of further changes in this second that were not reported.
     More(usize),
 }
 
-/// What was told of a replica.
+/// The last reported state of a replica.
 #[derive(Clone, Debug)]
 struct ReportedState {
     led: Option<(Term, NodeId)>,
@@ -77,21 +78,21 @@ struct ReportedState {
     snapshot_index: Index,
     /// Other members that lag.
     behind: Vec<NodeId>,
-    /// So many looks in a row found others.
+    /// Consecutive checks in which the lagging members differed from `behind`.
     looks: u8,
 }
 
-/// What was told, by the place of the group.
+/// The last reported states, indexed by the group's position in the shard.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     reported: Vec<Option<ReportedState>>,
-    /// In this second.
+    /// Changes reported in the current second.
     reported_now: usize,
     left_out: usize,
 }
 
 impl<D: Disk> Shard<D> {
-    /// A tick is over: what changed in some of the groups. Each is looked at once a second.
+    /// Checks this tick's share of the groups, and returns their changes. Each group is checked once a second.
     pub(crate) fn changes(&mut self) -> Vec<GroupChange> {
         let (ticks, period) = (self.ticks as usize, self.settings.report_ticks.max(1) as usize);
         let Changes { reported, reported_now, left_out } = &mut self.changes;
@@ -149,7 +150,7 @@ fn look<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes:
     if reported.looks == LOOKS {
         let new = behind.iter().filter(|node| !reported.behind.contains(node));
         changes.extend(new.map(|node| GroupChange::Lags { group, node: node.0 }));
-        // One that was removed has not caught up.
+        // Do not report a removed member as caught up.
         let over = reported.behind.iter().filter(|node| !behind.contains(node) && members.contains(**node));
         changes.extend(over.map(|node| GroupChange::CaughtUp { group, node: node.0 }));
         (reported.behind, reported.looks) = (behind, 0);

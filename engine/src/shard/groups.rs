@@ -1,17 +1,20 @@
-//! The replicas of one shard, by group, and which of them have something to do.
+//! The replicas of one shard, and the list of those with new input or unfinished work.
 //!
 //! Every event for a group goes through here.
 //!
 //! ```text
-//!   event --get_mut--> awake and busy: looked at by the next turn, and by the next tick
-//!   heartbeat --whisper--> its doze, while it is asleep, answers; else hear: it is awake, and falls asleep again if it can
-//!   tick --> those that are due, asleep or awake
+//!   event     --> wakes the replica and marks it busy: the next turn and the next tick visit it
+//!   heartbeat --> the quiesced state answers if it can; otherwise the replica handles it, then tries to quiesce
+//!   tick      --> only the replicas that are due, quiesced or awake
 //! ```
 //!
-//! Invariants: group `g` has its place at `g / shards` in the shard `g % shards`; a place is empty while the node holds no
-//! replica of the group; a replica that sleeps is woken, and told of the ticks it slept through, before anything is done
-//! with it, so that nothing depends on whether it slept; places are visited in the order of their groups.
-//! What there is to do is the replica's business.
+//! Invariants:
+//! - Group `g` has index `g / shards` in shard `g % shards`. That element is empty while the node has no replica of it.
+//! - Before a quiesced replica is modified, it is woken and given the ticks that it missed. So quiescing does not
+//!   affect behaviour.
+//! - Replicas are visited in group order.
+//!
+//! The replica itself decides what work to do.
 
 use ringraft_raft::{GroupId, Message, NodeId, Quiesced, QuiescedStep};
 use ringraft_wal::Disk;
@@ -20,18 +23,18 @@ use crate::group::Group;
 use crate::ports::io::Io;
 use crate::ports::rounds::Open;
 
-/// The place of one group.
+/// One group's replica, if any, and its scheduling state.
 struct GroupCell {
     replica: Option<Box<Group>>,
-    /// What takes heartbeats and ticks in its place, while it sleeps.
+    /// The state that handles heartbeats and ticks while the replica is quiesced.
     quiesced: Option<Quiesced>,
-    /// The last tick the replica itself was told of.
+    /// The last tick that was delivered to the replica itself.
     ticked: u64,
-    /// The tick with which it has something to do, if nothing comes before.
+    /// The next tick at which the replica has work, unless input arrives earlier.
     due: u64,
-    /// It is in the list of those that the next turn looks at.
+    /// Whether the replica is in the `busy` list.
     busy: bool,
-    /// Its writes as they are part of the sum.
+    /// The replica's current contribution to the sum of pending writes.
     counted: Open,
 }
 
@@ -39,7 +42,7 @@ impl GroupCell {
     const EMPTY: Self =
         Self { replica: None, quiesced: None, ticked: 0, due: u64::MAX, busy: false, counted: Open::NONE };
 
-    /// The replica, at tick `now`.
+    /// Returns the replica, woken and advanced to tick `now` if it was quiesced.
     fn awake(&mut self, now: u64) -> Option<&mut Group> {
         let replica = self.replica.as_deref_mut()?;
         if let Some(quiesced) = self.quiesced.take() {
@@ -50,34 +53,34 @@ impl GroupCell {
     }
 }
 
-/// Places for all groups of a shard.
+/// The table of all groups of a shard.
 pub(crate) struct Groups {
     shard: u32,
     shards: u32,
     places: Vec<GroupCell>,
     /// Ticks so far.
     now: u64,
-    /// Places that the next turn looks at.
+    /// Indexes of the replicas that the next turn visits.
     busy: Vec<usize>,
-    /// Writes of all replicas.
+    /// The pending writes of all replicas.
     open: Open,
 }
 
 impl Groups {
-    /// Empty places for those of `groups` groups that belong to `shard` of `shards`.
+    /// An empty table for shard `shard` of `shards`, in a cluster with `groups` groups.
     pub(crate) fn new(shard: u16, shards: u16, groups: u32) -> Self {
         let (shard, shards) = (u32::from(shard), u32::from(shards));
         let places = (shard..groups).step_by(shards as usize).map(|_| GroupCell::EMPTY).collect();
         Self { shard, shards, places, now: 0, busy: Vec::new(), open: Open::NONE }
     }
 
-    /// Where a group belongs here; `None`: to another shard, or there is no such group.
+    /// A group's index in the table; `None` if it belongs to another shard or does not exist.
     fn place(&self, group: GroupId) -> Option<usize> {
         let place = (group.0 / self.shards) as usize;
         (group.0 % self.shards == self.shard && place < self.places.len()).then_some(place)
     }
 
-    /// Whether replicas of a group live in this shard, if there are any.
+    /// Whether the group belongs to this shard, with or without a replica here.
     pub(crate) fn lives_here(&self, group: GroupId) -> bool {
         self.place(group).is_some()
     }
@@ -88,12 +91,12 @@ impl Groups {
         (0..self.places.len() as u32).map(move |place| GroupId(place * shards + shard))
     }
 
-    /// A replica to look at; while it sleeps it shows neither the last ticks nor who answered heartbeats.
+    /// Read access to a replica. A quiesced one does not reflect the latest ticks and heartbeat responses.
     pub(crate) fn get(&self, group: GroupId) -> Option<&Group> {
         self.places[self.place(group)?].replica.as_deref()
     }
 
-    /// A replica for which something came.
+    /// Returns a replica that has new input. Wakes it and schedules it for the next turn.
     pub(crate) fn get_mut(&mut self, group: GroupId) -> Option<&mut Group> {
         let place = self.place(group)?;
         self.wake(place)
@@ -112,7 +115,7 @@ impl Groups {
         Some(replica)
     }
 
-    /// A message for a replica that may be asleep: what becomes of it. `None`: it is awake, or there is none.
+    /// Offers a message to a quiesced replica without waking it. `None` if the replica is awake or does not exist.
     pub(crate) fn step_quiesced(&mut self, group: GroupId, from: NodeId, message: &Message) -> Option<QuiescedStep> {
         let place = self.place(group)?;
         let found = &mut self.places[place];
@@ -122,7 +125,7 @@ impl Groups {
         Some(step)
     }
 
-    /// Gives a replica what mostly changes nothing. Whether there is one.
+    /// Delivers an event that usually changes nothing, then tries to quiesce the replica. `false` if there is none.
     pub(crate) fn wake_briefly(&mut self, group: GroupId, take: impl FnOnce(&mut Group)) -> bool {
         let Some(place) = self.place(group) else { return false };
         let Some(replica) = self.places[place].awake(self.now) else { return false };
@@ -131,7 +134,7 @@ impl Groups {
         true
     }
 
-    /// The open writes of all replicas. Whoever's have changed since the last turn is in the list for the next one.
+    /// The pending writes of all replicas. Only the counts of busy replicas can have changed since the last turn.
     pub(crate) fn open_writes(&mut self) -> Open {
         for at in 0..self.busy.len() {
             self.count(self.busy[at]);
@@ -145,7 +148,7 @@ impl Groups {
         self.open.replace(std::mem::replace(&mut found.counted, now), now);
     }
 
-    /// Lets a replica sleep if it can, and finds out when it has to do something next.
+    /// Quiesces a replica if possible, and computes when it is due next.
     fn settle(&mut self, place: usize) {
         self.count(place);
         let found = &mut self.places[place];
@@ -157,7 +160,7 @@ impl Groups {
         }
     }
 
-    /// A tick: whoever is due takes it.
+    /// Ticks the replicas that are due.
     pub(crate) fn tick<D: Disk>(&mut self, io: &mut Io<D>) {
         let before = self.now;
         self.now += 1;
@@ -182,7 +185,7 @@ impl Groups {
         }
     }
 
-    /// A turn: whoever has something to do goes on with it, and is looked at again while it has.
+    /// Runs a turn for each busy replica. A replica stays busy while it has unfinished work.
     pub(crate) fn turn(&mut self, mut go_on: impl FnMut(&mut Group)) {
         let mut busy = std::mem::take(&mut self.busy);
         busy.sort_unstable();
@@ -204,7 +207,7 @@ impl Groups {
         }
     }
 
-    /// Ticks since their number was last a multiple of `period`.
+    /// The tick count modulo `period`.
     pub(crate) fn ticks_since(&self, period: u32) -> u32 {
         (self.now % u64::from(period)) as u32
     }
@@ -219,12 +222,12 @@ impl Groups {
         core.holds_lease_at(now_us)
     }
 
-    /// The replicas in the order of their groups, to look at.
+    /// Read access to the replicas, in group order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Group> {
         self.places.iter().filter_map(|place| place.replica.as_deref())
     }
 
-    /// Something came for every replica.
+    /// Wakes every replica and delivers an event to it.
     pub(crate) fn for_each(&mut self, mut take: impl FnMut(&mut Group)) {
         for place in 0..self.places.len() {
             if let Some(replica) = self.wake(place) {

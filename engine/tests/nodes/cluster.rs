@@ -1,7 +1,7 @@
 //! Nodes of several shards over in-memory disks, with boards and links as the production host keeps them.
 //!
 //! Invariants: same calls, same result; a link is made when the accepting node's topology admits the dialing one, and
-//! stays until one of them breaks it; what a process knows after a crash is what its disks and its `topology.json` hold.
+//! stays until one of them breaks it; after a crash a process knows only what its disks and its `topology.json` hold.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,16 +42,16 @@ pub(crate) struct Node {
 pub(crate) struct TestCluster {
     pub(crate) nodes: Vec<Node>,
     answers: Answers,
-    /// What was acknowledged.
+    /// The acknowledged writes.
     pub(crate) acknowledged: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Groups on the move at once, at most, seen in any topology.
+    /// The largest number of groups that one topology change moved.
     pub(crate) moved_most: usize,
     last_seen: Option<Arc<Topology>>,
-    /// What a reading of the configuration yields on every node.
+    /// The result of reloading the configuration on any node.
     pub(crate) configuration: (Option<LiveSettings>, Result<Reloaded, String>),
-    /// A node that stands still: it hears and says nothing, and no time passes for it.
+    /// A paused node: it receives and sends nothing, and no time passes for it.
     pub(crate) asleep: Option<u64>,
-    /// A shard of a node that hears nothing of other nodes, though its links stand.
+    /// A shard that receives nothing from other nodes, although its links stay up.
     pub(crate) deaf: Option<(u64, usize)>,
 }
 
@@ -157,7 +157,7 @@ impl TestCluster {
         self.node(id).crash();
     }
 
-    /// A node that is down comes back with the topology it began with: the file is as old as that.
+    /// Restarts a stopped node with its initial topology, as if its file were that old.
     pub(crate) fn start_with_the_first_topology(&mut self, id: u64) {
         let node = self.node(id);
         let addresses = (NodeId(id), addresses(id));
@@ -169,7 +169,7 @@ impl TestCluster {
         self.node(id).start();
     }
 
-    /// A node with an empty directory and the topology that a member told.
+    /// Starts a node with an empty directory and the topology that it would get from a member.
     pub(crate) fn boot_joining(&mut self, id: u64) {
         let known = Arc::clone(self.newest());
         let mut node = Node::new(id, Vec::new(), known);
@@ -239,7 +239,7 @@ impl TestCluster {
         }
     }
 
-    /// A step of the controller moves a bounded number of groups.
+    /// Records how many groups each step of the controller moves.
     fn watch(&mut self) {
         let newest = Arc::clone(self.newest());
         if let Some(before) = self.last_seen.take().filter(|before| before.epoch() + 1 == newest.epoch()) {
@@ -299,7 +299,7 @@ impl TestCluster {
         correlation
     }
 
-    /// Asks a node for something of a group; `None`: no answer yet.
+    /// Sends a request for a group to a node. Returns `None` if there is no reply yet.
     pub(crate) fn ask(&mut self, id: u64, group: u32, request: &Request) -> Option<Outcome> {
         let shard = slots::shard_of_group(group, SHARDS);
         let correlation = self.send(id, shard, |out, correlation| _ = request.append_frame(out, correlation));
@@ -307,7 +307,7 @@ impl TestCluster {
         self.answers.replies.remove(&correlation).map(|reply| reply.outcome)
     }
 
-    /// Asks an operator's question and waits for the answer.
+    /// Sends an admin request and waits for the reply.
     pub(crate) fn administrate(&mut self, id: u64, shard: u16, request: &AdminRequest) -> AdminReply {
         let correlation = self.send(id, shard, |out, correlation| _ = request.append_frame(out, correlation));
         for _ in 0..400 {
@@ -320,7 +320,7 @@ impl TestCluster {
         panic!("no answer to {request:?}");
     }
 
-    /// Asks the leader of group 0, until one does it.
+    /// Sends the request to the leader of group 0, and retries until a leader executes it.
     pub(crate) fn change(&mut self, request: &AdminRequest) -> Topology {
         for _ in 0..50 {
             let leader = self.leader(0);
@@ -333,7 +333,7 @@ impl TestCluster {
         panic!("nobody does {request:?}");
     }
 
-    /// Who leads a group in the latest term and serves it.
+    /// The serving leader of a group with the highest term.
     pub(crate) fn find_leader(&self, group: u32) -> Option<u64> {
         let views = self.nodes.iter().filter_map(|node| {
             let TestShard { shard, .. } =
@@ -361,7 +361,7 @@ impl TestCluster {
         own.next().expect("some key belongs to every group")
     }
 
-    /// Writes a value into every group; what is acknowledged is remembered.
+    /// Writes a value to every group and records the acknowledged writes.
     pub(crate) fn write(&mut self, number: u32) {
         for group in 0..GROUPS {
             let leader = self.leader(group);
@@ -374,7 +374,7 @@ impl TestCluster {
         }
     }
 
-    /// Everything acknowledged is read from the leaders.
+    /// Reads every acknowledged write back from the leaders.
     pub(crate) fn read_all(&mut self) {
         for (key, value) in self.acknowledged.clone() {
             let group = slots::group_of_key(&key, GROUPS);
@@ -390,7 +390,7 @@ impl TestCluster {
         }
     }
 
-    /// Whether the topology is where the ring wants it, and every node that runs holds exactly what it says.
+    /// Whether the topology matches the ring, and every running node holds exactly its assigned replicas.
     pub(crate) fn is_at_rest(&self) -> bool {
         let topology = self.newest();
         let ids = topology.nodes().iter().map(|node| (node.id, node.addresses.clone()));
@@ -406,7 +406,7 @@ impl TestCluster {
             && self.nodes.iter().all(holds)
     }
 
-    /// Whether a node sits where another one sat: then the ring is not that of the ids.
+    /// Whether a node has taken over another's position on the ring. The ring then does not follow from the node ids.
     fn has_seats(&self) -> bool {
         self.newest().nodes().iter().any(|node| node.seat != node.id.0)
     }

@@ -1,4 +1,4 @@
-//! Clients that speak the Redis protocol: whatever they send at once is answered as if they had sent it bit by bit.
+//! Redis clients: pipelined commands get the same replies as commands sent one at a time.
 
 #[path = "../cluster/mod.rs"]
 mod cluster;
@@ -31,8 +31,8 @@ impl Client {
         Self { node, id, received: ReceiveBuffer::new(), replies: Vec::new() }
     }
 
-    /// Sends bytes, and does what a host does: while the connection is full, its node looks at it again when something was
-    /// sent on it, else only when more comes.
+    /// Sends bytes and acts as the host. A full connection is processed again after output was sent on it; any other
+    /// only when more input arrives.
     fn send(&mut self, cluster: &mut Cluster, bytes: &[u8]) -> Result<(), String> {
         self.received.extend(bytes);
         let place = self.node as usize - 1;
@@ -49,7 +49,7 @@ impl Client {
         }
     }
 
-    /// Takes what was sent so far; whether it was anything.
+    /// Collects the output so far and returns whether there was any.
     fn takes(&mut self, cluster: &mut Cluster) -> bool {
         cluster.settle();
         let mut sent = Vec::new();
@@ -95,7 +95,7 @@ fn bulk(value: Option<&String>) -> String {
     value.map_or_else(|| String::from("$-1\r\n"), |value| format!("${}\r\n{value}\r\n", value.len()))
 }
 
-/// What Redis answers to the commands of the test, one after the other.
+/// A model of Redis that answers the test's commands one at a time.
 #[derive(Default)]
 struct Model(BTreeMap<String, String>);
 
@@ -206,7 +206,7 @@ fn who_does_not_know_of_a_new_leader_finds_all_keys_all_the_same() {
     assert_eq!(client.ask(&mut cluster, "KEYS *"), "*0\r\n");
 }
 
-/// All keys that a scan finds; what is refused for now is asked again.
+/// All keys that a scan finds. Retries after a temporary refusal.
 fn scan(cluster: &mut Cluster, client: &mut Client) -> Vec<String> {
     let (mut cursor, mut found) = (String::from("0"), Vec::new());
     loop {
@@ -233,7 +233,7 @@ fn scans_miss_no_key_while_a_leader_is_lost() {
     (0..GROUPS).for_each(|group| _ = cluster.leader(group));
     let lost = cluster.leader(0);
     let others = [lost % 3 + 1, (lost + 1) % 3 + 1];
-    // One of the others leads a group, so it shows more than that only for a reason.
+    // Make one survivor lead a group, so that its scan covers other groups only because their leader is lost.
     let led = GROUPS - 1;
     let from = cluster.leader(led);
     if from != others[0] {

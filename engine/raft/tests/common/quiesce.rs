@@ -1,12 +1,12 @@
-//! Ticks and messages that are checked against sleeping: what a core that dozes says and becomes is what it does awake.
+//! Checks that a quiesced core sends the same messages and reaches the same state as one that is awake.
 //!
 //! Relations: every tick and every message without entries of every cluster in these tests goes through here.
 //!
-//! Deliberately absent: long sleeps (`tests/doze.rs`); the cluster's own cores stay awake.
+//! Deliberately absent: long quiescence, which has its own test file; the cluster's own cores stay awake.
 
 use ringraft_raft::{Message, NodeId, QuiescedStep, RaftCore, Ready};
 
-/// What a core says, in a `ready` that may say nothing else.
+/// Takes a core's messages, and asserts that its `ready` holds nothing else.
 pub fn said(core: &mut RaftCore) -> Vec<(NodeId, Message)> {
     let mut ready = Ready::new();
     core.ready(&mut ready);
@@ -20,7 +20,7 @@ pub fn assert_same(mut awake: RaftCore, mut slept: RaftCore) {
     assert_eq!(format!("{awake:?}"), format!("{slept:?}"));
 }
 
-/// Comparing is slow.
+/// Picks a sample of states to check, because comparing is slow.
 fn is_picked(core: &RaftCore) -> bool {
     (core.term() + core.commit_index() + core.last().index).is_multiple_of(7) && {
         let mut told = core.clone();

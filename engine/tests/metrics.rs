@@ -37,7 +37,7 @@ fn entries_commits_and_applied_entries_are_those_that_were_written() {
     for count in 0..WRITES {
         assert!(cluster.ask(leader, &put("a", &count.to_string())).is_some());
     }
-    cluster.tick(8); // followers hear of the last commit with a heartbeat
+    cluster.tick(8); // followers learn of the last commit from a heartbeat
     for node in 1..=3 {
         let (shard, before) = (sample(&cluster, node), &before[node as usize - 1]);
         let (now, expected) = (group(&shard, number), WRITES);

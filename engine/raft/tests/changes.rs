@@ -389,7 +389,7 @@ fn a_learner_whose_vote_others_wait_for_stands_itself() {
         |node: u64| (1..=4).flat_map(move |other| [(NodeId(node), NodeId(other)), (NodeId(other), NodeId(node))]);
     cluster.cut = alone(2).chain(alone(3)).collect();
     cluster.change(1, learner.enter_joint(ids([1, 2, 3, 4]), Vec::new())).expect("a change");
-    tick(&mut cluster, 60); // nobody hears a leader any more
+    tick(&mut cluster, 60); // no node has a live leader any more
     assert!(cluster.core(4).membership().is_voter(NodeId(4)));
     cluster.cut = alone(1).collect();
     cluster.campaign(3);

@@ -431,7 +431,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 /// Whether a node that introduced itself may be answered: the instance of a new founder is made durable first.
 fn may_answer(board: &mut NodeBoard, node: u64, said: Introduction) -> bool {
     if board.topology().node(NodeId(node)).is_none() {
-        return true; // it may be a member that this node has not heard of
+        return true; // it may be a member that this node does not know yet
     }
     board.introductions_mut().meet(node, said)
 }

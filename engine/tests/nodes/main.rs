@@ -350,7 +350,7 @@ fn everything_is_restarted_in_the_middle() {
 #[test]
 fn requests_for_groups_that_are_elsewhere_are_told_whom_to_ask() {
     let mut cluster = cluster(5);
-    cluster.tick(100); // leaders are evened out, and all have heard of them
+    cluster.tick(100); // leaders are balanced, and all nodes know them
     for group in 1..GROUPS {
         let leader = cluster.leader(group);
         let stranger = (1..=5).find(|node| !cluster.node(*node).held().contains(&group)).unwrap();

@@ -5,7 +5,7 @@ mod cluster;
 use cluster::{Cluster, get, group_of, put, value};
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::snapshot::{ChunkBytes, load_group, load_newest};
-use ringraft_net::wire::{OperationResult, Outcome};
+use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome};
 
 /// A snapshot every few dozen entries, in chunks of one block.
 fn eager() -> SnapshotSettings {
@@ -151,4 +151,28 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
         let loaded = load_group(&recovered, *other, 7, limits, &mut { read }, &mut |_, _| {});
         assert_eq!(loaded.is_err(), *other == group, "a recovery takes the others without it");
     }
+}
+
+#[test]
+fn a_snapshot_that_is_reported_as_taken_survives_a_power_failure() {
+    let mut cluster = Cluster::new(1);
+    cluster.leader(0);
+    cluster.tick(10);
+    cluster.nodes[0].flushing = false;
+    let request = cluster.administrate(1, &AdminRequest::Snapshot { group: 0 });
+    // The disk completes one operation per tick, so a tick falls between any two of them.
+    for _ in 0..100 {
+        cluster.tick(1);
+        if let Some(&AdminReply::SnapshotTaken { index, .. }) = cluster.answers.admin_replies.get(&request) {
+            cluster.crash(1);
+            cluster.restart(1);
+            return assert_eq!(cluster.status(1, 0).snapshot_index, index);
+        }
+        let shard = &mut cluster.nodes[0].shard;
+        if !shard.disk().pending().is_empty() {
+            let completion = shard.disk().finish(0);
+            shard.disk_done(completion);
+        }
+    }
+    panic!("no snapshot was reported");
 }

@@ -290,7 +290,7 @@ impl Group {
         {
             self.finish_install(installed, io); // it had to wait for room in the log
         }
-        let durable = io.storage.snapshot_index(self.id());
+        let durable = io.storage.durable_snapshot_index(self.id());
         self.snapshots.tick_operators(durable, &mut io.replies(&mut self.stats.tally));
         self.snapshots.tick_files(&mut self.replication, &mut self.state, &mut io.snapshot_port());
     }

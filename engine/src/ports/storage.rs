@@ -63,9 +63,14 @@ impl<D: Disk> Storage<D> {
         self.wal.has_room(NOOP_LENGTH as usize)
     }
 
-    /// The last index in the group's newest durable snapshot, or 0 if it has none.
+    /// The last index in the group's newest snapshot, or 0 if it has none. Its mark may still wait for a flush.
     pub(crate) fn snapshot_index(&self, group: GroupId) -> Index {
         self.wal.snapshot_marks(group.0).last().map_or(0, |mark| mark.index)
+    }
+
+    /// Like [`Self::snapshot_index`], but 0 while a crash could still lose the mark.
+    pub(crate) fn durable_snapshot_index(&self, group: GroupId) -> Index {
+        if self.wal.marks_are_durable(group.0) { self.snapshot_index(group) } else { 0 }
     }
 
     /// Starts to read about `bytes_max` bytes of entries, from index `first` on.

@@ -105,7 +105,7 @@ pub struct GroupStatus {
     pub last_index: Index,
     /// The highest entry that is durable on this node's disk.
     pub durable_index: Index,
-    /// The last entry in the newest durable snapshot; 0 without one.
+    /// The last entry in the newest snapshot; 0 without one.
     pub snapshot_index: Index,
     /// The number of keys, without the cluster's own.
     pub keys: u64,

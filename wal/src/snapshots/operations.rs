@@ -93,9 +93,14 @@ impl<D: Disk> Wal<D> {
 
     /// Whether a mark names it, or may name it again if the newest one is lost in a crash.
     fn needs_snapshot(&self, snapshot: SnapshotName) -> bool {
-        let Some(known) = self.groups.get(&snapshot.group) else { return false };
-        let marks_are_durable = known.mark_sequence <= self.durable_sequence;
-        rules::snapshot_is_needed(snapshot.index, &known.marks, marks_are_durable)
+        let group = snapshot.group;
+        rules::snapshot_is_needed(snapshot.index, self.snapshot_marks(group), self.marks_are_durable(group))
+    }
+
+    /// Whether a crash would leave the group's [`Wal::snapshot_marks`] as they are now.
+    #[must_use]
+    pub fn marks_are_durable(&self, group: u32) -> bool {
+        self.groups.get(&group).is_none_or(|known| known.mark_sequence <= self.durable_sequence)
     }
 
     /// The file a mark names has the size that stands in the mark: it is not written again.

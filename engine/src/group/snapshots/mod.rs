@@ -109,7 +109,7 @@ impl Snapshots {
         self.sender.tick(self.catalog.settings.patience_ticks, core, budget);
     }
 
-    /// The second part of a tick: replies to operators. `durable` is the index of the newest durable snapshot.
+    /// The second part of a tick: replies to operators. A durable snapshot covers the entries up to `durable`.
     pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
         self.requests.tick(self.catalog.group.0, durable, replies);
         self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
@@ -291,7 +291,7 @@ impl Snapshots {
         applied: Index,
         storage: &Storage<D>,
     ) -> Result<(), AdminReply> {
-        let (index, durable) = (needed.unwrap_or(applied).max(1), storage.snapshot_index(self.catalog.group));
+        let (index, durable) = (needed.unwrap_or(applied).max(1), storage.durable_snapshot_index(self.catalog.group));
         if durable >= index {
             return Err(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
         }

@@ -107,8 +107,12 @@ fn answer_bytes(result: &OperationResult) -> usize {
         OperationResult::Value(value) | OperationResult::Compared { current: value, .. } => {
             value.as_ref().map_or(0, Vec::len)
         }
-        OperationResult::Items { items, .. } => items.len(),
-        _ => 0,
+        OperationResult::Items { items: bytes, .. } | OperationResult::Reply(bytes) => bytes.len(),
+        OperationResult::Put { .. }
+        | OperationResult::Deleted { .. }
+        | OperationResult::Session { .. }
+        | OperationResult::NotApplied
+        | OperationResult::ComparedVersion { .. } => 0,
     }
 }
 

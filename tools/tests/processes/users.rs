@@ -78,8 +78,13 @@ impl Secured {
         let (certificate, key) = (file(&format!("{name}.pem")), file(&format!("{name}.key")));
         let own = ["--cacert", &file("authority.pem"), "--cert", &certificate, "--key", &key];
         let given = ["-sL", "-w", "%{http_code}\n", "-X", method];
-        let body = ["-H", "content-type: text/plain", "-d", "v"];
-        let body = if method == "PUT" { &body[..] } else { &[] };
+        let body: &[&str] = match (method, path) {
+            ("PUT", _) => &["-H", "content-type: text/plain", "-d", "v"],
+            ("POST", "/commands") => {
+                &["-H", "content-type: application/json", "-d", r#"{"commands":[["GET","long"]]}"#]
+            }
+            _ => &[],
+        };
         let url = format!("https://{address}{path}");
         let urls = std::iter::repeat_n(["-o", "/dev/null", &url], times).flatten();
         let output = Command::new("curl").args(given).args(own).args(body).args(urls).output().expect("curl is there");
@@ -152,6 +157,23 @@ fn users_do_what_their_roles_allow_and_nothing_else() {
     let count = |status: &str| answers.iter().filter(|answer| *answer == status).count();
     assert!(count("200") >= 5 && count("429") > 0 && count("200") + count("429") == 40, "{answers:?}");
     secured.allows("shop", "get shop/1");
+}
+
+#[test]
+fn values_that_commands_read_count_against_the_byte_limit() {
+    let secured = Secured::start();
+    secured.certificate("shop");
+    secured.allows("admin", &format!("put long {}", "v".repeat(50_000)));
+    secured.allows("admin", "access user admin --role admin");
+    secured.allows("admin", "access role shop --read long");
+    secured.allows("admin", "access user shop --role shop --bytes-per-second 1000");
+    secured.allows("admin", "access on");
+    // The requests alone stay far below the limit. A node may need a moment to learn that the limit applies.
+    let is_limited = (0..20).any(|_| {
+        std::thread::sleep(std::time::Duration::from_millis(100));
+        secured.curl("shop", "POST", "/commands") == "429"
+    });
+    assert!(is_limited);
 }
 
 #[test]

@@ -1,10 +1,10 @@
-//! The WAL against a bare loop on the same file system, in rounds that take turns.
+//! The WAL against a bare loop on the same file system, in alternating rounds.
 //!
 //! `cargo bench -p ringraft-wal --bench device` prints a table and one JSON line. A bare loop writes the same number of
 //! bytes directly to a zeroed file and flushes, one at a time: by system calls, and by the same glommio calls the WAL
-//! uses. Each ratio is the median over the rounds of (WAL in the round / bare loop in the round), because devices drift.
-//! Arguments: `--rounds N`, `--milliseconds N` (per contender and round), `--directory D`, `--test` (one short round),
-//! `--kibibytes N` (only this batch size), `--only NAME` (only what has NAME in its name; for profiling).
+//! uses. Each ratio is the median over the rounds of (WAL in the round / bare loop in the round), because devices
+//! drift. Arguments: `--rounds N`, `--milliseconds N` (per contender and round), `--directory D`, `--test` (one short
+//! round), `--kibibytes N` (only this batch size), `--only NAME` (only what has NAME in its name; for profiling).
 
 use std::cell::{Cell, RefCell};
 use std::fs::{self, File};

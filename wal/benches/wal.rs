@@ -1,4 +1,4 @@
-//! What the WAL costs in CPU, without a device: appending with checksums, taking records over, recovery.
+//! What the WAL costs in CPU, without a device: appending with checksums, appending a leader's records, recovery.
 
 use std::hint::black_box;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use ringraft_wal::{
     WalIdentity, record,
 };
 
-/// A disk that ends every write at once and keeps nothing.
+/// A disk that completes every write at once and keeps nothing.
 #[derive(Default)]
 struct NoDisk {
     ended: Vec<Ticket>,

@@ -1,10 +1,10 @@
-//! Taking records in: entries built in place, records taken over from a leader, hard states.
+//! Appends records: entries built in place, records received from a leader, and hard states.
 //!
 //! Data path 4/9 and 6a/9.
-//! Invariants: a record's bytes are copied once; an entry replaces everything of its group from its index on, in the
-//! index here and in recovery alike; the first batch of a segment begins with the latest hard state, beginning and newest
-//! two snapshot marks of every group, so that older segments never hold the only copy.
-//! It hands nothing to the disk.
+//! Invariants: a record's bytes are copied once; an entry replaces its group's entries from its index on, both in
+//! memory and in recovery; the first batch of a segment begins with the latest hard state, beginning and newest two
+//! snapshot marks of every group, so that older segments never hold the only copy. This module submits nothing to the
+//! disk.
 
 use crate::batch::{FLAG_SEAL, HEADER_BYTES};
 use crate::disk::Disk;
@@ -17,7 +17,7 @@ use crate::record::{
 };
 use crate::wal::{Appended, QueuedBatch, Wal};
 
-/// What is to be added.
+/// The space that an append needs.
 #[derive(Clone, Copy)]
 pub(crate) struct Wanted {
     pub(crate) bytes: usize,
@@ -26,10 +26,10 @@ pub(crate) struct Wanted {
 }
 
 impl<D: Disk> Wal<D> {
-    /// Begins an entry whose payload of exactly or at most `payload_bytes` is then given to [`Wal::put`] piece by piece.
+    /// Begins an entry. The caller then passes its payload, at most `payload_bytes`, to [`Wal::put`] in pieces.
     ///
     /// # Errors
-    /// Full, too large, out of order, or poisoned; nothing was begun then.
+    /// Full, too large, out of order, or poisoned. No entry is begun in these cases.
     pub fn begin_entry(
         &mut self,
         group: u32,
@@ -50,7 +50,7 @@ impl<D: Disk> Wal<D> {
         Ok(())
     }
 
-    /// Appends an entry without requests that brings a configuration of the group; recovery hands its payload out again.
+    /// Appends an entry that carries a configuration of the group instead of requests. Recovery returns its payload.
     ///
     /// # Errors
     /// Full, too large, out of order, or poisoned.
@@ -72,7 +72,7 @@ impl<D: Disk> Wal<D> {
     /// Adds bytes to the payload of the entry that was begun.
     ///
     /// # Panics
-    /// If none was begun, or more bytes come than were announced.
+    /// If no entry was begun, or the payload exceeds the announced length.
     #[inline]
     pub fn put(&mut self, bytes: &[u8]) {
         self.open.as_mut().expect("no entry was begun").put(bytes);
@@ -88,7 +88,7 @@ impl<D: Disk> Wal<D> {
         self.install(header.group, header.term, header.index, location)
     }
 
-    /// Takes over one entry record as it came from the leader: header, payload and padding. It is verified.
+    /// Verifies and appends one entry record as received from the leader: header, payload and padding.
     ///
     /// # Errors
     /// Not a whole, intact entry record; full, out of order, or poisoned.
@@ -107,7 +107,8 @@ impl<D: Disk> Wal<D> {
     /// Appends a group's current term and vote.
     ///
     /// # Errors
-    /// Full or poisoned. Some blocks are kept for hard states, so that this works for a while when entries are refused.
+    /// Full or poisoned. Some blocks are reserved for hard states, so that this works for a while when entries are
+    /// refused.
     pub fn append_hard_state(
         &mut self,
         group: u32,
@@ -127,8 +128,8 @@ impl<D: Disk> Wal<D> {
         Ok(Appended { sequence, length: HARD_STATE_BYTES as u32 })
     }
 
-    /// Appends an empty batch whose header calls everything before it durable. Damage of a batch that nothing calls durable
-    /// looks like a torn write; a mark closes that window. [`Wal::tick`] writes them when nothing else happens.
+    /// Appends an idle mark: an empty batch whose header declares the earlier batches durable. Until some header does
+    /// so, damage to a batch looks like a torn write. [`Wal::tick`] writes these marks when the log is idle.
     ///
     /// # Errors
     /// Full or poisoned.
@@ -141,7 +142,7 @@ impl<D: Disk> Wal<D> {
         Ok(Appended { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
     }
 
-    /// Whether entry records of `bytes` in all (padding included) would be taken now.
+    /// Whether entry records totalling `bytes` (padding included) would be accepted now.
     #[must_use]
     pub fn has_room(&self, bytes: usize) -> bool {
         if self.poison.is_some() || self.backlog_bytes() + bytes > self.config.backlog_bytes_max {
@@ -155,7 +156,7 @@ impl<D: Disk> Wal<D> {
         self.segments.can_roll() && self.config.segment_takes(bytes, self.groups.len())
     }
 
-    /// Whether a hard state would be taken now; it may use blocks that are kept from entries.
+    /// Whether a hard state would be accepted now. It may use reserved blocks that entries cannot.
     #[must_use]
     pub fn has_room_for_hard_state(&self) -> bool {
         if self.poison.is_some() {
@@ -171,7 +172,7 @@ impl<D: Disk> Wal<D> {
         self.waiting_bytes + self.open.as_ref().map_or(0, OpenBatch::used)
     }
 
-    /// Blocks of the active segment that are not for this purpose.
+    /// Reserved blocks of the active segment that a record with this purpose may not use.
     fn kept_blocks(&self, purpose: Purpose) -> u64 {
         match purpose {
             _ if self.segments.free_count() > 0 => 0,
@@ -207,7 +208,7 @@ impl<D: Disk> Wal<D> {
         self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
     }
 
-    /// Makes sure the open batch can take what is wanted, and still be closed.
+    /// Ensures that the open batch has room for `wanted` and can still be closed.
     pub(crate) fn make_room(&mut self, wanted: Wanted, disk: &mut D) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
             let bytes = open.closing_bytes(wanted.bytes, wanted.hard_states);
@@ -221,7 +222,7 @@ impl<D: Disk> Wal<D> {
         self.open_batch(wanted, disk)
     }
 
-    /// Opens the next batch, in the active segment or, behind a seal, in a new one.
+    /// Opens the next batch. If the active segment has no room, seals it and starts a new one.
     fn open_batch(&mut self, wanted: Wanted, disk: &mut D) -> Result<(), WalError> {
         let block = self.config.block_bytes;
         let needed = |states: usize, others_bytes: usize| {
@@ -321,8 +322,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// Writes the latest hard state and beginning and the newest snapshot marks of every group forward, in order of the
-    /// groups.
+    /// Rewrites every group's latest hard state, latest beginning and newest snapshot marks, in group order.
     fn carry_forward(&mut self) {
         let open = self.open.as_mut().expect("a batch is open");
         assert!(open.is_empty(), "carried records must come first, or they would override newer ones");
@@ -360,7 +360,7 @@ impl<D: Disk> Wal<D> {
         self.batches.push_back(QueuedBatch { closed, ticket: None, done: false });
     }
 
-    /// What the open batch reports about a group.
+    /// The report for `group` that the open batch yields once it is durable.
     pub(crate) fn summary(&mut self, group: u32) -> &mut Durable {
         self.marks = 0;
         let open = self.open.as_mut().expect("a batch is open");
@@ -375,7 +375,7 @@ impl<D: Disk> Wal<D> {
         summary
     }
 
-    /// Enters an entry into the index, in place of whatever its group has from its index on.
+    /// Adds an entry to the index, replacing its group's entries from `index` on.
     fn install(&mut self, group: u32, term: u64, index: u64, location: Location) -> Appended {
         let newest = self.segments.newest_id();
         let known = self.groups.entry(group).or_default();

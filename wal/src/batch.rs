@@ -9,10 +9,10 @@
 //!  | records_crc | record_count | previous_crc | identity | live_segments | header_crc |  records ...
 //! ```
 //!
-//! What each field protects against stands in `FORMAT.md`. Invariant: `durable_sequence < sequence`.
-//! `records_crc` is the CRC32C over the first eight bytes (checksum and length) of every record in order: with the
-//! records' own checksums it covers every byte of the body, and no byte is read twice to compute it.
-//! It knows nothing of files and order; `recovery` does.
+//! `FORMAT.md` says what each field protects against.
+//! Invariant: `durable_sequence < sequence`. `records_crc` is the CRC32C over the first eight bytes (checksum and
+//! length) of every record in order: with the records' own checksums it covers every byte of the body, and no byte is
+//! read twice to compute it. Files and the order of batches are handled in `recovery`.
 
 use crate::record::{self, read_u32, read_u64};
 
@@ -27,7 +27,8 @@ pub const FLAG_FIRST: u16 = 1;
 /// This batch is the last of its segment; its record names the next one.
 pub const FLAG_SEAL: u16 = 2;
 
-/// No log gets so far, and counting on from here never overflows: a header with a higher sequence or segment is not believed.
+/// A header with a higher sequence or segment id is invalid. No log gets this far, and counting on from here cannot
+/// overflow.
 const NUMBER_MAX: u64 = u64::MAX >> 1;
 
 const HEADER_CRC_AT: usize = 60;
@@ -40,7 +41,7 @@ pub struct BatchHeader {
     pub version: u16,
     /// [`FLAG_FIRST`], [`FLAG_SEAL`].
     pub flags: u16,
-    /// The segment this batch belongs to; a file gets a new one each time it is used again.
+    /// The segment this batch belongs to; a file gets a new segment id each time it is reused.
     pub segment_id: u64,
     /// Position of this batch in the WAL, from 1.
     pub sequence: u64,
@@ -84,7 +85,7 @@ impl BatchHeader {
     /// Reads and checks the header at the start of a block.
     ///
     /// # Errors
-    /// What keeps the block from being the start of a batch.
+    /// The block does not begin with a valid batch header.
     pub fn decode(block: &[u8]) -> Result<Self, HeaderError> {
         if block.len() < HEADER_BYTES || read_u32(block, 0) != MAGIC {
             return Err(HeaderError::NotABatch { zero: block.iter().all(|byte| *byte == 0) });
@@ -168,7 +169,7 @@ pub(crate) fn digest(crc: u32, record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc, &record[..8])
 }
 
-/// Counts and digests the verified records of `body`.
+/// Computes the digest of the verified records of `body`.
 pub(crate) fn digest_all(body: &[u8]) -> u32 {
     let (mut crc, mut offset) = (0, 0);
     while offset < body.len() {

@@ -1,17 +1,16 @@
-//! Buffers of batches: how large they are made, and a few to be filled again.
+//! Batch buffers: their sizing, and a small pool for reuse.
 //!
 //! Data path 6a/9.
-//! Invariants: a pooled buffer is not shared; the pool is bounded.
-//! A buffer is given back when its batch is durable and was copied to the cache, so few exist at a time. One that was
-//! shortened stays short: flushes of like sizes take turns with the same memory, others ask the allocator, for powers of
-//! two, so that it hands out again what it got back a moment ago.
+//! Invariants: a pooled buffer is not shared; the pool is bounded. A buffer returns to the pool when its batch is
+//! durable and was copied to the cache, so few exist at a time. A trimmed buffer stays short, so only flushes of
+//! similar size reuse it. Others allocate a power of two, which lets the allocator reuse recently freed memory.
 
 use std::rc::Rc;
 
 use crate::disk::Disk;
 use crate::packed::PACKED_BYTES_MAX;
 
-/// Buffers kept at most: those of the flushes under way, and some more.
+/// Maximum number of pooled buffers: enough for the flushes in flight, plus a few.
 const POOLED_MAX: usize = 8;
 
 /// The pool, and a guess of how large the next batch gets.
@@ -28,7 +27,7 @@ impl<D: Disk> Buffers<D> {
         Self { free: Vec::with_capacity(POOLED_MAX), block_bytes, expected_bytes: block_bytes }
     }
 
-    /// A buffer of at least `bytes_min`, for the expected size if that is more, but not for more than `bytes_max`.
+    /// Returns a buffer for the expected batch size, capped at `bytes_max` but at least `bytes_min`.
     pub(crate) fn take(&mut self, bytes_min: usize, bytes_max: usize, disk: &mut D) -> Rc<D::Buffer> {
         let bytes = self.expected_bytes.min(bytes_max).max(bytes_min).next_multiple_of(self.block_bytes);
         let sizes = self.free.iter().map(|buffer| (**buffer).as_ref().len()).enumerate();
@@ -37,7 +36,7 @@ impl<D: Disk> Buffers<D> {
             assert!(Rc::strong_count(&buffer) == 1, "a pooled buffer is not shared");
             return buffer;
         }
-        // What is not copied to the cache stays there in its buffer: that is no larger than it must be.
+        // A batch too large to pack stays cached in its buffer, so that buffer is not rounded up.
         Rc::new(disk.allocate(if bytes <= PACKED_BYTES_MAX { bytes.next_power_of_two() } else { bytes }))
     }
 
@@ -58,7 +57,7 @@ impl<D: Disk> Buffers<D> {
         assert!(self.free.len() <= POOLED_MAX);
     }
 
-    /// A batch of this length was closed.
+    /// Updates the expected size with the length of a closed batch.
     pub(crate) fn note_length(&mut self, bytes: usize) {
         if bytes >= self.expected_bytes {
             self.expected_bytes = bytes;
@@ -79,7 +78,7 @@ mod tests {
         (**buffer).as_ref().len()
     }
 
-    /// A pool that was given buffers of so many blocks.
+    /// A pool with buffers of the given sizes in blocks.
     fn pool(disk: &mut MemDisk, blocks: &[usize]) -> Buffers<MemDisk> {
         let mut buffers = Buffers::new(BLOCK);
         blocks.iter().for_each(|blocks| buffers.give(Rc::new(disk.allocate(blocks * BLOCK))));

@@ -7,10 +7,10 @@ use crate::open_batch::hard_state_bytes;
 use crate::record::{self, BEGINNING_BYTES, SNAPSHOT_MARK_BYTES};
 use crate::snapshots::MARKS_MAX;
 
-/// Blocks of the last segment that are kept from entries when no other segment is ready.
+/// Maximum number of blocks of the active segment that entries may not use when no other segment is ready.
 const RESERVED_BLOCKS_MAX: u64 = 64;
 
-/// Whose WAL this is. A directory of another identity is refused, and so is every batch of another.
+/// Identifies the owner of a WAL. Directories and batches with another identity are refused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WalIdentity {
     /// The cluster.
@@ -22,7 +22,7 @@ pub struct WalIdentity {
 }
 
 impl WalIdentity {
-    /// The identity as it stands in every batch header.
+    /// The checksum of the identity, which every batch header stores.
     #[must_use]
     pub fn checksum(&self) -> u32 {
         let crc = crc32c::crc32c(&self.cluster);
@@ -49,7 +49,7 @@ pub struct WalConfig {
     pub block_bytes: usize,
     /// Size of a segment file. Default 64 MiB; a multiple of `block_bytes`, at least 16 blocks, at most 16 GiB.
     pub segment_bytes: u64,
-    /// Segment files at most, the bound of the WAL's disk space. Default 4,096; 2 to 65,536.
+    /// Maximum number of segment files, which bounds the WAL's disk space. Default 4,096; 2 to 65,536.
     pub segments_max: u32,
     /// Segments kept ready ahead of need. Default 2; 1 to 64.
     pub segments_ready: u32,
@@ -57,12 +57,12 @@ pub struct WalConfig {
     pub batch_bytes_max: usize,
     /// The longest record, header included. Default 4 MiB + 64 KiB; at most 16 MiB and what fits in a segment.
     pub record_bytes_max: usize,
-    /// Batches written at the same time. Default 2; 1 to 64.
+    /// Maximum number of batches in flight. Default 2; 1 to 64.
     pub flushes_in_flight_max: usize,
     /// Bytes of records that may wait for a flush. Default 32 MiB; at least `record_bytes_max` + `batch_bytes_max`.
     pub backlog_bytes_max: usize,
-    /// Bytes of recent batches kept in memory as the entry cache. Default 32 MiB; any. They stand in chunks of 1 MiB,
-    /// of which up to an eighth stays empty; the newest chunk and one to be filled again come on top.
+    /// Bytes of recent batches kept in memory as the entry cache. Default 32 MiB; any value. The cache uses chunks of 1
+    /// MiB, of which up to an eighth stays empty. The newest chunk and one spare chunk are extra.
     pub cache_bytes_max: usize,
 }
 
@@ -110,7 +110,7 @@ impl std::ops::Deref for ValidConfig {
 }
 
 impl ValidConfig {
-    /// Whose WAL this is.
+    /// The identity of the WAL.
     #[must_use]
     pub fn identity(&self) -> &WalIdentity {
         &self.identity
@@ -122,21 +122,23 @@ impl ValidConfig {
         self.segment_bytes / self.block_bytes as u64
     }
 
-    /// Whether entry records of `bytes` in all (padding included) fit in an empty segment of a WAL with so many groups. Each
-    /// batch may carry what is known of all of them; what does not fit is never taken.
+    /// Whether entry records totalling `bytes` (padding included) fit in an empty segment of a WAL with `groups`
+    /// groups. This allows for the state of all groups that a batch may carry. Records that do not fit are never
+    /// accepted.
     #[must_use]
     pub fn segment_takes(&self, bytes: usize, groups: usize) -> bool {
         self.blocks_of_entries(bytes, groups) + self.reserved_blocks() < self.segment_blocks()
     }
 
-    /// Blocks that entry records of `bytes` in all take at most.
+    /// An upper bound on the blocks needed for entry records totalling `bytes`.
     pub(crate) fn blocks_of_entries(&self, bytes: usize, groups: usize) -> u64 {
         let batches = bytes / (self.batch_bytes_max / 2) + 2;
         let batch_bytes = batch::HEADER_BYTES + 2 * self.block_bytes;
         self.blocks(bytes + self.carried_bytes_max(groups) + batches * batch_bytes)
     }
 
-    /// Bytes that hard states, snapshot marks and beginnings of so many groups add to a batch at most.
+    /// An upper bound on the bytes that the hard states, snapshot marks and beginnings of `groups` groups add to a
+    /// batch.
     pub(crate) fn carried_bytes_max(&self, groups: usize) -> usize {
         let carried = MARKS_MAX * SNAPSHOT_MARK_BYTES + BEGINNING_BYTES;
         hard_state_bytes(groups, groups, self.block_bytes) + groups * carried

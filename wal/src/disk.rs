@@ -1,17 +1,17 @@
-//! What the WAL asks of a disk, and what comes back.
+//! The disk interface of the WAL: operations and their completions.
 //!
 //! Data path 6a/9.
-//! The WAL hands out operations and never waits; the host gives every completion back to
-//! [`Wal::complete`](crate::Wal::complete), in any order. Invariant for implementors: a write is reported done only when
-//! its bytes are durable (written and flushed, or one `O_DSYNC` write), a short write is an error, and nothing is retried.
-//! Implementations: `glommio` (production), `mem` (tests and the simulator).
+//! The WAL submits operations and never waits; the host gives every completion back to
+//! [`Wal::complete`](crate::Wal::complete), in any order. Invariant for implementors: a write is reported done only
+//! when its bytes are durable (written and flushed, or one `O_DSYNC` write), a short write is an error, and nothing is
+//! retried. Implementations: `glommio` (production), `mem` (tests and the simulator).
 
 use std::fmt;
 use std::rc::Rc;
 
 use crate::snapshots::SnapshotName;
 
-/// Names one operation; never used twice by one WAL.
+/// Identifies one operation. A WAL never reuses a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
@@ -36,7 +36,7 @@ impl fmt::Display for FileNumber {
     }
 }
 
-/// Any file of a WAL's folder that operations are about.
+/// A file in a WAL's folder that an operation can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FileName {
     /// A segment of the log.
@@ -70,7 +70,7 @@ pub enum DiskOperation<B> {
     Write {
         /// Comes back with the completion.
         ticket: Ticket,
-        /// Where to.
+        /// The segment file to write.
         file: FileNumber,
         /// First byte in the file, a multiple of the block size.
         offset: u64,
@@ -83,7 +83,7 @@ pub enum DiskOperation<B> {
     Read {
         /// Comes back with the completion.
         ticket: Ticket,
-        /// Where from.
+        /// The segment file to read.
         file: FileNumber,
         /// First byte, a multiple of the block size.
         offset: u64,
@@ -99,10 +99,10 @@ pub enum DiskOperation<B> {
         file: FileNumber,
         /// Its size.
         bytes: u64,
-        /// What the log can take without it, in bytes: the disk may take its time until half of that is written.
+        /// Bytes that the log can accept without this file. The disk should finish before half of that is written.
         room: u64,
     },
-    /// Write a piece of a part file. The one at 0 creates the file, or empties what is there. Nothing is promised to be
+    /// Write a piece of a part file. The piece at offset 0 creates the file or starts it over. The bytes need not be
     /// durable yet.
     WriteSnapshot {
         /// Comes back with the completion.
@@ -137,7 +137,7 @@ pub enum DiskOperation<B> {
         /// A multiple of the block size.
         length: usize,
     },
-    /// Remove a file and flush the folder. That it is not there is no error.
+    /// Remove a file and flush the folder. A missing file is not an error.
     RemoveSnapshot {
         /// Comes back with the completion.
         ticket: Ticket,
@@ -149,7 +149,7 @@ pub enum DiskOperation<B> {
 }
 
 impl<B> DiskOperation<B> {
-    /// The operation's name.
+    /// The operation's ticket.
     #[must_use]
     pub fn ticket(&self) -> Ticket {
         match self {
@@ -164,18 +164,18 @@ impl<B> DiskOperation<B> {
     }
 }
 
-/// What a finished operation yields.
+/// The result of a successful operation.
 #[derive(Debug)]
 pub enum Done<B> {
-    /// The bytes are durable; those of a snapshot's piece are merely written.
+    /// The bytes are durable. A piece of a snapshot is only written, not flushed.
     Written,
     /// The bytes that were read.
     Read(B),
     /// The segment file is there, durable, full of zeros.
     Created,
-    /// The snapshot stands under its final name, durable.
+    /// The snapshot is durable under its final name.
     Finished,
-    /// The file is not there, durably.
+    /// The file is removed, and the removal is durable.
     Removed,
 }
 
@@ -185,36 +185,36 @@ pub enum DiskError {
     /// No space (or quota) left.
     #[error("no space left on the device")]
     NoSpace,
-    /// The process has as many open files as it may. It passes as soon as one is closed.
+    /// The process has reached its limit of open files. The error clears once a file is closed.
     #[error("no file descriptors left; raise the limit of open files (ulimit -n)")]
     NoDescriptors,
     /// Any other error.
     #[error("{operation} of {file} failed: {message}")]
     Io {
-        /// What was done.
+        /// The operation that failed.
         operation: &'static str,
-        /// To which file.
+        /// The affected file.
         file: FileName,
-        /// The operating system's number, 0 if it gave none.
+        /// The OS error number, or 0 if there is none.
         errno: i32,
-        /// The operating system's words.
+        /// The OS error message.
         message: String,
     },
     /// Fewer bytes were written or read than asked.
     #[error("{operation} of {file} ended after {done} of {expected} bytes")]
     Short {
-        /// What was done.
+        /// The operation that failed.
         operation: &'static str,
-        /// To which file.
+        /// The affected file.
         file: FileName,
         /// Bytes that were transferred.
         done: u64,
-        /// Bytes that were asked.
+        /// Bytes that were requested.
         expected: u64,
     },
 }
 
-/// The end of an operation.
+/// The completion of an operation.
 #[derive(Debug)]
 pub struct DiskCompletion<B> {
     /// Which operation.

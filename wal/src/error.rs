@@ -4,11 +4,11 @@ use crate::disk::DiskError;
 use crate::record::RecordError;
 use crate::snapshots::SnapshotName;
 
-/// Why a call on the WAL did not do what it was asked.
+/// Why a WAL call failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WalError {
-    /// No segment is left to write to and the disk (or `segments_max`) allows no new one. Reads go on; appending works
-    /// again by itself when space was reclaimed or freed.
+    /// No segment is left to write to and the disk (or `segments_max`) allows no new one. Reads still work. Appends
+    /// succeed again once space is reclaimed or freed.
     #[error("the write-ahead log is full: no free segment and no space for another")]
     Full,
     /// More bytes wait for a flush than `backlog_bytes_max`.
@@ -17,8 +17,8 @@ pub enum WalError {
         /// The bound.
         bytes_max: usize,
     },
-    /// A write or flush failed. What was not reported durable has an unknown outcome; the process must end, and a new one
-    /// reads back what the disk holds.
+    /// A write or flush failed. Records not yet reported durable may or may not be on disk. The process must exit; the
+    /// next one recovers from the disk.
     #[error(
         "a write or flush of the write-ahead log failed ({cause}); the outcome of what was not acknowledged is unknown"
     )]
@@ -41,7 +41,7 @@ pub enum WalError {
         group: u32,
         /// The entry.
         index: u64,
-        /// The first index that may come.
+        /// The next index of the group's log.
         next: u64,
     },
     /// An entry is in a snapshot already: it is committed, and cannot be written again.
@@ -51,10 +51,10 @@ pub enum WalError {
         group: u32,
         /// The entry.
         index: u64,
-        /// What the newest mark covers.
+        /// The last index that the newest mark covers.
         covered: u64,
     },
-    /// A snapshot mark does not fit what the log holds of its group.
+    /// A snapshot mark does not match its group's log.
     #[error(
         "a snapshot of group {group} up to entry {index} does not fit its log, which holds entries {first} to {last} \
          and whose newest snapshot covers all up to {covered}"
@@ -68,22 +68,22 @@ pub enum WalError {
         first: u64,
         /// The last index of the log, `first - 1` if it holds none.
         last: u64,
-        /// What the newest mark covers, 0 if there is none.
+        /// The last index that the newest mark covers, 0 if there is none.
         covered: u64,
     },
-    /// Entries were to be reclaimed that no snapshot covers.
+    /// The entries to reclaim are not all covered by a snapshot.
     #[error(
         "entries of group {group} below {before_index} cannot be reclaimed: its snapshots cover only up to {covered}"
     )]
     NotCovered {
         /// The group.
         group: u32,
-        /// Entries below this should go.
+        /// The caller wanted to reclaim the entries below this index.
         before_index: u64,
-        /// What the newest mark covers, 0 if there is none.
+        /// The last index that the newest mark covers, 0 if there is none.
         covered: u64,
     },
-    /// Bytes given as a record are none.
+    /// The given bytes are not a valid record.
     #[error("not a record: {0}")]
     Record(#[from] RecordError),
     /// An entry to read is not in the log.
@@ -118,7 +118,7 @@ pub enum ReadError {
     /// The disk failed.
     #[error("{0}")]
     Disk(#[from] DiskError),
-    /// The disk gave other bytes than were written.
+    /// The bytes read differ from the bytes written.
     #[error("entry {index} of group {group} in {file} at byte {offset} is damaged: {error}; replace this replica")]
     Damaged {
         /// The group.
@@ -134,10 +134,10 @@ pub enum ReadError {
     },
 }
 
-/// Why an operation on a snapshot's file was not begun. None of these touches the log.
+/// Why an operation on a snapshot file was not started. None of these errors affects the log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    /// Too much is under way; the same call may succeed when something has ended.
+    /// Another operation on this snapshot, or too many in total, are in flight. Retry after one completes.
     #[error("{snapshot}: another operation on it, or as many on others as may be, are under way")]
     Busy {
         /// The snapshot.
@@ -152,7 +152,7 @@ pub enum SnapshotError {
         offset: u64,
         /// Its length.
         bytes: usize,
-        /// The longest there may be.
+        /// The maximum length.
         bytes_max: usize,
     },
     /// The piece does not follow the ones before, or the file to be finished is not being written.
@@ -165,13 +165,13 @@ pub enum SnapshotError {
         /// Where the pieces so far end.
         expected: u64,
     },
-    /// One of its operations failed: remove it, or begin again at byte 0.
+    /// An earlier operation on this snapshot failed. Remove the file, or start again at byte 0.
     #[error("{snapshot}: an earlier operation on it failed")]
     Failed {
         /// The snapshot.
         snapshot: SnapshotName,
     },
-    /// A mark names the file, or one that would replace it is not durable yet.
+    /// A mark refers to the file, or the mark that replaces it is not durable yet.
     #[error("{snapshot}: the log still needs it")]
     Needed {
         /// The snapshot.

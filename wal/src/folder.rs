@@ -1,7 +1,7 @@
-//! What is checked of a WAL's folder before its files are read: who uses it, what it is on, what must not be there. And why
-//! one cannot be opened.
+//! Checks of a WAL's folder before its files are read: its lock, its file system and unexpected files. Also the errors
+//! of opening a folder.
 //!
-//! Plain system calls; of the log itself it decides nothing.
+//! This module uses plain system calls and makes no decisions about the log itself.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -19,7 +19,7 @@ const PROBE_NAME: &str = "wal.probe";
 /// Why a WAL's folder could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// What is in the folder cannot be used.
+    /// The folder's contents cannot be recovered.
     #[error("{}: {error}", directory.display())]
     Recovery {
         /// The folder.
@@ -42,7 +42,7 @@ pub enum OpenError {
     DirectIo {
         /// The folder.
         directory: PathBuf,
-        /// Its type.
+        /// The type of the file system.
         file_system: String,
     },
     /// The device wants larger blocks.
@@ -58,15 +58,15 @@ pub enum OpenError {
     NoSpace {
         /// The folder.
         directory: PathBuf,
-        /// What is needed.
+        /// The bytes needed.
         needed: u64,
     },
-    /// The operating system said no.
+    /// A system call failed.
     #[error("{}: cannot {operation}: {error}", path.display())]
     Io {
-        /// What was done.
+        /// The operation that failed.
         operation: &'static str,
-        /// To what.
+        /// The affected path.
         path: PathBuf,
         /// The error.
         error: io::Error,
@@ -74,7 +74,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// Whether the disk is full and nothing else is wrong: a log that is there can be used without more space.
+    /// Whether the disk is full and nothing else is wrong: an existing log can be used without more space.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
         match self {
@@ -139,7 +139,7 @@ pub fn file_system_of(directory: &Path) -> String {
     best.1
 }
 
-/// Whether any segment file is there, also when the first is not.
+/// Whether any segment file exists, even if the first is missing.
 pub(crate) fn has_segments(directory: &Path) -> io::Result<bool> {
     for entry in fs::read_dir(directory)? {
         if Path::new(&entry?.file_name()).extension().is_some_and(|extension| extension == "segment") {
@@ -166,7 +166,7 @@ pub(crate) fn snapshots(directory: &Path) -> io::Result<(Vec<SnapshotFile>, Vec<
     Ok((finished, parts))
 }
 
-/// The file behind the `counted` ones may be half made, but nothing was written to it.
+/// Checks that the file after the `counted` ones holds no batch. It may exist half-created.
 pub(crate) fn uncounted(directory: &Path, counted: u32) -> io::Result<Option<RecoveryError>> {
     let file = FileNumber(counted);
     let mut start = Vec::new();

@@ -1,10 +1,10 @@
 //! Group commit: handing batches to the disk, and reporting what became durable.
 //!
 //! Data path 6a/9.
-//! A batch is what gathered while earlier flushes were in flight; up to `flushes_in_flight_max` overlap. Invariants: a
-//! header says what was durable when its batch was submitted; completions are reported in sequence order whatever order
-//! the disk ends in; the first error poisons.
-//! It retries nothing but making segments, which the host's tick asks for.
+//! A batch holds the records that arrived while earlier flushes were in flight; up to `flushes_in_flight_max` overlap.
+//! Invariants: a header says what was durable when its batch was submitted; completions are reported in sequence order
+//! even if the disk completes out of order; the first error poisons the WAL. Only segment creation is retried, on the
+//! host's ticks.
 
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
@@ -17,10 +17,11 @@ use crate::wal::Wal;
 /// Ticks without a new record after which a log is idle.
 const IDLE_TICKS: u32 = 3;
 
-/// Marks behind an idle log: with two, damage of the last record and of one mark is still told from a torn write.
+/// Marks written when a log is idle. With two, damage to the last record and one mark is still distinguishable from a
+/// torn write.
 const IDLE_MARKS: u32 = 2;
 
-/// The end of something the host asked for.
+/// The completion of an operation that the host requested.
 #[derive(Debug)]
 pub enum Completed<B> {
     /// A read of entries.
@@ -30,8 +31,8 @@ pub enum Completed<B> {
 }
 
 impl<D: Disk> Wal<D> {
-    /// Hands what waits to the disk, as far as the number of flushes in flight allows: closed batches first, then the open
-    /// one. Returns how many batches were handed over.
+    /// Submits waiting batches up to the limit of flushes in flight: closed batches first, then the open one. Returns
+    /// how many were submitted.
     ///
     /// # Errors
     /// The WAL is poisoned.
@@ -87,8 +88,8 @@ impl<D: Disk> Wal<D> {
         true
     }
 
-    /// Takes the end of a disk operation. What became durable is added to `out`, in batch order; the end of a read, or of an
-    /// operation on a snapshot file, is returned. New operations may be handed to the disk.
+    /// Handles a disk completion. Adds reports of newly durable records to `out`, in batch order. Returns the result of
+    /// a read or of an operation on a snapshot file. May submit new operations.
     ///
     /// # Errors
     /// A write failed, now or before: the WAL is poisoned.
@@ -171,7 +172,7 @@ impl<D: Disk> Wal<D> {
         self.check_cursors();
     }
 
-    /// Forgets the oldest batches beyond the cache's bound.
+    /// Evicts the oldest durable batches while the cache exceeds its bound.
     fn evict(&mut self) {
         while self.cache_bytes > self.config.cache_bytes_max
             && let Some(front) = self.batches.front()
@@ -199,14 +200,14 @@ impl<D: Disk> Wal<D> {
         disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room });
     }
 
-    /// One tick of the host's time: what a full disk refused is tried again after some of them, and an idle log is marked.
+    /// Handles one tick: retries segment creation a few ticks after the disk was full, and marks an idle log.
     pub fn tick(&mut self, disk: &mut D) {
         self.segments.tick();
         self.make_segments(disk);
         self.mark_when_idle(disk);
     }
 
-    /// Whether a mark would tell something new: all is durable, not enough marks say so yet, and there is room to spare.
+    /// Whether an idle mark is useful: everything is durable, too few marks say so, and there is room to spare.
     #[must_use]
     pub fn wants_mark(&self) -> bool {
         let durable = self.durable_sequence;

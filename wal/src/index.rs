@@ -1,15 +1,14 @@
-//! What the log holds of each group: where its live entries are, and the latest of everything else.
+//! The in-memory index of each group: the locations of its live entries, and its latest other records.
 //!
 //! Data path 6a/9 and 6b/9.
-//! Invariant: the entries of a group are contiguous from `first`.
-//! It holds no bytes and no terms.
+//! Invariant: the entries of a group are contiguous from `first`. It holds no bytes and no terms.
 
 use hashbrown::HashMap;
 
 use crate::locations::{Location, Locations};
 use crate::record::{Beginning, HardState, SnapshotMark};
 
-/// By group.
+/// The index of every group, by group id.
 pub(crate) type Groups = HashMap<u32, GroupIndex, foldhash::fast::FixedState>;
 
 /// The live entries, the latest hard state and beginning and the newest snapshot marks of one group.
@@ -24,7 +23,7 @@ pub(crate) struct GroupIndex {
     pub(crate) beginning: Option<Beginning>,
     /// Batch of the newest mark or beginning.
     pub(crate) mark_sequence: u64,
-    /// Batch and place of this group's summary in the open batch.
+    /// The sequence of the batch that holds this group's latest summary, and the summary's position in it.
     pub(crate) summary: (u64, u32),
 }
 
@@ -36,8 +35,8 @@ impl Default for GroupIndex {
 }
 
 impl GroupIndex {
-    /// What holds whenever entries or marks have changed: the log goes on behind something the newest mark covers, and
-    /// reaches what it covers.
+    /// Asserts that the log has no gap after the newest mark and reaches at least that mark's index. Called whenever
+    /// entries or marks change.
     pub(crate) fn check(&self) {
         let (first, covered, next) = (self.first, self.covered(), self.next());
         assert!(
@@ -46,7 +45,7 @@ impl GroupIndex {
         );
     }
 
-    /// Index behind the last entry.
+    /// The index after the last entry.
     pub(crate) fn next(&self) -> u64 {
         self.first + self.locations.len() as u64
     }

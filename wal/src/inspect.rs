@@ -1,8 +1,8 @@
 //! Shows, checks and reads a WAL folder: for `ringraft wal inspect`, `ringraft wal verify` and `ringraft recover`.
 //!
-//! Plain reads through the page cache, and nothing is written. But for [`Log`] no lock is taken: on the folder of a running node
-//! the end of the log may look torn. Invariant: [`verify`] and [`Log`] decide exactly as a start would, because they run the same
-//! recovery.
+//! It reads through the page cache and writes nothing. Only [`Log`] takes locks, so in the folder of a running node the
+//! end of the log may look torn.
+//! Invariant: [`verify`] and [`Log`] decide exactly as a start would, because they run the same recovery.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -20,7 +20,7 @@ use crate::recovery::scan::{self, SegmentScan};
 use crate::recovery::{Note, Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
 
-/// Between two tries to lock a file.
+/// The pause between two attempts to lock a file.
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
 /// What to show.
@@ -55,7 +55,7 @@ pub enum InspectError {
 pub struct SegmentReport {
     /// The file's number.
     pub file: u32,
-    /// The segment in it; `None` if no batch begins it.
+    /// The segment id; `None` if the file does not begin with a batch.
     pub segment_id: Option<u64>,
     /// Sequence of its first batch.
     pub first_sequence: u64,
@@ -65,7 +65,7 @@ pub struct SegmentReport {
     pub batches: u64,
     /// Bytes up to the end of the last intact batch.
     pub bytes: u64,
-    /// Why they end there.
+    /// Why the intact batches end there.
     pub stop: String,
 }
 
@@ -86,14 +86,14 @@ pub struct GroupReport {
     pub marks: Vec<SnapshotMark>,
     /// The latest beginning.
     pub beginning: Option<Beginning>,
-    /// Indexes of the entries that bring a configuration.
+    /// Indexes of the entries that carry a configuration.
     pub memberships: Vec<u64>,
 }
 
 /// What [`verify`] found.
 #[derive(Clone, Debug)]
 pub struct VerifyReport {
-    /// Whose WAL it is.
+    /// The identity of the WAL.
     pub identity: WalIdentity,
     /// Unit of direct I/O.
     pub block_bytes: u64,
@@ -109,7 +109,7 @@ pub struct VerifyReport {
     pub groups: Vec<GroupReport>,
     /// The last batch of the log.
     pub last_sequence: u64,
-    /// What is worth knowing but no error.
+    /// Findings that are not errors.
     pub notes: Vec<Note>,
     /// Why a node would not start.
     pub error: Option<RecoveryError>,
@@ -221,7 +221,7 @@ pub fn verify(directory: &Path) -> Result<VerifyReport, InspectError> {
     Ok(report)
 }
 
-/// The log of a node that does not run, to be read as a whole.
+/// The log of a stopped node, opened to be read in full.
 #[derive(Debug)]
 pub struct Log {
     directory: PathBuf,
@@ -230,11 +230,11 @@ pub struct Log {
 }
 
 impl Log {
-    /// Finds out what a start would go on from. It waits until the disk has finished the writes of the process before. A group
-    /// without a beginning, from which no node could start, is for [`Recovered::check_snapshots`] to find.
+    /// Recovers the log as a start would, after waiting for the previous process's writes to complete. A group that
+    /// lacks the start of its log would stop a node but is no error here; [`Recovered::check_snapshots`] detects it.
     ///
     /// # Errors
-    /// The folder cannot be read, or what is wrong with it concerns all groups.
+    /// The folder cannot be read, or the damage affects all groups.
     pub fn open(directory: &Path) -> Result<Self, InspectError> {
         let (meta, config) = read_meta(directory)?;
         if let Some(error) = folder::uncounted(directory, meta.file_count).map_err(failed(directory))? {
@@ -257,7 +257,7 @@ impl Log {
         Ok(Self { directory: directory.to_owned(), meta, recovered })
     }
 
-    /// Whose log it is.
+    /// The identity of the WAL.
     #[must_use]
     pub fn identity(&self) -> WalIdentity {
         self.meta.identity
@@ -269,10 +269,10 @@ impl Log {
         &self.recovered
     }
 
-    /// Calls `visit` with every live entry; those of one group come by index.
+    /// Calls `visit` with every live entry; each group's entries come in index order.
     ///
     /// # Errors
-    /// A file cannot be read, or is no longer what it was.
+    /// A file cannot be read, or has changed since recovery.
     pub fn replay(&self, mut visit: impl FnMut(RecordView<'_>)) -> Result<(), InspectError> {
         for file in self.recovered.replay_order() {
             let image = read_segment(&self.directory, &self.meta, file)?;
@@ -311,7 +311,7 @@ fn group_report(group: u32, found: &crate::RecoveredGroup) -> GroupReport {
     }
 }
 
-/// Writes what stands in the segment files, as text: one line per batch, and per record if asked.
+/// Writes the contents of the segment files as text: one line per batch, and per record if asked.
 ///
 /// # Errors
 /// A file cannot be read or belongs to another WAL; the output cannot be written.

@@ -11,18 +11,18 @@
 //!                                     Durable per group, in order
 //! ```
 //!
-//! The format and the decisions of recovery are in `FORMAT.md`. [`Wal`] decides and never waits; a [`Disk`] does. The
-//! parts: [`record`] and [`batch`] are the bytes, [`recovery`] reads them, [`glommio`] and [`mem`] are the disks,
-//! [`snapshots`] are the marks and files of state, [`inspect`] shows a folder to people.
+//! The format and the decisions of recovery are in `FORMAT.md`. [`Wal`] decides and never waits; a [`Disk`] does the
+//! I/O. The parts: [`record`] and [`batch`] define the encoding, [`recovery`] reads it, [`glommio`] and [`mem`] are the
+//! disks, [`snapshots`] handles snapshot marks and files, [`inspect`] displays a folder.
 //!
 //! The host's duties:
 //! 1. recover ([`recovery::Recovery`], or [`glommio::open`] which does it), then [`Wal::new`];
 //! 2. append, and [`Wal::submit`] at the end of each turn;
 //! 3. give every [`DiskCompletion`] to [`Wal::complete`] and pass on what became [`Durable`];
-//! 4. call [`Wal::tick`] regularly: it makes segments again after the disk was full;
+//! 4. call [`Wal::tick`] regularly: it retries creating segments after the disk was full;
 //! 5. on [`WalError::Poisoned`] end the process at once; retry nothing.
 //!
-//! What it deliberately does not do: order entries of different groups, know terms' meaning, repair from peers, keep time.
+//! The WAL deliberately does not order entries of different groups, interpret terms, repair from peers or keep time.
 
 mod append;
 pub mod batch;

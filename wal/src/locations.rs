@@ -1,9 +1,9 @@
-//! Where records are: one compact location per live entry, in lists that neither grow nor shrink with a pause.
+//! Record locations: one compact location per live entry, in lists that grow and shrink without pauses.
 //!
 //! Data path 6a/9 and 6b/9.
-//! Invariants: a location names segment, offset and batch, so that a stale one can be told from a current one; in the list
-//! of a group segments never fall from one location to the next, since entries come at the end; a full chunk is never
-//! moved; forgetting any number from the front costs one step for each chunk.
+//! Invariants: a location names segment, offset and batch, so that a stale one can be distinguished from a current one;
+//! in the list of a group segment ids never decrease, since entries are appended; a full chunk is never moved; dropping
+//! locations from the front costs one step for each chunk.
 //!
 //! ```text
 //!   chunks  [ . . 3 4 ][ 5 6 7 8 ][ 9 10 . . ]      the first two of the first chunk are gone: skipped
@@ -61,7 +61,7 @@ impl Location {
         near.wrapping_add_signed(i64::from(distance))
     }
 
-    /// How many batches after `sequence` this one's is.
+    /// How many batches after `sequence` this record's batch is.
     pub(crate) fn batches_after(&self, sequence: u64) -> usize {
         self.batch.wrapping_sub(sequence as u32) as usize
     }
@@ -83,9 +83,9 @@ const CHUNK: usize = 512;
 #[derive(Debug, Default)]
 pub(crate) struct Locations {
     chunks: VecDeque<Vec<Location>>,
-    /// Locations at the front of the first chunk that are gone.
+    /// How many locations at the front of the first chunk have been dropped.
     skipped: usize,
-    /// Locations, those that are gone included.
+    /// The number of locations, including the `skipped` ones.
     count: usize,
 }
 
@@ -107,7 +107,7 @@ impl Locations {
         let last = self.len().checked_sub(1).and_then(|last| self.get(last));
         debug_assert!(last.is_none_or(|last| location.segment.wrapping_sub(last.segment) < 1 << 31));
         if self.count.is_multiple_of(CHUNK) {
-            // The first one grows: most groups of many have few entries.
+            // The first chunk grows on demand: when there are many groups, most have few entries.
             let room = if self.chunks.is_empty() { 0 } else { CHUNK };
             self.chunks.push_back(Vec::with_capacity(room));
         }
@@ -133,7 +133,7 @@ impl Locations {
         last
     }
 
-    /// Forgets the first `count`, of which there must be as many.
+    /// Drops the first `count` locations. There must be at least that many.
     fn drop_front(&mut self, count: usize) {
         assert!(count <= self.len());
         self.skipped += count;
@@ -144,8 +144,8 @@ impl Locations {
         assert!(self.chunks.len() == self.count.div_ceil(CHUNK), "the chunks do not match the count");
     }
 
-    /// Forgets the first `count`, or all if there are fewer: tells `visit` the first and the number of those that are in
-    /// one segment, segment by segment. Answers how many there were.
+    /// Drops the first `count` locations, or all if there are fewer, and returns how many it dropped. Calls `visit`
+    /// once per segment with the first location and the number dropped there.
     pub(crate) fn forget(&mut self, count: usize, mut visit: impl FnMut(Location, u64)) -> usize {
         let count = count.min(self.len());
         let mut left = count;
@@ -160,7 +160,7 @@ impl Locations {
         count
     }
 
-    /// How many at the front are in `segment`: none when the first is not.
+    /// How many leading locations are in `segment`.
     pub(crate) fn in_segment(&self, segment: u64) -> usize {
         self.in_front(|location| location.is_in(segment))
     }
@@ -169,7 +169,7 @@ impl Locations {
         self.in_front(|location| location.is_in_segment_of(first))
     }
 
-    /// Length of the front that is so: once it ends, nothing behind it may be so again.
+    /// The length of the prefix that satisfies `is_so`. No location after that prefix may satisfy it.
     fn in_front(&self, is_so: impl Fn(&Location) -> bool) -> usize {
         if !self.get(0).is_some_and(&is_so) {
             return 0;

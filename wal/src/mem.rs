@@ -1,9 +1,9 @@
 //! A disk in memory, for tests and the simulator.
 //!
-//! Nothing ends by itself: operations wait until [`MemDisk::finish`] or [`MemDisk::fail`] ends them, in any order. A
-//! [`MemDisk::crash`] decides block by block what of the unfinished writes reached the medium. Invariant: bytes change
-//! only when a write ends, or in a crash.
-//! It has no clock and no randomness; the caller decides everything.
+//! Operations stay pending until [`MemDisk::finish`] or [`MemDisk::fail`] completes them, in any order. A
+//! [`MemDisk::crash`] decides which blocks of the unfinished writes reached the medium.
+//! Invariant: bytes change only when a write ends, or in a crash. It has no clock and no randomness; the caller decides
+//! everything.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -21,7 +21,7 @@ use crate::wal::Wal;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MemBuffer {
     bytes: Vec<u8>,
-    /// What the disk counts the buffers by that it allocated.
+    /// Lets the disk count its live buffers by reference count.
     _alive: Rc<()>,
 }
 
@@ -51,7 +51,7 @@ pub struct MemDisk {
     pending: Vec<DiskOperation<MemBuffer>>,
     block_bytes: usize,
     alive: Rc<()>,
-    /// Files there may be; making more fails with [`DiskError::NoSpace`].
+    /// Maximum number of segment files; creating more fails with [`DiskError::NoSpace`].
     pub files_max: Option<u32>,
 }
 
@@ -64,13 +64,13 @@ impl MemDisk {
         Self { files, block_bytes: config.block_bytes, ..Self::default() }
     }
 
-    /// Operations that did not end yet, oldest first.
+    /// Pending operations, oldest first.
     #[must_use]
     pub fn pending(&self) -> &[DiskOperation<MemBuffer>] {
         &self.pending
     }
 
-    /// Buffers it allocated that somebody still has.
+    /// The number of allocated buffers that have not been dropped.
     #[must_use]
     pub fn buffers_alive(&self) -> usize {
         Rc::strong_count(&self.alive) - 1
@@ -82,7 +82,7 @@ impl MemDisk {
         &self.files
     }
 
-    /// The files' content, to be damaged.
+    /// The files' content, for tests to damage.
     pub fn files_mut(&mut self) -> &mut BTreeMap<FileNumber, Vec<u8>> {
         &mut self.files
     }
@@ -93,7 +93,7 @@ impl MemDisk {
         &self.snapshots
     }
 
-    /// The finished snapshot files, to be damaged or put there.
+    /// The finished snapshot files, for tests to damage or add to.
     pub fn snapshots_mut(&mut self) -> &mut BTreeMap<SnapshotName, Vec<u8>> {
         &mut self.snapshots
     }
@@ -104,7 +104,7 @@ impl MemDisk {
         &self.parts
     }
 
-    /// Ends a pending operation the way a sound disk does.
+    /// Completes a pending operation as a healthy disk would.
     ///
     /// # Panics
     /// If there is no such operation.
@@ -183,10 +183,11 @@ impl MemDisk {
         DiskCompletion { ticket, result: Err(error) }
     }
 
-    /// Ends all operations, oldest first, and those they lead to; gathers what became durable and what the host asked for.
+    /// Completes all operations, oldest first, including those that they trigger. Collects the durability reports and
+    /// the results of the host's requests.
     ///
     /// # Errors
-    /// What [`Wal::complete`] says.
+    /// Those of [`Wal::complete`].
     pub fn run(&mut self, wal: &mut Wal<Self>, out: &mut Vec<Durable>) -> Result<Vec<Completed<MemBuffer>>, WalError> {
         let mut completed = Vec::new();
         while !self.pending.is_empty() {
@@ -244,7 +245,7 @@ impl MemDisk {
     /// Recovers from the files.
     ///
     /// # Errors
-    /// What recovery says.
+    /// Recovery failed.
     pub fn recover(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         let count = self.files.keys().next_back().map_or(0, |last| last.0 + 1);
         let mut recovery = Recovery::new(config, count);

@@ -1,12 +1,12 @@
-//! `wal.meta`: whose WAL a folder is and how many segment files there are.
+//! `wal.meta`: the identity of a WAL and the number of its segment files.
 //!
 //! ```text
 //!  0             8         10    12            16              24           28    32        48     56      60
 //!  | "RWALMETA" | version | 0   | block_bytes | segment_bytes | file_count | 0   | cluster | node | shard | crc32c |
 //! ```
 //!
-//! Two such copies, at 0 and at 4096, in a file of 8192 bytes that is replaced whole (written aside, flushed, renamed,
-//! directory flushed) before a new segment file is used: a missing segment file is always noticed.
+//! The file has 8192 bytes and holds two copies, at 0 and at 4096. It is replaced whole (temporary file, flush, rename,
+//! directory flush) before a new segment file is used. So a missing segment file is always noticed.
 
 use crate::config::{ValidConfig, WalIdentity};
 use crate::record::{read_u32, read_u64};
@@ -25,7 +25,7 @@ const CRC_AT: usize = 60;
 /// The content of `wal.meta`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Meta {
-    /// Whose WAL.
+    /// The identity of the WAL.
     pub identity: WalIdentity,
     /// Unit of direct I/O.
     pub block_bytes: u32,
@@ -92,10 +92,10 @@ impl Meta {
         })
     }
 
-    /// Checks that the folder is the one the configuration means.
+    /// Checks that the folder matches the configuration.
     ///
     /// # Errors
-    /// Another identity, or other sizes than it was made with.
+    /// The identity or the sizes differ from those that the folder was created with.
     pub fn check(&self, config: &ValidConfig) -> Result<(), RecoveryError> {
         if self.identity != *config.identity() {
             let (found, configured) = (Box::new(self.identity), Box::new(*config.identity()));

@@ -1,10 +1,11 @@
 //! The batch that gathers records until it can be written.
 //!
 //! Data path 4/9 and 6a/9.
-//! Records are built in place: the caller's bytes are copied once, into the buffer that is written to disk and kept as the
-//! entry cache. Invariants: its place in the segment is fixed when it is opened, so locations are final at once; one hard
-//! state per group, and when it is closed a second copy of each stands in other blocks than the first.
-//! It does not touch the disk.
+//! Records are built in place: the caller's bytes are copied once, into the buffer that is written to disk and kept as
+//! the entry cache.
+//! Invariants: a batch's position in the segment is fixed when it is opened, so locations are final at once; a batch
+//! holds one hard state per group, and closing it adds a second copy of each in different blocks. It does not touch the
+//! disk.
 
 use std::rc::Rc;
 
@@ -17,24 +18,25 @@ use crate::record::{
     self, BEGINNING_BYTES, Beginning, HARD_STATE_BYTES, HardState, RecordHeader, SNAPSHOT_MARK_BYTES, SnapshotMark,
 };
 
-/// What became durable of one group with one batch.
+/// Reports which records of one group became durable with one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Durable {
     /// The batch.
     pub sequence: u64,
     /// The group.
     pub group: u32,
-    /// Term and index of the last entry of the group in the batch, behind a beginning or a snapshot mark that replaces the
-    /// log if there is one.
+    /// Term and index of the group's last entry in the batch. Entries before a beginning, or before a snapshot mark
+    /// that replaces the log, do not count.
     pub entry: Option<(u64, u64)>,
     /// Current term and vote, if the batch holds them.
     pub hard_state: Option<(u64, Option<u64>)>,
-    /// Index of the newest snapshot mark in the batch, behind a beginning if there is one.
+    /// Index of the newest snapshot mark in the batch. Marks before a beginning do not count.
     pub snapshot: Option<u64>,
 }
 
-/// What records are added for. When no other segment is ready, the blocks that are left are kept: some from entries, so that terms and votes
-/// still go, and a part of those from hard states, so that a snapshot mark still does, and space comes back.
+/// The purpose of an append, which decides the reserve that it may use when no other segment is ready. Entries leave
+/// some blocks, so that terms and votes can still be written. Hard states leave part of those, so that a snapshot mark
+/// can still be written and free up space.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Entry,
@@ -42,7 +44,7 @@ pub(crate) enum Purpose {
     SnapshotMark,
 }
 
-/// Where a new batch stands and how far it may grow.
+/// The position of a new batch and how far it may grow.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BatchPlacement {
     pub(crate) sequence: u64,
@@ -93,13 +95,13 @@ pub(crate) struct OpenBatch<D: Disk> {
 /// Where the bytes of a closed batch are.
 #[derive(Debug)]
 pub(crate) enum BatchBytes<D: Disk> {
-    /// Where they were gathered.
+    /// In the buffer in which the batch was built.
     Buffer(Rc<D::Buffer>),
     /// Durable, and copied out of its buffer.
     Packed(Packed),
 }
 
-/// A batch that is complete but for its header.
+/// A batch that is complete except for its header.
 #[derive(Debug)]
 pub(crate) struct ClosedBatch<D: Disk> {
     pub(crate) place: BatchPlacement,
@@ -140,7 +142,8 @@ impl<D: Disk> OpenBatch<D> {
         self.used
     }
 
-    /// Bytes of the batch when `bytes` of records and `hard_states` more hard states were added and it was closed.
+    /// The size that the batch would have if it were closed after adding `bytes` of records and `hard_states` hard
+    /// states.
     pub(crate) fn closing_bytes(&self, bytes: usize, hard_states: usize) -> usize {
         self.used + bytes + hard_state_bytes(self.hard_states.len() + hard_states, hard_states, self.block_bytes)
     }
@@ -262,7 +265,7 @@ impl<D: Disk> OpenBatch<D> {
         &(*self.buffer).as_ref()[start..start + location.padded()]
     }
 
-    /// Puts the second copies of the hard states where no first copy is.
+    /// Appends the second copies of the hard states, in blocks that hold no first copy.
     fn push_copies(&mut self) {
         let Some((_, last)) = self.hard_states.last().copied() else { return };
         let last_block = (last + HARD_STATE_BYTES - 1) / self.block_bytes;
@@ -287,7 +290,8 @@ impl<D: Disk> OpenBatch<D> {
         }
     }
 
-    /// Ends the batch. What depends on the moment of submission is filled in by [`ClosedBatch::seal_header`].
+    /// Closes the batch. The fields that depend on the time of submission are filled in by
+    /// [`ClosedBatch::seal_header`].
     pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch<D> {
         assert!(self.building.is_none(), "an entry was not finished");
         assert!(live_segment <= self.place.segment_id, "a batch declares its own segment dead");
@@ -353,7 +357,7 @@ impl<D: Disk> ClosedBatch<D> {
         }
     }
 
-    /// Copies what is used out of the buffer, and hands that out.
+    /// Copies the used bytes into `packs` and returns the freed buffer. A batch too large to pack keeps its buffer.
     pub(crate) fn pack(&mut self, packs: &mut Packs) -> Option<Rc<D::Buffer>> {
         let used = HEADER_BYTES + self.header.body_length as usize;
         let BatchBytes::Buffer(buffer) = &self.held else { return None };
@@ -367,7 +371,7 @@ impl<D: Disk> ClosedBatch<D> {
         }
     }
 
-    /// What it counts in the cache.
+    /// The bytes that this batch counts against the cache's bound.
     pub(crate) fn held_bytes(&self) -> usize {
         match &self.held {
             BatchBytes::Buffer(_) => self.length,
@@ -376,8 +380,8 @@ impl<D: Disk> ClosedBatch<D> {
     }
 }
 
-/// Bytes hard states add to a batch that is closed with `all` of them, `added` of which are not in it yet: their own
-/// records, the filler up to another block, the copies.
+/// The bytes that hard states still add to a batch: the records of the `added` ones, the filler up to the next block,
+/// and the copies of `all` of them.
 pub(crate) fn hard_state_bytes(all: usize, added: usize, block_bytes: usize) -> usize {
     if all == 0 { 0 } else { added * HARD_STATE_BYTES + block_bytes + record::HEADER_BYTES + all * HARD_STATE_BYTES }
 }

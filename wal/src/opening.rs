@@ -1,8 +1,8 @@
 //! What must happen before a log's files are read.
 //!
-//! An earlier process may have died a moment ago. What it wrote last can still be on its way to the file, or stand in the
-//! file and not be durable. Recovery can tell neither: it would continue the log over a write that lands later, or call
-//! bytes durable that the next loss of power takes away.
+//! An earlier process may have died a moment ago. Its last writes may still be in flight, or be in the file but not
+//! durable. Recovery cannot detect either case. It would continue the log where a late write then lands, or treat bytes
+//! as durable that the next power failure loses.
 //! Invariant: a file is read only after its earlier writes have ended and were flushed.
 //!
 //! The production disk and the simulated one both take these steps, in this order.
@@ -17,12 +17,12 @@ pub fn steps(file_count: u32) -> impl Iterator<Item = OpenStep> {
     rules::locks_before_reading(file_count).chain(rules::flushes_before_reading(file_count))
 }
 
-/// What the opening of a folder has just done. A watchdog takes each for a sign of life.
+/// A progress report while a folder is being opened. A watchdog treats each as a sign of life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenProgress<'a> {
     /// A file was opened or flushed, a piece of one read or written.
     Step,
-    /// This file still gets writes of a process that has ended. The lock was tried so many times, every 10 ms.
+    /// A dead process still has writes in flight to this file. The lock is retried every 10 ms.
     Waiting {
         /// The file's name.
         file: &'a str,

@@ -1,13 +1,12 @@
 //! Batches that are kept as cache without the padding of their blocks.
 //!
-//! Behind 6a/9.
-//! A flush of few records is a block that is nearly empty: the cache would hold 4 KiB for each entry. And a buffer that
-//! stays in the cache makes the next batch fill memory nobody touched before, which costs more than a copy. What is used of
-//! a batch is copied here when it is durable, and its buffer is filled again.
+//! This follows step 6a/9. A flush of a few records leaves its block nearly empty, so the cache would hold 4 KiB per
+//! entry. Also, a buffer that stays in the cache forces the next batch into untouched memory, which costs more than a
+//! copy. So once a batch is durable, its used bytes are copied here and its buffer is reused.
 //!
 //! ```text
-//!   chunks  [ batch | batch | batch .. ][ batch | ......... ]     batches leave in the order they came, chunks with the
-//!             gone    gone    here                                last of theirs
+//!   chunks  [ batch | batch | batch .. ][ batch | ......... ]     batches leave oldest first; a chunk is freed
+//!             gone    gone    here                                with its last batch
 //! ```
 //! Invariant: bytes in a chunk never move.
 
@@ -15,10 +14,10 @@ use std::collections::VecDeque;
 
 /// Bytes of a chunk.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Longest batch that is packed: a chunk is not left half empty.
+/// The longest batch that is packed. This bounds the unused space at the end of a chunk.
 pub(crate) const PACKED_BYTES_MAX: usize = CHUNK_BYTES / 8;
 
-/// What a packed batch takes besides its bytes, nearly.
+/// The approximate memory overhead of a packed batch.
 const EXTRA_BYTES: usize = 256;
 
 /// Where a packed batch is.
@@ -30,7 +29,7 @@ pub(crate) struct Packed {
 }
 
 impl Packed {
-    /// What it counts in the cache.
+    /// The bytes that this batch counts against the cache's bound.
     pub(crate) fn cost(&self) -> usize {
         self.bytes as usize + EXTRA_BYTES
     }
@@ -52,12 +51,12 @@ pub(crate) struct Packs {
 }
 
 impl Packs {
-    /// Whether a batch of so many bytes is worth a copy.
+    /// Whether a batch of `used` bytes is worth copying.
     pub(crate) fn pays(used: usize) -> bool {
         used <= PACKED_BYTES_MAX
     }
 
-    /// Keeps a batch: what its buffer begins with.
+    /// Stores the used bytes of a batch.
     pub(crate) fn push(&mut self, used: &[u8]) -> Packed {
         assert!(used.len() <= PACKED_BYTES_MAX, "a large batch must stay in its buffer");
         if self.chunks.back().is_none_or(|chunk| chunk.bytes.len() + used.len() > CHUNK_BYTES) {
@@ -79,7 +78,7 @@ impl Packs {
         &chunk.bytes[packed.start as usize..][..packed.bytes as usize]
     }
 
-    /// Forgets a batch; those before it are gone already.
+    /// Drops a batch. All earlier ones must have been dropped.
     pub(crate) fn forget(&mut self, packed: &Packed) {
         assert!(packed.chunk == self.first, "a batch is forgotten before one that came earlier");
         assert!(self.chunks[0].batches > 0, "a batch is forgotten twice");

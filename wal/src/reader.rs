@@ -1,9 +1,9 @@
 //! Reading entries back from the disk, for lagging followers and slow state machines.
 //!
 //! Data path 6b/9 when a follower lags behind the cache.
-//! Invariants: what is returned is verified (checksum, group, index) and contiguous; if the log changes while the disk
-//! reads, only entries that are still current are returned. Neighbouring records are read together.
-//! It keeps nothing: the cache is the recent batches' own buffers.
+//! Invariants: returned entries are verified (checksum, group, index) and contiguous; if the log changes while the disk
+//! reads, only entries that are still current are returned. Neighbouring records are read together. The reader caches
+//! nothing: the recent batches are the cache.
 
 use crate::disk::{DiskError, DiskOperation, FileNumber, Ticket, Tickets};
 use crate::error::{ReadError, WalError};
@@ -12,18 +12,18 @@ use crate::locations::Location;
 use crate::record;
 use crate::segments::Segments;
 
-/// Names one call of [`Wal::read_entries`](crate::Wal::read_entries).
+/// Identifies one call of [`Wal::read_entries`](crate::Wal::read_entries).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ReadTicket(u64);
 
-/// The end of a read.
+/// The result of a read.
 #[derive(Debug)]
 pub struct ReadDone {
     /// Which call.
     pub ticket: ReadTicket,
     /// The group.
     pub group: u32,
-    /// The index that was asked for first.
+    /// The first index requested.
     pub first_index: u64,
     /// Whole records with their padding, contiguous from `first_index`. Empty if the log changed meanwhile.
     pub result: Result<Vec<u8>, ReadError>,
@@ -42,7 +42,7 @@ pub(crate) struct Range {
     file: FileNumber,
     offset: u64,
     end: u64,
-    /// Places in the read's list of locations.
+    /// The range covers the positions `first..behind` in the read's list of locations.
     first: usize,
     behind: usize,
     done: bool,
@@ -54,14 +54,14 @@ struct PendingRead {
     group: u32,
     first_index: u64,
     locations: Vec<Location>,
-    /// Where each record goes in `bytes`; one more at the end.
+    /// The offset of each record in `bytes`, followed by the total length.
     places: Vec<usize>,
     ranges: Vec<Range>,
     bytes: Vec<u8>,
     error: Option<ReadError>,
 }
 
-/// Reads under way.
+/// The reads in flight.
 #[derive(Debug, Default)]
 pub(crate) struct EntryReader {
     pending: Vec<PendingRead>,
@@ -100,7 +100,7 @@ impl EntryReader {
         ticket
     }
 
-    /// Takes the bytes of one range; returns the whole read when it was the last.
+    /// Handles the completion of one range. Returns the whole read after its last range.
     pub(crate) fn completed(
         &mut self,
         ticket: Ticket,
@@ -115,7 +115,7 @@ impl EntryReader {
         range.done = true;
         for entry in range.first..range.behind {
             let (location, index) = (read.locations[entry], first_index + entry as u64);
-            // The log changed while the disk read: what was asked for is not wanted any more.
+            // Skip an entry that was replaced or reclaimed during the read.
             if known.and_then(|known| known.get(index)) != Some(&location) {
                 continue;
             }

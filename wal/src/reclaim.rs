@@ -1,10 +1,12 @@
-//! Giving space back: prefixes that a group no longer needs.
+//! Reclaims the space of log prefixes that a group no longer needs.
 //!
-//! A segment is used again when all its entries are reclaimed or replaced, in order from the oldest. Its hard states and
-//! snapshot marks need no care: the first batch of every later segment carries the latest of all groups. Invariants: only
-//! what a snapshot mark covers is reclaimed; a file is used again only when a batch behind that mark is durable;
-//! reclaiming is only remembered in memory and in batch headers, after a restart the host reclaims again.
-//! It moves no live entries: what a slow group has in the oldest segment goes when the host takes a snapshot of it.
+//! Segments are reused oldest first, once all their entries are reclaimed or replaced. Their hard states and snapshot
+//! marks are safe: the first batch of every later segment carries the latest of all groups.
+//! Invariants: only entries that a snapshot mark covers are reclaimed; a file is reused only when a batch after that
+//! mark is durable; reclaiming is recorded only in memory and in batch headers, so the host reclaims again after a
+//! restart.
+//! Live entries are never moved. A slow group keeps the oldest segment in use until the host takes a snapshot of the
+//! group.
 
 use crate::disk::Disk;
 use crate::error::WalError;
@@ -14,7 +16,7 @@ use crate::wal::Wal;
 impl<D: Disk> Wal<D> {
     /// Forgets the entries of a group below `before_index`. Returns the number of segments that became free.
     ///
-    /// A host that wants to be able to fall back to the snapshot before the newest reclaims only what that one covers.
+    /// To be able to fall back to the older snapshot, a host reclaims only the entries that it covers.
     ///
     /// # Errors
     /// The newest snapshot mark does not cover all of them; nothing was forgotten.
@@ -35,8 +37,8 @@ impl<D: Disk> Wal<D> {
         Ok(self.segments.release_dead())
     }
 
-    /// The index below which nothing of the oldest segment would be needed, per group that holds entries in it: what to
-    /// snapshot next so that space comes back. Groups in order.
+    /// The groups with entries in the oldest segment, in order, each with the index after its last entry there.
+    /// Snapshots of these groups free that segment.
     #[must_use]
     pub fn oldest_segment_groups(&self) -> Vec<(u32, u64)> {
         let Some(oldest) = self.segments.log().front().map(|segment| segment.id) else { return Vec::new() };

@@ -7,16 +7,16 @@
 //!  | crc32c | length  | kind | flags | count  | group  | term      | index     | payload ... | zeros to 8 |
 //! ```
 //!
-//! All integers are little endian. `length` counts header and payload, without the zeros behind. `crc32c` covers the
-//! bytes `4..length`. Invariant: bytes that [`parse`] accepts are exactly the bytes a writer built; the zeros behind are
-//! checked too.
-//! It does not know what a payload means.
+//! All integers are little endian. `length` counts header and payload, without the padding. `crc32c` covers the bytes
+//! `4..length`.
+//! Invariant: bytes that [`parse`] accepts are exactly the bytes a writer built; the padding is checked too. This
+//! module does not interpret payloads.
 
 /// Bytes of a record's header.
 pub const HEADER_BYTES: usize = 32;
 /// Records start and end at multiples of this.
 pub const ALIGNMENT: usize = 8;
-/// No record is longer than this, whatever a configuration says: bounds what a parser waits for.
+/// The maximum record length, regardless of configuration. It bounds how many bytes a parser waits for.
 pub const LENGTH_MAX: usize = 16 << 20;
 /// Bytes of a hard state record, header included.
 pub(crate) const HARD_STATE_BYTES: usize = HEADER_BYTES + 16;
@@ -30,13 +30,13 @@ pub(crate) const BEGINNING_BYTES: usize = HEADER_BYTES + 8;
 pub(crate) const FLAG_COPY: u8 = 1;
 /// This snapshot mark or beginning was written before, in an earlier segment.
 pub(crate) const FLAG_CARRIED: u8 = 2;
-/// This entry brings a configuration of its group; it has no requests.
+/// This entry carries a configuration of its group; it has no requests.
 pub const FLAG_MEMBERSHIP: u8 = 4;
 
 const _: () = assert!(HEADER_BYTES.is_multiple_of(ALIGNMENT) && HARD_STATE_BYTES.is_multiple_of(ALIGNMENT));
 const _: () = assert!(SNAPSHOT_MARK_BYTES.is_multiple_of(ALIGNMENT) && BEGINNING_BYTES.is_multiple_of(ALIGNMENT));
 
-/// What a record is.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum RecordKind {
@@ -71,24 +71,24 @@ impl RecordKind {
 /// Why bytes are not a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The length field is below the header's or above what may be.
+    /// The length field is below the header size or above the maximum.
     #[error("record length {0} is out of bounds")]
     Length(u32),
     /// The checksum does not match.
     #[error("record checksum {found:08x} does not match its bytes ({computed:08x})")]
     Checksum {
-        /// In the header.
+        /// The checksum in the header.
         found: u32,
-        /// Of the bytes.
+        /// The checksum computed from the bytes.
         computed: u32,
     },
     /// The kind is not known to this version.
     #[error("record kind {0} is unknown")]
     Kind(u8),
-    /// No entry has these flags, or not with requests.
+    /// An entry has unknown flags, or carries both a configuration and requests.
     #[error("an entry with flags {0:#x} that do not fit it")]
     Flags(u8),
-    /// The bytes behind the record, up to the next multiple of eight, are not zero.
+    /// The bytes after the record, up to the next multiple of eight, are not zero.
     #[error("the padding behind the record is not zero")]
     Padding,
     /// A record of another kind or length was expected here.
@@ -133,7 +133,7 @@ impl RecordHeader {
 /// A verified record.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordView<'a> {
-    /// What it is.
+    /// The record's type.
     pub kind: RecordKind,
     /// Bit 0: second copy of a hard state. Bit 1: carried snapshot mark or beginning. Bit 2: entry with a configuration.
     pub flags: u8,
@@ -145,7 +145,7 @@ pub struct RecordView<'a> {
     pub term: u64,
     /// The index of the entry, or of the last one a snapshot covers.
     pub index: u64,
-    /// The bytes behind the header.
+    /// The bytes after the header.
     pub payload: &'a [u8],
     /// The whole record with its padding, as it goes to disk and over the wire.
     pub bytes: &'a [u8],
@@ -256,7 +256,7 @@ pub fn encode_entry(out: &mut Vec<u8>, group: u32, term: u64, index: u64, count:
     );
 }
 
-/// Appends one entry record that brings the configuration `payload`, as [`encode_entry`] does.
+/// Appends one entry record that carries the configuration `payload`, as [`encode_entry`] does.
 ///
 /// # Panics
 /// If the record would be longer than [`LENGTH_MAX`].
@@ -359,7 +359,7 @@ pub(crate) fn hard_state(view: &RecordView<'_>) -> Result<HardState, RecordError
     Ok(HardState { current_term: view.term, voted_for })
 }
 
-/// What the log says of one snapshot of a group: its file is durable and covers all entries up to `index`.
+/// Records in the log that a group's snapshot file is durable and covers all entries up to `index`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SnapshotMark {
     /// Term of the last entry it covers.
@@ -370,8 +370,7 @@ pub struct SnapshotMark {
     pub file_bytes: u64,
     /// Hash of the state in it.
     pub state_hash: u64,
-    /// What the group had in the log before is void: the snapshot came from the leader, and the next entry is the one
-    /// behind `index`.
+    /// The snapshot came from the leader and voids the group's earlier log. The next entry is `index + 1`.
     pub replaces_log: bool,
 }
 
@@ -387,7 +386,7 @@ pub(crate) fn write_snapshot_mark(out: &mut [u8], group: u32, mark: &SnapshotMar
     finish(out, SNAPSHOT_MARK_BYTES, RecordHeader { crc32c: 0, length: 0, kind, flags, count: 0, group, term, index });
 }
 
-/// Whether an entry may have this index: there is one before it and one behind it.
+/// Whether an entry may have this index: it needs a predecessor and a successor.
 pub(crate) fn is_entry_index(index: u64) -> bool {
     0 < index && index < u64::MAX
 }
@@ -407,11 +406,12 @@ pub(crate) fn snapshot_mark(view: &RecordView<'_>) -> Result<SnapshotMark, Recor
     })
 }
 
-/// A group's log begins anew: whatever it had before is void, entries and snapshot marks; terms and votes stay. Or it goes on,
-/// and the disk had lost its end: see [`Wal::note_loss`](crate::Wal::note_loss).
+/// Records that a group's log starts over: earlier entries and snapshot marks are void, while terms and votes stay. It
+/// is also used to record that the disk lost the tail of a log that continues: see
+/// [`Wal::note_loss`](crate::Wal::note_loss).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Beginning {
-    /// Whether the replica goes on here, with an empty log. If not the node holds none, until another beginning.
+    /// Whether the node keeps the replica, with an empty log. If not, it has no replica until another beginning.
     pub held: bool,
     /// Term of the entry up to which the earlier logs of this replica may have been acknowledged; 0 if there was none.
     pub term: u64,

@@ -32,7 +32,7 @@ enum Reusable {
     Now,
     /// When this batch is durable: it declares the segment dead.
     After(u64),
-    /// No batch that declares it was closed yet.
+    /// No closed batch declares the segment dead yet.
     Undeclared,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct Segments {
     retry_ticks: u32,
 }
 
-/// Pause between two attempts to create a file on a full disk: each one takes and gives back what little space there is.
+/// Pause between two attempts to create a file on a full disk: each attempt briefly uses up the remaining space.
 const RETRY_TICKS: u32 = 8;
 
 impl Segments {
@@ -82,7 +82,7 @@ impl Segments {
         segments
     }
 
-    /// What holds whenever a segment has changed its place.
+    /// Asserts the invariants. Called whenever a segment changes state.
     fn check(&self) {
         let files = self.log.len() + self.free.len();
         assert!(files == self.file_count as usize, "{files} files are used or free, there are {}", self.file_count);
@@ -95,7 +95,7 @@ impl Segments {
         }
     }
 
-    /// A batch was closed at the cursor: the next one begins behind it.
+    /// Moves the cursor past a batch that was just closed.
     pub(crate) fn advance(&mut self, segment_id: u64, block: u64, blocks: u64) {
         let cursor = self.cursor.as_mut().expect("a batch is closed in the active segment");
         assert!((cursor.segment_id, cursor.next_block) == (segment_id, block), "a batch does not stand at the cursor");
@@ -103,13 +103,13 @@ impl Segments {
         assert!(cursor.next_block <= self.segment_blocks, "a batch reaches beyond its segment");
     }
 
-    /// Blocks batches may take in the active segment; the seal's is not among them.
+    /// Blocks left for batches in the active segment, excluding the seal's block.
     pub(crate) fn blocks_left(&self) -> u64 {
         self.cursor.map_or(0, |cursor| (self.segment_blocks - cursor.next_block).saturating_sub(1))
     }
 
-    /// Bytes that batches may take in the active segment and in files that are free already, less a quarter of a segment: a
-    /// log that keeps its reserve refuses entries before its last block is written.
+    /// Bytes left for batches in the active segment and in files that are reusable now. A quarter of a segment is
+    /// subtracted, because the log keeps a reserve and refuses entries before it reaches its last block.
     pub(crate) fn room(&self, config: &ValidConfig) -> u64 {
         let free = self.free.iter().filter(|(_, reusable)| *reusable == Reusable::Now).count() as u64;
         (self.blocks_left() * config.block_bytes as u64 + free * config.segment_bytes)
@@ -194,8 +194,8 @@ impl Segments {
         }
     }
 
-    /// Whether a segment could be begun now. One whose death no batch has declared yet needs a seal to do so, and a seal
-    /// needs an active segment.
+    /// Whether a new segment could be started now. If no batch has declared a free file's segment dead, a seal must do
+    /// so, and a seal needs an active segment.
     pub(crate) fn can_roll(&self) -> bool {
         self.free.iter().any(|(_, reusable)| self.cursor.is_some() || *reusable != Reusable::Undeclared)
     }

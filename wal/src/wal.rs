@@ -9,8 +9,7 @@
 //!
 //! Invariants: accepted >= submitted >= durable; batches are submitted and reported durable in order of their sequence;
 //! after the first failed write nothing succeeds any more. The WAL decides and never waits: it hands operations to a
-//! [`Disk`] and gets their ends through [`Wal::complete`].
-//! It does not know what entries mean, nor time.
+//! [`Disk`] and gets their completions through [`Wal::complete`]. It does not interpret entries and has no clock.
 
 use std::collections::VecDeque;
 
@@ -47,7 +46,7 @@ pub enum EntryBytes<'a> {
     Missing,
 }
 
-/// Where a record stands in the files.
+/// The position of a record in the segment files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordPlace {
     /// The segment file.
@@ -84,9 +83,9 @@ pub struct Stats {
     pub cache_bytes: usize,
     /// Segment files.
     pub files: u32,
-    /// Segments that hold live entries, or may.
+    /// Segments that may hold live entries.
     pub segments: usize,
-    /// Segments ready (or soon) to be written.
+    /// Free segments that can be written now or soon.
     pub pool_free: usize,
     /// Times a segment was used again.
     pub segments_recycled: u64,
@@ -104,8 +103,8 @@ pub(crate) struct QueuedBatch<D: Disk> {
     pub(crate) done: bool,
 }
 
-/// A cached batch is seldom smaller. Room for as many is there from the start, not touched before it is used: a list that
-/// grows by copying stands still meanwhile.
+/// A cached batch is rarely smaller than this. It sizes the list of batches up front, because growing the list by
+/// copying would cause a pause. The memory is not touched until it is used.
 const CACHED_BATCH_BYTES: usize = 512;
 const CACHED_BATCHES_MAX: usize = 1 << 17;
 
@@ -127,11 +126,11 @@ pub struct Wal<D: Disk> {
     /// Nothing may be written to the active segment before this batch is durable.
     pub(crate) segment_submit_after: u64,
     pub(crate) cache_bytes: usize,
-    /// The cached batches that do without their buffers.
+    /// The cached batches that were copied out of their buffers.
     pub(crate) packs: Packs,
     pub(crate) waiting_bytes: usize,
     pub(crate) tickets: Tickets,
-    /// Marks behind the newest record.
+    /// The number of idle marks after the newest record.
     pub(crate) marks: u32,
     /// The newest batch at the last tick, and for how many ticks it has been durable and the newest.
     pub(crate) idle: (u64, u32),
@@ -143,7 +142,7 @@ pub struct Wal<D: Disk> {
 }
 
 impl<D: Disk> Wal<D> {
-    /// Goes on from what recovery found; starts making segments ready.
+    /// Resumes from the recovered state and starts preparing free segments.
     pub fn new(config: ValidConfig, recovered: Recovered, disk: &mut D) -> Self {
         let mut segments = Segments::new(&config, &recovered);
         let mut groups = Groups::default();
@@ -221,7 +220,7 @@ impl<D: Disk> Wal<D> {
         (self.submitted_sequence - self.durable_sequence) as usize
     }
 
-    /// Reads of entries and of snapshots that the disk has not ended.
+    /// The number of entry and snapshot reads in flight.
     #[must_use]
     pub fn reads_in_flight(&self) -> usize {
         self.reader.under_way() + self.snapshot_files.reads()
@@ -302,8 +301,8 @@ impl<D: Disk> Wal<D> {
         cached.map_or(EntryBytes::OnDisk, EntryBytes::Cached)
     }
 
-    /// Reads entries of a group from the disk: contiguous from `first_index`, at least one, up to `bytes_max`. The end comes
-    /// out of [`Wal::complete`]. Callers bound how many reads they have under way.
+    /// Reads entries of a group from the disk: contiguous from `first_index`, at least one, up to `bytes_max`.
+    /// [`Wal::complete`] returns the result. Callers must bound their reads in flight.
     ///
     /// # Errors
     /// The first entry is not in the log, or not flushed yet (then it is in the cache).
@@ -322,7 +321,7 @@ impl<D: Disk> Wal<D> {
         Ok(self.reader.begin(group, first_index, locations, ranges))
     }
 
-    /// Where an entry stands, or will stand, on the disk.
+    /// The position of an entry on disk, whether or not it is written yet.
     #[must_use]
     pub fn entry_place(&self, group: u32, index: u64) -> Option<RecordPlace> {
         let location = self.groups.get(&group)?.get(index)?;
@@ -343,7 +342,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// What holds whenever a cursor has moved.
+    /// Asserts the relations between the cursors. Called whenever one moves.
     pub(crate) fn check_cursors(&self) {
         assert!(self.durable_sequence <= self.submitted_sequence, "a batch is durable that was not submitted");
         assert!(self.submitted_sequence < self.next_sequence, "a batch was submitted that there is not");
@@ -353,7 +352,7 @@ impl<D: Disk> Wal<D> {
         assert!(newest.is_none_or(|newest| newest == self.accepted_sequence()), "a batch got lost");
     }
 
-    /// Whether the counters are what they count. It looks at every batch and every segment.
+    /// Whether the counters match a full recount over all batches and segments.
     pub(crate) fn counts_are_right(&self) -> bool {
         let held: usize = self.batches.iter().map(|batch| batch.closed.held_bytes()).sum();
         let waiting = self.batches.iter().filter(|batch| batch.ticket.is_none());

@@ -1,10 +1,9 @@
 //! How fast the zeros of a new segment are written: slowly enough that flushes do not wait for them.
 //!
-//! A segment written in one go keeps the disk for as long as its 64 MiB take, and every flush on that disk
-//! waits: with three nodes on one disk for half a second.
-//! Invariant: zeros keep ahead of the log, so the file is there when the log has written half of what it had room for.
+//! Writing a 64 MiB segment in one go stalls every flush on that disk, for half a second if three nodes share it.
+//! Invariant: zeroing keeps ahead of the log, so the file is ready when the log has used half of its remaining room.
 
-/// Zeros go at least at this pace: a segment of 64 MiB takes four seconds.
+/// The minimum rate of zeroing: a segment of 64 MiB takes four seconds.
 const BYTES_PER_SECOND: u64 = 16 << 20;
 
 /// The pace of one segment.
@@ -12,12 +11,12 @@ const BYTES_PER_SECOND: u64 = 16 << 20;
 pub(crate) struct ZeroingPace {
     /// The size of the segment.
     pub(crate) bytes: u64,
-    /// What the log had room for without it when it was asked for.
+    /// Bytes that the log could still accept when the segment was requested.
     pub(crate) room: u64,
 }
 
 impl ZeroingPace {
-    /// Zeros that should be written `elapsed_us` after it was asked for, when the log has written `logged` bytes since.
+    /// Bytes of zeros that are due `elapsed_us` after the request, if the log has written `logged` bytes since then.
     pub(crate) fn due(&self, elapsed_us: u64, logged: u64) -> u64 {
         let by_time = elapsed_us.saturating_mul(BYTES_PER_SECOND) / 1_000_000;
         let by_need = u128::from(self.bytes) * 2 * u128::from(logged) / u128::from(self.room.max(1));

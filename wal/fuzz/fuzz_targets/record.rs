@@ -1,4 +1,4 @@
-//! Any bytes as records, a batch header or `wal.meta`: an error or something sound.
+//! Parses arbitrary bytes as records, a batch header or `wal.meta`. The result is an error or a valid value.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
@@ -13,7 +13,7 @@ fuzz_target!(|data: &[u8]| {
         assert!(view.payload.len() < consumed);
         rest = &rest[consumed..];
     }
-    // The checksum made right, so that what is behind it is reached.
+    // Fix the checksum, so that the checks after it are reached.
     let mut bytes = data.to_vec();
     if bytes.len() >= record::HEADER_BYTES {
         let length = u32::from_le_bytes([bytes[4], bytes[5], bytes[6], bytes[7]]) as usize;

@@ -1,4 +1,5 @@
-//! A real log with any bytes changed, also with checksums made right again: refused, or a log that can be gone on from.
+//! Changes arbitrary bytes of a real log, with or without fixing the checksums. Recovery refuses it or yields a usable
+//! log.
 #![no_main]
 
 use std::collections::BTreeMap;
@@ -56,7 +57,7 @@ fn mark(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, index: u64, repl
     disk.snapshots_mut().insert(SnapshotName { group, index }, vec![1; BLOCK]);
 }
 
-/// Every ten entries a snapshot, and nothing below it in the log.
+/// Marks a snapshot every ten entries and reclaims the entries that it covers.
 fn snapshot(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, index: u64) {
     if index > 0 && index.is_multiple_of(10) {
         mark(wal, disk, group, index, false);
@@ -117,14 +118,14 @@ fn edit(files: &mut Files, input: &mut Unstructured<'_>) -> Result<()> {
         }
         3 => target.copy_from_slice(&source.unwrap_or_else(|| vec![0; BLOCK])),
         4 => {
-            // A header that is intact and says something else.
+            // A modified header with a valid checksum.
             let at = input.choose_index(60)?;
             target[at] = input.arbitrary()?;
             let crc = crc32c::crc32c(&target[..60]);
             target[60..64].copy_from_slice(&crc.to_le_bytes());
         }
         5 => {
-            // A first record that is intact and says something else.
+            // A modified first record with a valid checksum.
             let at = 64 + 4 + input.choose_index(40)?;
             target[at] = input.arbitrary()?;
             let length = u32::from_le_bytes([target[68], target[69], target[70], target[71]]) as usize;

@@ -1,8 +1,8 @@
-//! Files and memory of the production disk: what everything that reads or writes them needs.
+//! File and buffer helpers shared by all parts of the production disk.
 //!
 //! Data path 6a/9.
-//! Invariant: a file that this process did not make is written to only when its lock is held.
-//! It knows no log and no snapshot.
+//! Invariant: a file that this process did not make is written to only when its lock is held. This module knows nothing
+//! of logs or snapshots.
 
 use std::fs;
 use std::io;
@@ -29,9 +29,9 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 /// Memory of a [`GlommioDisk`](super::GlommioDisk).
 #[derive(Debug)]
 pub enum Buffer {
-    /// To be written.
+    /// A buffer for writing.
     Write(Rc<DmaBuffer>),
-    /// Was read.
+    /// The result of a read.
     Read(ReadResult),
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn glommio_error(operation: &'static str, path: &Path) -> impl FnOnce
 
 pub(crate) fn disk_error(operation: &'static str, file: impl Into<FileName>, error: GlommioError<()>) -> DiskError {
     let file = file.into();
-    // Before the conversion: an `io::Error` made from an enhanced one has lost the number.
+    // Take the errno first: converting glommio's enhanced error to `io::Error` loses it.
     let errno = error.raw_os_error();
     let error: io::Error = error.into();
     match errno.or(error.raw_os_error()) {
@@ -64,7 +64,7 @@ pub(crate) fn short(operation: &'static str, file: impl Into<FileName>, done: u6
     DiskError::Short { operation, file: file.into(), done, expected }
 }
 
-/// Makes a file that nobody else writes to: one of this name may still get writes of a dead process, and loses its name.
+/// Creates a new file. An existing one is unlinked first, because a dead process may still have writes in flight to it.
 pub(crate) async fn create_anew(path: &Path) -> Result<DmaFile, GlommioError<()>> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
@@ -72,7 +72,7 @@ pub(crate) async fn create_anew(path: &Path) -> Result<DmaFile, GlommioError<()>
     }
 }
 
-/// Waits for the lock of a file: as long as writes of an earlier process are under way to it.
+/// Waits for the lock of a file, which stays held while an earlier process has writes in flight to it.
 pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, on_progress: OnProgress<'_>) -> io::Result<()> {
     let mut tries = 0;
     while !try_lock(file)? {
@@ -83,8 +83,8 @@ pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, on_progre
     Ok(())
 }
 
-/// Earlier releases wrote without a lock. To allocate what is allocated changes nothing, and waits for direct writes on ext4
-/// and XFS. The wait comes first: an error, as on a full XFS, says nothing about it.
+/// Waits for direct writes of earlier releases, which took no lock. Preallocating allocated space changes nothing, but
+/// waits for direct writes on ext4 and XFS. The wait comes first, so an error (as on a full XFS) can be ignored.
 pub(crate) async fn wait_for_direct_writes(file: &DmaFile, bytes: u64) {
     if bytes > 0 {
         file.pre_allocate(bytes, true).await.ok();

@@ -28,7 +28,7 @@ use crate::zeros::ZeroingPace;
 const READ_PIECE_BYTES: usize = 256 << 10;
 const META_TEMPORARY: &str = "wal.meta.new";
 
-/// How a batch is made durable. Which is faster depends on the device: [`measure`](fn@super::measure) tells.
+/// How a batch is made durable. Which is faster depends on the device: [`measure`](fn@super::measure) compares them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FlushMethod {
     /// A write, then fdatasync.
@@ -62,7 +62,7 @@ impl Folder {
         OpenError::Recovery { directory: self.path.clone(), error: Box::new(error) }
     }
 
-    /// Replaces `wal.meta`: written aside, flushed, renamed, directory flushed.
+    /// Replaces `wal.meta`: writes a temporary file, flushes and renames it, then flushes the directory.
     pub(crate) async fn write_meta(&self, file_count: u32) -> Result<(), GlommioError<()>> {
         let aside = self.path.join(META_TEMPORARY);
         let file = create_anew(&aside).await?;
@@ -75,7 +75,7 @@ impl Folder {
         file.fdatasync().await?;
         file.close().await?;
         fs::rename(&aside, self.path.join(meta::FILE_NAME))?;
-        // The new count stands: whatever the error is, nobody may take it for a full disk and make the file again.
+        // The file is counted now. Hide the error kind, so that no caller assumes a full disk and recreates the file.
         let flushed = self.handle.sync().await;
         flushed.map_err(|error| io::Error::other(format!("cannot flush the folder: {error}")).into())
     }
@@ -108,7 +108,7 @@ impl Folder {
         }
         filled?;
         self.handle.sync().await.map_err(|error| disk_error("flush the folder of", file, error))?;
-        // Opened before it is counted: a file that is made again must not be.
+        // Open the file before counting it: a failure may recreate it, which is only safe while it is not counted.
         let opened = self.open_segment(file).await.map_err(|error| disk_error("open", file, error))?;
         let locked = lock_when_written(&opened, &file.to_string(), on_progress).await;
         locked.map_err(|error| disk_error("lock", file, error.into()))?;
@@ -118,13 +118,13 @@ impl Folder {
         Ok(())
     }
 
-    /// A segment is asked for now, when the log has room for `room` bytes without it.
+    /// Starts the pacing for a new segment. Without that segment the log has room for `room` bytes.
     pub(crate) fn filling(&self, room: u64) -> Filling {
         Filling::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get())
     }
 
-    /// Reads a segment file in pieces: flushes of others on this disk wait for one, and other threads of this processor for
-    /// what `take` does with it.
+    /// Reads a segment file in pieces. So other flushes on this disk wait for one piece at most, and other threads on
+    /// this processor for one call of `take`.
     pub(crate) async fn read_segment(&self, file: FileNumber, mut take: impl FnMut(&[u8])) -> Result<(), OpenError> {
         let path = self.segment_path(file);
         let handle = self.segment(file);

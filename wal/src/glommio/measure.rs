@@ -1,6 +1,7 @@
-//! Which way of making a batch durable suits a device.
+//! Measures which flush method suits a device.
 //!
-//! One `O_DSYNC` write wakes a shard once, a write and an fdatasync wake it twice. So the second way has to be clearly faster.
+//! One `O_DSYNC` write wakes a shard once, a write and an fdatasync wake it twice. So the second way has to be clearly
+//! faster.
 
 use std::fs;
 use std::path::Path;
@@ -25,7 +26,7 @@ pub struct Measured {
 }
 
 impl Measured {
-    /// `O_DSYNC` writes, unless their median is more than a quarter longer.
+    /// Prefers `O_DSYNC` writes, unless their median time is more than a quarter longer.
     #[must_use]
     pub fn better(&self) -> FlushMethod {
         let median = |durations: &[Duration]| {

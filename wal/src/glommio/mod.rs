@@ -46,7 +46,7 @@ pub use self::measure::{Measured, measure};
 pub use crate::folder::{OpenError, file_system_of};
 pub use crate::opening::OnProgress;
 
-/// The ends of operations, for the host to hand to [`Wal::complete`](crate::Wal::complete).
+/// Completed operations, which the host passes to [`Wal::complete`](crate::Wal::complete).
 #[derive(Clone)]
 pub struct DiskCompletions(Rc<Queue>);
 
@@ -56,12 +56,12 @@ struct Queue {
 }
 
 impl DiskCompletions {
-    /// A queue that calls `notify` for each operation that ended, on the executor that runs the disk.
+    /// A queue that calls `notify` for each completion, on the executor that runs the disk.
     pub fn new(notify: impl Fn() + 'static) -> Self {
         Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify) }))
     }
 
-    /// The next operation that ended.
+    /// Takes the next completion.
     #[must_use]
     pub fn pop(&self) -> Option<DiskCompletion<Buffer>> {
         self.0.ended.borrow_mut().pop_front()
@@ -83,7 +83,7 @@ pub struct GlommioDisk {
 pub struct Opened {
     /// The disk to give to the [`Wal`](crate::Wal).
     pub disk: GlommioDisk,
-    /// What the log holds.
+    /// The recovered contents of the log.
     pub recovered: Recovered,
 }
 
@@ -130,10 +130,11 @@ pub async fn open(
 }
 
 impl GlommioDisk {
-    /// Calls `visit` with every live entry that recovery found, group by group in index order; reads one segment at a time.
+    /// Calls `visit` with every live entry that recovery found, group by group in index order; reads one segment at a
+    /// time.
     ///
     /// # Errors
-    /// The disk, or a record that changed since recovery read it.
+    /// A read failed, or a record changed since recovery read it.
     pub async fn replay(&self, recovered: &Recovered, visit: &mut dyn FnMut(RecordView<'_>)) -> Result<(), OpenError> {
         let mut image = Vec::with_capacity(self.folder.config.segment_bytes as usize);
         for file in recovered.replay_order() {
@@ -147,8 +148,8 @@ impl GlommioDisk {
         Ok(())
     }
 
-    /// Waits for the operations under way, then lets go of the folder: it can be opened again at once. Their ends are left
-    /// in the queue. A disk that is dropped instead may keep its files locked until the process ends.
+    /// Waits for the operations in flight, then releases the folder so that it can be reopened at once. Their
+    /// completions stay in the queue. A disk that is dropped instead may keep its files locked until the process ends.
     pub async fn close(self) {
         while Rc::strong_count(&self.folder) > 1 {
             ::glommio::timer::sleep(Duration::from_millis(1)).await;
@@ -158,7 +159,7 @@ impl GlommioDisk {
         }
     }
 
-    /// The queue its operations end in.
+    /// The queue that receives this disk's completions.
     #[must_use]
     pub fn completions(&self) -> DiskCompletions {
         self.completions.clone()
@@ -184,7 +185,7 @@ impl Disk for GlommioDisk {
 
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
         let (folder, completions) = (Rc::clone(&self.folder), self.completions());
-        // What the log writes from now on counts, not from when the task runs.
+        // Pacing counts the log's writes from now on, not from when the task starts.
         let filling = folder.filling(if let DiskOperation::CreateSegment { room, .. } = operation { room } else { 0 });
         ::glommio::spawn_local(async move {
             let ticket = operation.ticket();

@@ -1,8 +1,8 @@
-//! From a folder that this process has locked to what its log holds: lock the files, flush, read, recover.
+//! Recovers the log from a folder that this process has locked: locks, flushes and reads the files.
 //!
-//! Invariants: the steps of [`steps`] come before the first segment is read; nothing is changed in a folder that is refused;
-//! every finished step is told, so that a start on a slow disk is not taken for one that hangs.
-//! What the log is, [`Recovery`] decides.
+//! Invariants: the steps of [`steps`] come before the first segment is read; nothing is changed in a folder that is
+//! refused; every finished step is reported, so that a start on a slow disk is not mistaken for a hang. [`Recovery`]
+//! decides what the log contains.
 
 use std::fs;
 use std::io;
@@ -72,7 +72,7 @@ impl Folder {
         Ok(())
     }
 
-    /// What was written before has ended and is durable.
+    /// Waits until all earlier writes have completed, and makes them durable.
     async fn prepare(&self, file_count: u32, on_progress: OnProgress<'_>) -> Result<(), OpenError> {
         for step in steps(file_count) {
             match step {
@@ -93,7 +93,7 @@ impl Folder {
         Ok(())
     }
 
-    /// A new WAL starts with one segment to write and the ready ones.
+    /// A new WAL starts with one active segment plus `segments_ready` free ones.
     async fn make_first_segments(&self, on_progress: OnProgress<'_>) -> Result<(), OpenError> {
         let wanted = (self.config.segments_ready + 1).min(self.config.segments_max);
         let have = self.files.borrow().len() as u32;

@@ -1,13 +1,12 @@
 //! Snapshot files on the production disk: direct I/O through glommio.
 //!
-//! Every operation opens the file it needs and closes it again, so no descriptor outlives a snapshot that is given up.
-//! Invariants: a part file is written only through a locked handle, so the next process knows when its last write has ended;
-//! a file is renamed only after its bytes are flushed and its size is what was written; the end of a rename or
-//! removal is told after the folder is flushed; a short read or write is an error; nothing is retried.
-//! One large file that is to go is kept as a part file, and the next snapshot is written over it. What is freed after all
-//! goes in steps, as a part file: to free a gigabyte at once takes ext4 with `discard` up to half a second, in which no
-//! flush ends.
-//! It decides nothing and looks into no snapshot.
+//! Every operation opens the file it needs and closes it again, so no descriptor outlives an abandoned snapshot.
+//! Invariants: a part file is written only through a locked handle, so the next process knows when its last write has
+//! ended; a file is renamed only after its bytes are flushed and its size is what was written; a rename or removal
+//! completes only after the folder is flushed; a short read or write is an error; nothing is retried. One large
+//! obsolete file is kept as a spare part file, and the next snapshot overwrites it. Other large files are renamed to
+//! part files and freed in steps: on ext4 with `discard`, freeing a gigabyte at once stalls all flushes for up to half
+//! a second. This module makes no decisions and does not interpret snapshots.
 
 use std::cell::Cell;
 use std::fs;
@@ -28,24 +27,24 @@ use crate::snapshots::{SnapshotFile, SnapshotName};
 
 type GlommioResult<T> = Result<T, GlommioError<()>>;
 
-/// Smaller files are freed in no time.
+/// Smaller files are cheap to free and are deleted at once.
 const SPARE_BYTES_MIN: u64 = 8 << 20;
 
-/// So much of a file is freed at once: a millisecond with `discard`, in which no flush ends.
+/// Bytes freed per step. With `discard` a step stalls flushes for a millisecond.
 const FREE_BYTES: u64 = 4 << 20;
 
-/// Between two of these steps: flushes have most of the time.
+/// The pause between two steps, which leaves most of the time to flushes.
 const FREE_PAUSE: Duration = Duration::from_millis(4);
 
 /// The snapshots of one WAL's folder.
 pub(crate) struct SnapshotFolder {
     path: PathBuf,
     handle: Rc<Directory>,
-    /// A part file that nobody writes: the next snapshot takes its room.
+    /// An unused part file whose space the next snapshot reuses.
     spare: Cell<Option<SnapshotName>>,
 }
 
-/// Closes the file whatever came of what was done with it; the first error counts.
+/// Closes the file whether or not the operation succeeded. Returns the first error.
 async fn close<T>(file: DmaFile, outcome: GlommioResult<T>) -> GlommioResult<T> {
     let closed = file.close().await;
     let value = outcome?;
@@ -61,7 +60,7 @@ impl SnapshotFolder {
         self.path.join(file.to_string())
     }
 
-    /// Removes what earlier processes did not finish; returns the finished files.
+    /// Removes the part files of earlier processes and returns the finished files.
     pub(crate) async fn clear_parts(&self, on_progress: OnProgress<'_>) -> Result<Vec<SnapshotFile>, OpenError> {
         let (finished, parts) = folder::snapshots(&self.path).map_err(io_error("read the folder", &self.path))?;
         for part in parts {
@@ -77,7 +76,7 @@ impl SnapshotFolder {
         Ok(finished)
     }
 
-    /// Waits until no write of an earlier process is on its way to a part file: its room may be used again.
+    /// Waits until no earlier process has a write in flight to a part file, so that its space can be reused.
     async fn wait_for_writes(&self, name: FileName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let file = OpenOptions::new().write(true).dma_open(self.path_of(name)).await?;
         let locked = lock_when_written(&file, &name.to_string(), on_progress).await;
@@ -128,15 +127,15 @@ impl SnapshotFolder {
         self.handle.sync().await.map_err(|error| disk_error("flush the folder of", finished, error))
     }
 
-    /// Cuts off what a reused file had behind the snapshot's `bytes`, flushes, and returns the size.
+    /// Truncates a reused file to the snapshot's `bytes`, flushes it and returns its size.
     async fn flush_to(file: &DmaFile, bytes: u64) -> GlommioResult<u64> {
         Self::shrink_to(file, bytes, &|_| {}).await?;
         file.fdatasync().await?;
         file.file_size().await
     }
 
-    /// Frees what a file has behind `bytes`, in steps. The helper thread of glommio does them: should its wake be lost, the
-    /// next tick is one.
+    /// Truncates a file to `bytes` in steps. They run on glommio's helper thread; if its wake-up is lost, the next tick
+    /// wakes the executor.
     async fn shrink_to(file: &DmaFile, bytes: u64, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let mut size = file.file_size().await?;
         while size > bytes {
@@ -161,7 +160,7 @@ impl SnapshotFolder {
         if read.len() == length { Ok(read) } else { Err(short("read", name, read.len() as u64, length as u64)) }
     }
 
-    /// The file is gone, or is the spare one.
+    /// Deletes the file, or keeps it as the spare.
     async fn free(&self, name: FileName, snapshot: SnapshotName, on_progress: OnProgress<'_>) -> GlommioResult<()> {
         let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
         // The same snapshot may be being written again. The rename below would replace its part file.

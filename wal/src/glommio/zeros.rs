@@ -16,23 +16,23 @@ use crate::disk::{DiskError, FileNumber};
 use crate::opening::{OnProgress, OpenProgress};
 use crate::zeros::ZeroingPace;
 
-/// Zeros go in pieces of this: a flush on the same disk waits for one at most...
+/// Zeros are written in pieces of this size. A flush on the same disk waits for one piece at most.
 const PIECE_BYTES: u64 = 256 << 10;
-/// ... unless the log needs them soon.
+/// The piece size when the log needs the segment soon.
 const URGENT_PIECE_BYTES: u64 = 1 << 20;
-/// So often is looked whether more zeros are due.
+/// How often to check whether more zeros are due.
 const STEP: Duration = Duration::from_millis(10);
 
-/// A segment that was asked for.
+/// A requested segment that is to be filled with zeros.
 pub(crate) struct Filling {
     pace: ZeroingPace,
     began: Instant,
-    /// What the log had written by then.
+    /// Bytes that the log had written when the segment was requested.
     logged: u64,
 }
 
 impl Filling {
-    /// It is asked for now, when the log has written `logged` bytes since it was opened.
+    /// Starts the pacing now. The log has written `logged` bytes since it was opened.
     pub(crate) fn begin(pace: ZeroingPace, logged: u64) -> Self {
         Self { pace, began: Instant::now(), logged }
     }

@@ -5,7 +5,7 @@ use crate::disk::FileNumber;
 /// One thing to do before the first segment is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenStep {
-    /// Wait until no write of an earlier process is on its way to this file: get its lock.
+    /// Lock this file, which waits until no earlier process has a write in flight to it.
     Lock(FileNumber),
     /// Flush what stands in this file.
     Flush(FileNumber),

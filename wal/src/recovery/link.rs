@@ -1,8 +1,8 @@
-//! Puts the scanned segments in order and decides where the log ends, and whether that end may be believed.
+//! Puts the scanned segments in order and decides where the log ends, and whether that end can be trusted.
 //!
 //! The log is the chain with the highest segment id that is unbroken down to the oldest segment its last batch still
 //! needs. Segments above it that do not link are leftovers of a torn tail, *unless* any header anywhere calls a batch
-//! behind the chain's end durable: then it is corruption. Segments below are dead. Nothing else is decided here.
+//! after the chain's end durable: then it is corruption. Segments below are dead. Nothing else is decided here.
 
 use std::collections::BTreeMap;
 
@@ -14,21 +14,21 @@ use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::rules;
 
-/// So far apart are the segments of a log at most: a [`Location`](crate::locations::Location) tells those that are less than
-/// 2^31 apart, and the log goes on.
+/// The maximum distance between the segment ids of a log. A [`Location`](crate::locations::Location) distinguishes ids
+/// less than 2^31 apart, and the log needs room to grow.
 const SEGMENTS_APART_MAX: u64 = 1 << 30;
 
-/// One segment of the log, with the last batch of it that counts.
+/// One segment of the log, with its last batch that belongs to the chain.
 struct ChainSegment {
     place: usize,
     last_sequence: u64,
 }
 
-/// Where a chain going down from one segment breaks: the scan whose end is the damaged place.
+/// A break in the chain from one segment downward. The damage is at the end of the scan that it refers to.
 struct Break {
     place: usize,
     sequence: u64,
-    /// The segment that is not there at all.
+    /// The segment that is missing entirely, if any.
     missing: Option<u64>,
 }
 
@@ -74,8 +74,9 @@ pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32)
     assemble(config, scans, &parts, file_count)
 }
 
-/// What programs write: ids and sequences go up together, so a segment behind the log's newest begins behind its end; and
-/// ids are close together. A log gone on from behind anything else could not be read again.
+/// Whether a correct writer can have produced this segment. Ids and sequences increase together, so a segment newer
+/// than the log's newest must begin after the log's end. Ids must also be close together. Otherwise a log continued
+/// from here could not be recovered again.
 fn is_plausible(scan: &SegmentScan, live_first: u64, newest: u64, end: u64) -> bool {
     let ids = scan.segment_id.into_iter().chain(scan.claims.keys().copied());
     let in_reach = ids.max().unwrap_or(0).saturating_sub(live_first) < SEGMENTS_APART_MAX;
@@ -83,7 +84,7 @@ fn is_plausible(scan: &SegmentScan, live_first: u64, newest: u64, end: u64) -> b
     in_reach && behind
 }
 
-/// Places of the scans that begin with a batch, highest segment id first.
+/// Positions of the scans that begin with a batch, highest segment id first.
 fn newest_first(scans: &[SegmentScan]) -> Result<Vec<usize>, RecoveryError> {
     let mut order: Vec<(u64, usize)> =
         scans.iter().enumerate().filter_map(|(place, scan)| Some((scan.segment_id?, place))).collect();
@@ -113,7 +114,7 @@ fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment
             return Ok(parts);
         }
         let wanted = first.sequence - 1;
-        // Segments that begin behind the wanted batch were left over by a torn tail that this chain replaced.
+        // Segments that begin after the wanted batch were left over by a torn tail that this chain replaced.
         let found = below.find(|place| scans[**place].first_sequence() <= wanted);
         let Some(place) = found.copied().filter(|place| scans[*place].segment_id >= Some(needed)) else {
             return Err(Break { place: parts[parts.len() - 1].place, sequence: wanted, missing: Some(needed) });
@@ -130,7 +131,7 @@ fn chain_down(scans: &[SegmentScan], order: &[usize]) -> Result<Vec<ChainSegment
     }
 }
 
-/// What every header that is not part of the chain, and not of a dead segment, claims.
+/// The claims of all headers that belong neither to the chain nor to a dead segment.
 fn claims_beyond(scans: &[SegmentScan], parts: &[ChainSegment], live_first: u64) -> Vec<(usize, Claim)> {
     let mut claims = Vec::new();
     for (place, scan) in scans.iter().enumerate() {
@@ -160,7 +161,7 @@ fn claim_of_batches(scan: &SegmentScan) -> Claim {
     Claim { sequence_min: scan.first_sequence(), durable_max, first_indexes }
 }
 
-/// Names the damaged place and what is lost there.
+/// Builds the corruption error: where the damage is and which entries are lost.
 fn damage(
     config: &ValidConfig,
     scans: &[SegmentScan],
@@ -209,7 +210,7 @@ fn damage(
     RecoveryError::Corruption(Box::new(LogDamage { file, offset, sequence, durable_sequence, reason, lost }))
 }
 
-/// The file, the byte and what stands there.
+/// The file and offset of the damage, and what was found there.
 fn damaged_place(
     config: &ValidConfig,
     scans: &[SegmentScan],
@@ -218,7 +219,7 @@ fn damaged_place(
     claims: &[(usize, Claim)],
 ) -> (FileNumber, u64, StopReason) {
     if let Some(segment_id) = first_break.and_then(|broken| broken.missing) {
-        // Its file is one that no batch begins; one that still holds other batches of it if there is such a file.
+        // The segment was in a file that begins with no batch. Prefer one that still holds other batches of it.
         let headless = |scan: &&SegmentScan| scan.segment_id.is_none();
         let with_rest = scans.iter().filter(headless).find(|scan| scan.claims.contains_key(&segment_id));
         let file = with_rest.or_else(|| scans.iter().find(headless)).map_or(FileNumber(0), |scan| scan.file);

@@ -24,18 +24,18 @@ use crate::disk::FileNumber;
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use scan::SegmentScan;
 
-/// Something recovery met that is not an error.
+/// A finding of recovery that is not an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
     /// The last batch was not completely written; it was never acknowledged. Writing goes on in a new segment.
     TornTail {
         /// Where the log ends.
         file: FileNumber,
-        /// First byte behind the last intact batch.
+        /// First byte after the last intact batch.
         offset: u64,
         /// The sequence that was expected there.
         sequence: u64,
-        /// What stands there.
+        /// What was found there instead.
         reason: StopReason,
     },
     /// A whole segment that follows a torn tail; nothing in it was ever acknowledged. Its file is used again.
@@ -87,7 +87,7 @@ pub struct LostRange {
     pub group: u32,
     /// The first index that is missing.
     pub first_index: u64,
-    /// The last one, where a later entry was found.
+    /// The last missing index, if a later entry was found.
     pub last_index: Option<u64>,
 }
 
@@ -98,11 +98,11 @@ pub struct LogDamage {
     pub file: FileNumber,
     /// First damaged byte, a block boundary.
     pub offset: u64,
-    /// The batch that should stand there.
+    /// The batch that was expected there.
     pub sequence: u64,
     /// The highest batch that is known to have been durable.
     pub durable_sequence: u64,
-    /// What stands there instead.
+    /// What was found there instead.
     pub reason: StopReason,
     /// What is lost, as far as it is known.
     pub lost: Vec<LostRange>,
@@ -147,9 +147,9 @@ pub enum RecoveryError {
         group: u32,
         /// The last entry before the gap, 0 if it is at the beginning.
         last_index: u64,
-        /// The first one behind it.
+        /// The first entry after the gap.
         index: u64,
-        /// What the newest snapshot mark covers, 0 if there is none.
+        /// The last index that the newest snapshot mark covers, 0 if there is none.
         covered: u64,
     },
     /// A group's log continues a snapshot whose file is not there.
@@ -165,7 +165,7 @@ pub enum RecoveryError {
     SnapshotMissing {
         /// The snapshot.
         snapshot: SnapshotName,
-        /// The size its mark says.
+        /// The size recorded in its mark.
         expected: u64,
         /// The size of the file, if there is one.
         found: Option<u64>,
@@ -177,10 +177,10 @@ pub enum RecoveryError {
     MissingFile {
         /// The file.
         file: FileNumber,
-        /// Files there must be.
+        /// The number of files that `wal.meta` counts.
         expected: u32,
     },
-    /// A segment file behind those that `wal.meta` counts was written to.
+    /// A segment file beyond those that `wal.meta` counts was written to.
     #[error(
         "{file} was written to, but wal.meta counts only {counted} segment files: wal.meta is an old copy. Put the right one back, or replace this replica"
     )]
@@ -190,7 +190,7 @@ pub enum RecoveryError {
         /// Files that are counted.
         counted: u32,
     },
-    /// A segment file has another size than it was made with.
+    /// A segment file's size has changed since it was created.
     #[error(
         "{file} has {found} bytes instead of {expected}: it was cut or extended by something else; replace this replica"
     )]
@@ -281,7 +281,8 @@ impl Recovery {
         Self { config: config.clone(), file_count, scans: BTreeMap::new(), snapshots: Vec::new() }
     }
 
-    /// Whether a file begins with a batch. One that `wal.meta` does not count must not: it is counted before it is used.
+    /// Whether a file begins with a batch. A file is counted in `wal.meta` before it is used, so an uncounted one must
+    /// not.
     #[must_use]
     pub fn holds_batches(image: &[u8]) -> bool {
         BatchHeader::decode(image).is_ok()
@@ -297,7 +298,7 @@ impl Recovery {
         self.end_segment(scan)
     }
 
-    /// The same in steps: [`Scan::advance`] takes what was read, until that is the whole file.
+    /// Starts an incremental scan of one segment file. Pass the bytes to [`Scan::advance`] as they are read.
     #[must_use]
     pub fn begin_segment(&self, file: FileNumber) -> Scan {
         Scan::new(&self.config, file)
@@ -322,10 +323,11 @@ impl Recovery {
         self.scans.insert(scan.file, scan);
     }
 
-    /// Decides what the log is.
+    /// Reconstructs the log from the scans.
     ///
     /// # Errors
-    /// A missing file, damage in something that may have been acknowledged, or a group whose beginning is nowhere.
+    /// A missing file, damage in something that may have been acknowledged, or a group that lacks both its first
+    /// entries and a snapshot of them.
     pub fn finish(self) -> Result<Recovered, RecoveryError> {
         let mut recovered = self.finish_for_rescue()?;
         recovered.groups.keys().try_for_each(|group| recovered.check_snapshots(*group))?;
@@ -333,8 +335,8 @@ impl Recovery {
         Ok(recovered)
     }
 
-    /// The same for whoever takes what is left: a group without a beginning does not hold up the others, and
-    /// [`Recovered::check_snapshots`] finds it. No node may start from this.
+    /// Like `finish`, but for salvaging data: a group that lacks the start of its log does not fail the others, and
+    /// [`Recovered::check_snapshots`] detects it. No node may start from this result.
     pub(crate) fn finish_for_rescue(self) -> Result<Recovered, RecoveryError> {
         for number in 0..self.file_count {
             let file = FileNumber(number);

@@ -1,7 +1,7 @@
-//! The result of a recovery: hard states, live entries and where writing goes on.
+//! The result of a recovery: hard states, live entries and where writing resumes.
 //!
-//! Invariants: the entries of a group are contiguous, and what is missing before the first is in a snapshot; an entry
-//! replaces everything of its group from its index on.
+//! Invariants: the entries of a group are contiguous, and a snapshot covers all entries before the first; an entry
+//! replaces its group's entries from its index on.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -25,7 +25,7 @@ pub struct RecoveredEntry {
     pub(crate) location: Location,
 }
 
-/// What the log holds of one group.
+/// The recovered state of one group.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveredGroup {
     /// The latest hard state.
@@ -34,16 +34,16 @@ pub struct RecoveredGroup {
     pub entries: VecDeque<RecoveredEntry>,
     /// The newest two snapshot marks, oldest first.
     pub marks: Vec<SnapshotMark>,
-    /// The configurations that live entries bring: index and payload, in order.
+    /// The configurations that live entries carry: index and payload, in order.
     pub memberships: Vec<(u64, Box<[u8]>)>,
     /// The latest beginning; `None`: the log never began anew.
     pub beginning: Option<Beginning>,
-    /// The log was replaced and nothing was appended since: the index that must come.
+    /// The required next index, if the log was replaced and nothing was appended since.
     restart: Option<u64>,
 }
 
 impl RecoveredGroup {
-    /// The first entry of the log, or the one to come if there is none.
+    /// The index of the first entry, or of the next one if the log is empty.
     #[must_use]
     pub fn first_index(&self) -> u64 {
         let behind_mark = || self.marks.last().map_or(1, |mark| mark.index.saturating_add(1));
@@ -81,7 +81,7 @@ impl RecoveredGroup {
         }
     }
 
-    /// The entries so far are void.
+    /// Drops all entries. The next one must have the index `next`.
     fn void(&mut self, next: u64) {
         self.entries.clear();
         self.memberships.clear();
@@ -116,7 +116,7 @@ pub(crate) struct WriteCursor {
 pub struct Recovered {
     /// By group.
     pub groups: BTreeMap<u32, RecoveredGroup>,
-    /// What is worth telling the operator.
+    /// Findings to report to the operator.
     pub notes: Vec<Note>,
     /// The finished snapshot files, also those without a mark.
     pub snapshots: Vec<SnapshotFile>,
@@ -147,7 +147,7 @@ impl Recovered {
         }
     }
 
-    /// Takes in one record of the log, in order.
+    /// Applies the next record of the log.
     pub(crate) fn apply(&mut self, record: &ScannedRecord) -> Result<(), RecoveryError> {
         match record {
             ScannedRecord::HardState { group, state } => {
@@ -168,10 +168,10 @@ impl Recovered {
         Ok(())
     }
 
-    /// Checks that what the log of a group lacks at its beginning is in a snapshot that is there.
+    /// Checks that an existing snapshot covers the entries before the start of a group's log.
     ///
     /// # Errors
-    /// It is not, so that the group has no beginning.
+    /// No mark covers them, the log ends below its newest mark, or the snapshot file is missing or has the wrong size.
     pub fn check_snapshots(&self, group: u32) -> Result<(), RecoveryError> {
         let Some(found) = self.groups.get(&group) else { return Ok(()) };
         let (first, covered) = (found.first_index(), found.marks.last().map_or(0, |mark| mark.index));
@@ -191,7 +191,7 @@ impl Recovered {
         Ok(())
     }
 
-    /// Tells of marks whose file is not there as they say.
+    /// Adds a note for each mark whose file is missing or has the wrong size.
     pub(crate) fn note_skipped_snapshots(&mut self) {
         let marks = self.groups.iter().flat_map(|(group, found)| found.marks.iter().map(move |mark| (*group, mark)));
         let files = marks.map(|(group, mark)| (SnapshotName { group, index: mark.index }, mark.file_bytes));
@@ -204,8 +204,8 @@ impl Recovered {
         self.snapshots.iter().find(|file| file.name == name).map(|file| file.bytes)
     }
 
-    /// The marks of a group that a state machine can be loaded from: the file is there in the size of the mark, and the log
-    /// goes on behind it. Newest first. What is in the file is not looked at.
+    /// The marks of a group from which a state machine can be loaded, newest first. The file has the recorded size, and
+    /// the log continues it without a gap. The file's contents are not checked.
     pub fn usable_snapshots(&self, group: u32) -> impl Iterator<Item = &SnapshotMark> {
         let marks = self.groups.get(&group).into_iter().flat_map(RecoveredGroup::continued_marks);
         marks
@@ -225,10 +225,11 @@ impl Recovered {
     }
 
     /// Calls `visit` with every live entry of one segment file, given its image. Over all files in
-    /// [`Recovered::replay_order`] the entries of each group come in index order; only one image is in memory at a time.
+    /// [`Recovered::replay_order`] the entries of each group come in index order; only one image is in memory at a
+    /// time.
     ///
     /// # Errors
-    /// A record is no longer what recovery read.
+    /// A record has changed since recovery read it.
     pub fn replay_segment(
         &self,
         file: FileNumber,

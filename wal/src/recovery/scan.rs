@@ -1,8 +1,8 @@
-//! Reads one segment image: the batches that stand in it in unbroken order, and what lies behind them.
+//! Scans one segment image: its unbroken run of batches, and the blocks after them.
 //!
-//! Invariants: pure, reads only the image; the batches it yields are contiguous in place, sequence and chain; everything
-//! behind the first block that does not continue them is only *evidence* (claims of what was durable), never content.
-//! It does not decide whether the end is a torn tail or corruption: `link` does, with all segments in view.
+//! Invariants: pure, reads only the image; the batches it yields are contiguous in place, sequence and chain;
+//! everything from the first block that does not continue them is only *evidence* (claims of what was durable), never
+//! content. It does not decide whether the end is a torn tail or corruption: `link` does, with all segments in view.
 
 use std::collections::BTreeMap;
 
@@ -22,18 +22,18 @@ pub(crate) struct ScannedBatch {
     pub(crate) records_end: usize,
 }
 
-/// What the blocks behind the last intact batch say about one segment id.
+/// The evidence about one segment id in the headers after the last intact batch.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Claim {
     /// The lowest sequence found.
     pub(crate) sequence_min: u64,
-    /// The highest batch one of them calls durable.
+    /// The highest batch that any of these headers declares durable.
     pub(crate) durable_max: u64,
-    /// The lowest entry index per group in those of them that are intact.
+    /// The lowest entry index per group among their intact records.
     pub(crate) first_indexes: BTreeMap<u32, u64>,
 }
 
-/// Why the batches of a segment end where they end.
+/// Why the intact batches of a segment end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StopReason {
     /// The segment is full.
@@ -98,7 +98,7 @@ pub enum StopReason {
 }
 
 impl StopReason {
-    /// Nothing was ever written here by this segment, as far as one can see.
+    /// Whether this segment apparently never wrote to this block.
     pub(crate) fn is_untouched(self) -> bool {
         matches!(self, Self::Zero | Self::NotABatch | Self::OtherSegment { .. })
     }
@@ -112,7 +112,7 @@ pub(crate) struct SegmentScan {
     pub(crate) segment_id: Option<u64>,
     pub(crate) batches: Vec<ScannedBatch>,
     pub(crate) records: Vec<ScannedRecord>,
-    /// First block behind the intact batches.
+    /// First block after the intact batches.
     pub(crate) stop_block: u64,
     pub(crate) stop: StopReason,
     /// By segment id.
@@ -130,7 +130,7 @@ impl SegmentScan {
         self.batches.get(usize::try_from(sequence.checked_sub(self.first_sequence())?).ok()?)
     }
 
-    /// The records of the batches up to and with `sequence`.
+    /// The records of the batches up to and including `sequence`.
     pub(crate) fn records_up_to(&self, sequence: u64) -> &[ScannedRecord] {
         let end = self.batch(sequence).or(self.batches.last()).map_or(0, |batch| batch.records_end);
         &self.records[..end]
@@ -147,13 +147,13 @@ pub(crate) fn scan(config: &ValidConfig, file: FileNumber, image: &[u8]) -> Resu
     scan.finish()
 }
 
-/// A scan of one segment file that goes as far as the file was read: a whole file at once would keep a processor that
-/// others wait for, and need its memory.
+/// An incremental scan of one segment file. Scanning a whole file at once would block the processor and need the whole
+/// file in memory.
 #[derive(Debug)]
 pub struct Scan {
     config: ValidConfig,
     found: SegmentScan,
-    /// Where claims are looked for next; `None`: it is still among the batches.
+    /// The next block to search for claims; `None` while the scan is still among the intact batches.
     claims_from: Option<u64>,
     read_bytes: u64,
 }
@@ -173,13 +173,13 @@ impl Scan {
         Self { config: config.clone(), found, claims_from: None, read_bytes: 0 }
     }
 
-    /// What is before this offset in the file is no longer needed.
+    /// The file offset before which the scan needs no more bytes.
     #[must_use]
     pub fn from(&self) -> u64 {
         self.claims_from.unwrap_or(self.found.stop_block) * self.config.block_bytes as u64
     }
 
-    /// Takes what was read of the file so far, from [`Scan::from`] on.
+    /// Scans the bytes read so far, from [`Scan::from`] on.
     pub fn advance(&mut self, image: &[u8]) {
         let (base, identity) = (self.from(), self.config.identity().checksum());
         let scanner = Scanner { config: &self.config, image, base, identity };
@@ -193,7 +193,7 @@ impl Scan {
         assert!((base..=self.read_bytes).contains(&self.from()), "a scan moved back, or beyond what was read");
     }
 
-    /// All of the file was read.
+    /// Finishes the scan once the whole file is read.
     ///
     /// # Errors
     /// A size other than the configured one, a batch of another WAL or format version at the very start.
@@ -226,12 +226,12 @@ impl Scanner<'_> {
         &self.image[start..start + self.config.block_bytes]
     }
 
-    /// Whether so many blocks were read.
+    /// Whether `blocks` blocks from `block` on have been read.
     fn has(&self, block: u64, blocks: u64) -> bool {
         (block + blocks) * self.config.block_bytes as u64 <= self.base + self.image.len() as u64
     }
 
-    /// The batches, as long as each continues the one before. `false`: there may be more in what was not read yet.
+    /// Reads batches as long as each continues the previous one. Returns `false` if it needs more of the file.
     fn read_batches(&self, scan: &mut SegmentScan) -> bool {
         loop {
             if scan.stop_block == self.config.segment_blocks() {
@@ -343,14 +343,15 @@ impl Scanner<'_> {
         count == header.record_count && crc == header.records_crc
     }
 
-    /// Accepts the batch if every damaged record is a hard state whose other copy is intact. A batch holds its hard states
-    /// and, at its end and in the same order, their copies: what a damaged one was can be built from its counterpart, and
-    /// the digest in the header then proves that this is what was written (and that no record is a stale one of an earlier
-    /// use of the file). A batch whose whole content is known may be kept whether or not it was durable.
+    /// Accepts the batch if every damaged record is a hard state whose other copy is intact. A batch holds its hard
+    /// states and, at its end and in the same order, their copies. So a damaged record can be rebuilt from its
+    /// counterpart. The digest in the header then proves that this is what was written (and that no record is a stale
+    /// one of an earlier use of the file). A batch whose whole content is known may be kept whether or not it was
+    /// durable.
     fn read_salvaging(&self, header: &BatchHeader, start: u64, body: &[u8], scan: &mut SegmentScan) -> bool {
         let mut offset = 0;
         let mut heads: Vec<[u8; 8]> = Vec::new();
-        // Place among the heads, and the state if it is intact.
+        // For each hard state: its position in `heads`, and its value if it is intact.
         let mut states: Vec<(usize, Option<(u32, HardState)>)> = Vec::new();
         while offset < body.len() {
             let Ok(Some((view, consumed))) = record::parse(&body[offset..]) else {
@@ -383,8 +384,8 @@ impl Scanner<'_> {
         heads.iter().fold(0, |crc, head| batch::digest(crc, head)) == header.records_crc
     }
 
-    /// Collects what the blocks behind the last intact batch claim, from one of them on; returns where to go on when more
-    /// was read.
+    /// Collects the claims after the last intact batch, starting at block `from`. Returns the block at which to resume
+    /// when more is read.
     fn read_claims(&self, from: u64, scan: &mut SegmentScan) -> u64 {
         for block in from..self.config.segment_blocks() {
             if !self.has(block, 1) {
@@ -423,7 +424,7 @@ impl Scanner<'_> {
     }
 }
 
-/// Keeps what the index needs of a record; `false` if the record may not stand in a batch.
+/// Keeps the parts of a record that the index needs. Returns `false` if the record is invalid.
 fn note_record(header: &BatchHeader, offset: u64, view: &RecordView<'_>, scan: &mut SegmentScan) -> bool {
     match view.kind {
         RecordKind::Entry if !record::is_entry_index(view.index) => return false,

@@ -6,7 +6,7 @@ use crate::record::{Beginning, HardState, SnapshotMark};
 /// One record of a batch, as far as the index needs it.
 #[derive(Clone, Debug)]
 pub(crate) enum ScannedRecord {
-    /// `membership`: the payload of an entry that brings a configuration.
+    /// `membership`: the payload of an entry that carries a configuration.
     Entry {
         group: u32,
         term: u64,

@@ -1,8 +1,8 @@
-//! Snapshot files that are written, read or removed at the moment.
+//! Tracks the operations in flight on snapshot files.
 //!
-//! Invariants: what is under way is bounded; the pieces of a file follow each other without holes, one at a time; after an
-//! error a file is written on only from its beginning.
-//! It hands nothing to the disk.
+//! Invariants: the number of operations in flight is bounded; the pieces of a file are written one at a time, without
+//! holes; after an error, writing must restart at the beginning of the file.
+//! This module submits nothing to the disk.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,18 @@ use crate::error::SnapshotError;
 /// Snapshots that may be written at once.
 const PARTS_MAX: usize = 64;
 
-/// The end of an operation on a snapshot file.
+/// The completion of an operation on a snapshot file.
 #[derive(Debug)]
 pub struct SnapshotDone<B> {
     /// Which operation.
     pub ticket: Ticket,
     /// Which snapshot.
     pub snapshot: SnapshotName,
-    /// How it ended. An error means that this snapshot failed, nothing else.
+    /// The result. An error affects only this snapshot.
     pub result: Result<Done<B>, DiskError>,
 }
 
-/// What is under way, and what is being written.
+/// The operations in flight and the part files being written.
 #[derive(Debug, Default)]
 pub(crate) struct SnapshotFiles {
     pending: Vec<Pending>,
@@ -38,7 +38,7 @@ struct Pending {
     kind: FileOperation,
 }
 
-/// What is done with a file.
+/// The type of an operation on a snapshot file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FileOperation {
     Write,
@@ -55,7 +55,8 @@ struct PartFile {
 }
 
 impl SnapshotFiles {
-    /// Whether another operation may begin: reads of one file go beside each other, everything else alone.
+    /// Checks that another operation may start. Reads of one file may overlap; any other operation needs the file to
+    /// itself.
     pub(super) fn admit(&self, snapshot: SnapshotName, kind: FileOperation) -> Result<(), SnapshotError> {
         let mut own = self.pending.iter().filter(|pending| pending.snapshot == snapshot);
         let alone = own.all(|pending| (pending.kind, kind) == (FileOperation::Read, FileOperation::Read));
@@ -68,7 +69,7 @@ impl SnapshotFiles {
         self.pending.iter().filter(|pending| pending.kind == FileOperation::Read).count()
     }
 
-    /// Notes the next piece of a part file. The one at 0 begins it anew.
+    /// Records the next piece of a part file. A piece at offset 0 starts the file over.
     pub(super) fn extend(&mut self, snapshot: SnapshotName, offset: u64, bytes: usize) -> Result<(), SnapshotError> {
         let known = self.parts.get(&snapshot).copied().unwrap_or(PartFile { bytes: 0, failed: false });
         if offset > 0 && known.failed {
@@ -99,7 +100,7 @@ impl SnapshotFiles {
         ticket
     }
 
-    /// Notes the end of an operation and says which snapshot it was on; `None` if it was not on one.
+    /// Records a completion and returns its snapshot; `None` if the ticket is not that of a snapshot operation.
     pub(crate) fn ended<B>(&mut self, ticket: Ticket, result: &Result<Done<B>, DiskError>) -> Option<SnapshotName> {
         let place = self.pending.iter().position(|pending| pending.ticket == ticket)?;
         let Pending { snapshot, kind, .. } = self.pending.swap_remove(place);

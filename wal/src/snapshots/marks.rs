@@ -1,10 +1,10 @@
-//! Snapshot marks: the log's word that a snapshot is durable and covers everything up to an entry. And beginnings: its word
-//! that a group's log begins anew.
+//! Snapshot marks and beginnings. A mark records that a snapshot is durable and covers everything up to an entry. A
+//! beginning records that a group's log starts over.
 //!
-//! Invariants: a mark covers only what the log holds or an earlier mark covers, unless it replaces the log; the newest two
-//! of a group count, here and in recovery alike. A mark may use blocks that are kept from everything else, because space
-//! comes back only through it, and so may a beginning.
-//! It looks at no file.
+//! Invariants: a mark covers only entries that the log holds or an earlier mark covers, unless it replaces the log;
+//! only a group's newest two marks count, both here and in recovery. Marks and beginnings may use the last reserved
+//! blocks, because they are needed to free up space.
+//! This module does not access snapshot files.
 
 use super::note_mark;
 use crate::append::Wanted;
@@ -15,10 +15,10 @@ use crate::record::{BEGINNING_BYTES, Beginning, SNAPSHOT_MARK_BYTES, SnapshotMar
 use crate::wal::{Appended, Wal};
 
 impl<D: Disk> Wal<D> {
-    /// Appends a mark: the finished file of `group` and `mark.index` is durable. With [`SnapshotMark::replaces_log`] the
-    /// group's entries are gone at once, and the next one must be the one behind `mark.index`; that earlier ones became
-    /// durable may still be told. What is reclaimed or
-    /// removed because of a mark should wait until [`Durable::snapshot`](crate::Durable::snapshot) tells that it is durable.
+    /// Appends a mark: the finished file of `group` and `mark.index` is durable. With [`SnapshotMark::replaces_log`]
+    /// the group's entries are dropped at once, and the next one must be `mark.index + 1`. Earlier entries may still be
+    /// reported durable. Before reclaiming entries or removing files because of a mark, wait until
+    /// [`Durable::snapshot`](crate::Durable::snapshot) reports it durable.
     ///
     /// # Errors
     /// It covers entries that the log does not hold, or less than was reclaimed; full, or poisoned.
@@ -44,8 +44,8 @@ impl<D: Disk> Wal<D> {
         Ok(Appended { sequence, length: bytes as u32 })
     }
 
-    /// Appends that the disk lost the end of a group's log, which may have been acknowledged up to `(term, index)`. The log
-    /// goes on as it is; [`Wal::beginning`] and recovery tell the entry from here on.
+    /// Records that the disk lost the end of a group's log, which may have been acknowledged up to `(term, index)`. The
+    /// log is unchanged; [`Wal::beginning`] and recovery report that entry from now on.
     ///
     /// # Errors
     /// Full, or poisoned.
@@ -57,8 +57,9 @@ impl<D: Disk> Wal<D> {
         Ok(accepted)
     }
 
-    /// Appends a beginning: the group's entries and marks are void at once, and the next entry is 1 or a mark that replaces
-    /// the log. That earlier ones became durable may still be told; files of its snapshots may be removed when it is durable.
+    /// Appends a beginning: the group's entries and marks are void at once, and the next entry is 1 or a mark that
+    /// replaces the log. Earlier records may still be reported durable. The group's snapshot files may be removed once
+    /// the beginning is durable.
     ///
     /// # Errors
     /// Full, or poisoned.
@@ -104,7 +105,7 @@ impl<D: Disk> Wal<D> {
         if fits { Ok(()) } else { Err(WalError::SnapshotMark { group, index: mark.index, first, last, covered }) }
     }
 
-    /// Drops all entries of a group; `next` is the one to come.
+    /// Drops all entries of a group; `next` is the next index.
     fn void_log(&mut self, group: u32, next: u64) {
         let newest = self.segments.newest_id();
         let known = self.groups.entry(group).or_default();

@@ -5,9 +5,9 @@
 //!     (files)               (disk)                 (marks)                         and older files removed
 //! ```
 //!
-//! What stands on disk is in `FORMAT.md`. Invariants: a mark is appended only for a finished file (the host's duty); an
-//! error of a file's operation is that snapshot's alone and never poisons the log.
-//! It does not know what is in a snapshot.
+//! The format is in `FORMAT.md`.
+//! Invariants: a mark is appended only for a finished file (the host's duty); a failed file operation affects only its
+//! snapshot and never poisons the log. The WAL does not interpret snapshots.
 
 pub(crate) mod files;
 mod marks;
@@ -19,14 +19,14 @@ use crate::record::SnapshotMark;
 
 /// The longest piece of a snapshot file.
 pub const PIECE_BYTES_MAX: usize = 4 << 20;
-/// Operations on snapshot files that may be under way at once.
+/// Operations on snapshot files that may be in flight at once.
 pub const OPERATIONS_MAX: usize = 16;
-/// Behind a finished file's name.
+/// The suffix of a finished file.
 pub(crate) const SUFFIX: &str = ".snapshot";
-/// Behind the name of a finished file, while it is being written.
+/// Appended to the final name while the file is being written.
 pub(crate) const PART_SUFFIX: &str = ".part";
 
-/// Names a snapshot: of which group, up to which entry.
+/// Identifies a snapshot by its group and last entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SnapshotName {
     /// The group.
@@ -54,16 +54,16 @@ impl fmt::Display for SnapshotName {
 /// A finished file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SnapshotFile {
-    /// Whose it is.
+    /// Its group and last entry.
     pub name: SnapshotName,
     /// Its size.
     pub bytes: u64,
 }
 
-/// Marks of a group that count.
+/// The number of marks kept per group.
 pub(crate) const MARKS_MAX: usize = 2;
 
-/// Adds a mark to the ones of its group: it takes the place of those at and above its index.
+/// Adds a mark to its group's marks, replacing those at or above its index.
 pub(crate) fn note_mark(marks: &mut Vec<SnapshotMark>, mark: SnapshotMark) {
     marks.retain(|known| known.index < mark.index && !mark.replaces_log);
     marks.push(mark);

@@ -1,7 +1,7 @@
-//! What the host asks for of snapshot files, handed to the disk. The ends come out of [`Wal::complete`].
+//! Submits the host's operations on snapshot files to the disk. [`Wal::complete`] returns their results.
 //!
-//! Invariant: a file that a mark still needs is neither removed nor replaced.
-//! It retries nothing and poisons nothing.
+//! Invariant: a file that a mark still needs is neither removed nor replaced. A failed operation is not retried and
+//! does not poison the WAL.
 
 use std::rc::Rc;
 
@@ -13,12 +13,12 @@ use crate::rules;
 use crate::wal::Wal;
 
 impl<D: Disk> Wal<D> {
-    /// Writes a piece of a snapshot to its part file. The one at 0 begins the file anew; the others follow each other, one
-    /// at a time. The end comes out of [`Wal::complete`], as with all of these.
+    /// Writes a piece of a snapshot to its part file. The piece at offset 0 starts the file over; the others follow in
+    /// order, one at a time. [`Wal::complete`] returns the result, as for all snapshot operations.
     ///
     /// # Errors
-    /// Not the next piece, not of whole blocks, a mark names the finished file, too much under way, failed before, or
-    /// poisoned; nothing was begun then.
+    /// The piece is out of order or not whole blocks, a mark names the finished file, too many operations are in
+    /// flight, an earlier one failed, or the WAL is poisoned. Nothing is submitted in these cases.
     pub fn write_snapshot(
         &mut self,
         snapshot: SnapshotName,
@@ -42,7 +42,8 @@ impl<D: Disk> Wal<D> {
     /// Makes a snapshot whose pieces are all written durable under its final name.
     ///
     /// # Errors
-    /// None of it is written, a piece failed, a mark names the finished file, too much under way, or poisoned.
+    /// No piece was written, a piece failed, a mark names the finished file, too many operations are in flight, or the
+    /// WAL is poisoned.
     pub fn finish_snapshot(&mut self, snapshot: SnapshotName, disk: &mut D) -> Result<Ticket, SnapshotError> {
         self.check_poison().map_err(|_| SnapshotError::Poisoned)?;
         self.snapshot_files.admit(snapshot, FileOperation::Finish)?;
@@ -53,10 +54,10 @@ impl<D: Disk> Wal<D> {
         Ok(ticket)
     }
 
-    /// Reads whole blocks of a finished snapshot; fewer bytes than asked are an error.
+    /// Reads whole blocks of a finished snapshot; a short read is an error.
     ///
     /// # Errors
-    /// Not of whole blocks, or too much under way.
+    /// The range is not whole blocks, too many operations are in flight, or the WAL is poisoned.
     pub fn read_snapshot(
         &mut self,
         snapshot: SnapshotName,
@@ -74,7 +75,7 @@ impl<D: Disk> Wal<D> {
     /// Removes a snapshot's finished file, or its part file.
     ///
     /// # Errors
-    /// The log still needs the finished one, too much is under way, or poisoned.
+    /// The log still needs the finished file, too many operations are in flight, or the WAL is poisoned.
     pub fn remove_snapshot(
         &mut self,
         snapshot: SnapshotName,
@@ -91,7 +92,7 @@ impl<D: Disk> Wal<D> {
         Ok(ticket)
     }
 
-    /// Whether a mark names it, or may name it again if the newest one is lost in a crash.
+    /// Whether a mark names the snapshot, or would name it again if a crash lost the newest mark.
     fn needs_snapshot(&self, snapshot: SnapshotName) -> bool {
         let group = snapshot.group;
         rules::snapshot_is_needed(snapshot.index, self.snapshot_marks(group), self.marks_are_durable(group))
@@ -103,7 +104,7 @@ impl<D: Disk> Wal<D> {
         self.groups.get(&group).is_none_or(|known| known.mark_sequence <= self.durable_sequence)
     }
 
-    /// The file a mark names has the size that stands in the mark: it is not written again.
+    /// Refuses to rewrite a file that a mark names: it must keep the size recorded in the mark.
     fn check_unmarked(&self, snapshot: SnapshotName) -> Result<(), SnapshotError> {
         let marked = self.snapshot_marks(snapshot.group).iter().any(|mark| mark.index == snapshot.index);
         if marked { Err(SnapshotError::Needed { snapshot }) } else { Ok(()) }

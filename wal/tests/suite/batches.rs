@@ -1,4 +1,4 @@
-//! The rules of `FORMAT.md` for what is written, each held against every batch of random runs with crashes.
+//! Checks every batch of random runs with crashes against the writing rules of `FORMAT.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +13,9 @@ use crate::common::{BLOCK, Tracked, identity, small};
 
 const LAST_BLOCK: u64 = 31;
 
-/// What one process did to a log: from a start to a crash.
+/// One run of a process on a log, from its start to a crash.
 struct Life {
-    /// What a crash at its end would leave, and what it wrote.
+    /// The log at the end of the run, with the batches that were written.
     ended: Tracked,
     /// The segments it found in the files: those of the log, and all others.
     log: BTreeSet<u64>,
@@ -29,7 +29,7 @@ impl Life {
     }
 }
 
-/// The segments that begin the files now, and those any header further behind belongs to.
+/// The ids of the log's segments, and the segment ids in all other batch headers in the files.
 fn begin(tracked: &Tracked) -> (BTreeSet<u64>, BTreeSet<u64>) {
     let disk = &tracked.log.disk;
     let log: BTreeSet<FileNumber> = disk.recover(&tracked.log.config).unwrap().replay_order().into_iter().collect();
@@ -45,7 +45,7 @@ fn begin(tracked: &Tracked) -> (BTreeSet<u64>, BTreeSet<u64>) {
     (used, others)
 }
 
-/// Random steps of a small log, of which each crash begins a new life.
+/// Random steps on a small log. Each crash starts a new run.
 fn lives() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step(), 1..200)
 }
@@ -85,7 +85,7 @@ proptest! {
         }
     }
 
-    /// In sequence, and by the checksum of the one before, over all lives.
+    /// Batches are chained by sequence and by the previous header's checksum, also across restarts.
     #[test]
     fn a_batch_continues_the_one_before(steps in lives()) {
         let mut checksums = BTreeMap::from([(0, identity().checksum())]);
@@ -111,7 +111,7 @@ proptest! {
         }
     }
 
-    /// Only what is behind the last batch of a segment is written: what is durable is never written again.
+    /// Writes go only after the last batch of a segment, so durable blocks are never rewritten.
     #[test]
     fn the_blocks_of_a_segment_are_written_once_and_in_order(steps in lives()) {
         let mut ends = BTreeMap::new();
@@ -122,7 +122,7 @@ proptest! {
                 prop_assert_eq!(first, written.offset == 0);
                 let end = ends.insert(header.segment_id, written.offset + written.bytes.len() as u64);
                 if written_here.insert(header.segment_id) && !first {
-                    // It goes on where the log ended; what a crash took away may be written again.
+                    // Writing resumes where the log ended. Blocks that a crash lost may be written again.
                     prop_assert!(life.log.contains(&header.segment_id) && end >= Some(written.offset));
                 } else if !first {
                     prop_assert_eq!(end, Some(written.offset));
@@ -220,7 +220,8 @@ proptest! {
         }
     }
 
-    /// `live_segments` of a durable header says that the segment before is dead, or it was not in the log at the start.
+    /// `live_segments` of a durable header says that the file's previous segment is dead, or it was not in the log at
+    /// the start.
     #[test]
     fn a_file_is_used_again_only_when_a_durable_header_calls_its_segment_dead(steps in lives()) {
         for life in live(&steps) {

@@ -1,4 +1,4 @@
-//! The bounds of the configuration: taken at each of them, refused one step beyond.
+//! The bounds of the configuration: a value at a bound is accepted, and one just beyond it is refused.
 
 use ringraft_wal::{WalConfig, record};
 

@@ -1,7 +1,7 @@
 //! Every crash point: after each step of a script, every subset of the blocks of the unfinished writes survives.
 //!
-//! Asserted for each: recovery succeeds, nothing acknowledged is lost, what is found is the content after exactly some
-//! batch that was submitted; and the same again for a crash while going on from there.
+//! After each crash, recovery must succeed, lose nothing acknowledged, and yield exactly the content as of some
+//! submitted batch. The same must hold for a second crash after writing resumes.
 
 use ringraft_wal::mem::{MemDisk, Survival};
 
@@ -160,7 +160,7 @@ const SNAPSHOT_STEPS: &[Step] = &[
         append(tracked, 1, 900);
     },
     |tracked| {
-        // A snapshot of the leader's: in one batch with what is before and behind it.
+        // A snapshot from the leader, in one batch with the entries before and after it.
         append(tracked, 1, 30);
         let covered = tracked.covered(1);
         assert!(tracked.mark(1, covered + 40, true));

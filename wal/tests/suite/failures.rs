@@ -1,4 +1,4 @@
-//! The first failed write ends a log: nothing succeeds after it, and nothing that was acknowledged is lost.
+//! The first failed write poisons a log: nothing succeeds after it, and nothing that was acknowledged is lost.
 
 use proptest::prelude::*;
 use ringraft_wal::mem::Survival;
@@ -17,7 +17,7 @@ fn errors() -> impl Strategy<Value = DiskError> {
     ])
 }
 
-/// Steps that leave at least one write under way, and which of them fails.
+/// Runs the steps, leaves at least one write in flight, and fails the one that `place` selects.
 fn failed(steps: &[Step], flushes: usize, place: usize, error: &DiskError) -> Tracked {
     let mut config = small();
     config.flushes_in_flight_max = flushes;
@@ -63,7 +63,7 @@ proptest! {
             if pending == 0 {
                 break;
             }
-            // What was under way ends well, and is not reported all the same.
+            // Writes that were in flight succeed, but are still not reported durable.
             let completion = log.disk.finish(pending - 1);
             prop_assert_eq!(log.wal.complete(completion, &mut log.durables, &mut log.disk).map(|_| ()), poisoned.clone());
             pending -= 1;

@@ -1,6 +1,6 @@
-//! Bytes nobody vouches for: records, headers, `wal.meta`, images of segment files. An error or something sound, no panic.
+//! Untrusted bytes as records, headers, `wal.meta` and segment images yield an error or a valid value, never a panic.
 //!
-//! The same, for hours and with coverage: `wal/fuzz`.
+//! `wal/fuzz` does the same for hours, guided by coverage.
 
 use proptest::prelude::*;
 use ringraft_wal::batch::BatchHeader;
@@ -25,7 +25,7 @@ enum Edit {
         file: u32,
         block: usize,
     },
-    /// The header says something else and its checksum is right.
+    /// A modified header with a valid checksum.
     Header {
         at: usize,
         byte: u8,
@@ -64,7 +64,7 @@ fn apply(disk: &mut MemDisk, file: u32, block: usize, edit: &Edit) {
     }
 }
 
-/// Files that are shown piece by piece while they are read are the same log.
+/// Scanning the files in pieces yields the same log as scanning them whole.
 fn check_pieces(disk: &MemDisk, pieces: &[usize]) -> Result<(), TestCaseError> {
     let mut recovery = Recovery::new(&config(), disk.files().len() as u32);
     let mut in_pieces = || {
@@ -82,7 +82,7 @@ fn check_pieces(disk: &MemDisk, pieces: &[usize]) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-/// What was recovered can be read and gone on from.
+/// The recovered log can be read and appended to.
 fn go_on(disk: MemDisk) -> Result<(), TestCaseError> {
     let Ok((mut log, recovered)) = Log::open(config(), disk) else { return Ok(()) };
     for file in recovered.replay_order() {
@@ -155,7 +155,7 @@ proptest! {
         go_on(disk)?;
     }
 
-    /// Without checksums made right again nothing is read that was not written.
+    /// Unless checksums are forged, recovery returns only data that was written.
     #[test]
     fn a_damaged_log_is_never_another_one(edits in prop::collection::vec(edit(), 1..6)) {
         let (log, model) = three_segments();

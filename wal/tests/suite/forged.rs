@@ -1,5 +1,5 @@
-//! Logs in which a field says something else and every checksum is right: what a faulty program could have written. They are
-//! refused, or gone on from. Nothing panics, whatever the numbers are.
+//! Logs with a wrong field but valid checksums, as a faulty program could write them. They are either refused or
+//! usable. No value causes a panic.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use ringraft_wal::{Beginning, EntryBytes, FileNumber, Recovered, SnapshotName};
 
 use crate::common::{BLOCK, Log, config, read};
 
-/// Where the numbers of a batch header stand, and their bytes.
+/// The offset and width of each numeric field of a batch header.
 const HEADER_FIELDS: &[(usize, usize)] = &[(6, 2), (8, 8), (16, 8), (24, 8), (32, 4), (36, 4), (44, 4), (56, 4)];
-/// The same of a record.
+/// The same for a record.
 const RECORD_FIELDS: &[(usize, usize)] =
     &[(4, 4), (8, 1), (9, 1), (10, 2), (12, 4), (16, 8), (24, 8), (32, 8), (40, 8)];
 
@@ -19,7 +19,7 @@ fn number(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
-/// The places of the batches in a file: first byte, and the byte behind the records. As far as they can be followed.
+/// The start and end offsets (without padding) of a file's batches, as far as their headers can be followed.
 fn batches(image: &[u8]) -> Vec<(usize, usize)> {
     let (mut places, mut start) = (Vec::new(), 0);
     while let Some(header) = image.get(start..start + 64)
@@ -35,7 +35,7 @@ fn batches(image: &[u8]) -> Vec<(usize, usize)> {
     places
 }
 
-/// The places of the records between two bytes.
+/// The start and end offsets of the records of one batch.
 fn records(image: &[u8], start: usize, end: usize) -> Vec<(usize, usize)> {
     let (mut places, mut at) = (Vec::new(), start + 64);
     while at + 32 <= end {
@@ -49,7 +49,7 @@ fn records(image: &[u8], start: usize, end: usize) -> Vec<(usize, usize)> {
     places
 }
 
-/// Makes all checksums right again: of records, of batches, and from each batch to the next over all files.
+/// Recomputes all checksums: of records, of batches, and from each batch to the next over all files.
 fn sign(disk: &mut MemDisk) {
     let mut files: Vec<FileNumber> = disk.files().keys().copied().collect();
     files.sort_by_key(|file| number(&disk.files()[file][16..24]));
@@ -74,7 +74,7 @@ fn sign(disk: &mut MemDisk) {
     }
 }
 
-/// What becomes of a number.
+/// How a field is modified.
 #[derive(Clone, Copy, Debug)]
 enum Change {
     Add(u64),
@@ -137,7 +137,7 @@ fn forgery() -> impl Strategy<Value = Forgery> {
         .prop_map(|(file, batch, in_record, field, change)| Forgery { file, batch, in_record, field, change })
 }
 
-/// Three segments of three groups with everything a log can hold, and another one that nobody needs any more.
+/// Three live segments with three groups and every type of record, plus one dead segment.
 fn written() -> Log {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 40, 100);
@@ -197,7 +197,7 @@ fn use_group(log: &mut Log, recovered: &Recovered, group: u32) -> Result<(), Tes
     Ok(())
 }
 
-/// Snapshots of all marks, so that only the log decides.
+/// Creates a snapshot file for every mark, so that the result depends only on the log.
 fn with_snapshots(disk: &mut MemDisk) {
     let marks: Vec<(u32, u64, u64)> = disk
         .files()
@@ -251,7 +251,7 @@ fn every_number_may_be_as_low_or_high_as_it_can() {
     }
 }
 
-/// There is an index before each entry and one behind it, and one behind a mark that replaces the log.
+/// An entry's index needs a predecessor and a successor. A mark that replaces the log needs a successor.
 #[test]
 fn an_index_that_no_log_reaches_is_damage() {
     for (is_mark, index) in [(false, 0), (false, u64::MAX), (true, 0), (true, u64::MAX)] {

@@ -35,7 +35,7 @@ fn config_of(identity: WalIdentity) -> ValidConfig {
     config.validate(identity).unwrap()
 }
 
-/// A small host: pumps completions until nothing is under way.
+/// A small host: pumps completions until nothing is in flight.
 struct Host {
     disk: GlommioDisk,
     wal: Wal<GlommioDisk>,
@@ -181,7 +181,7 @@ fn replay_streams_every_live_entry_in_order() {
     });
 }
 
-/// Opens and expects to be refused; returns the words.
+/// Opens the WAL and expects an error. Returns the error and its message.
 fn refused(directory: &Path, config: ValidConfig) -> (OpenError, String) {
     let directory = directory.to_owned();
     run(async move {
@@ -286,7 +286,7 @@ fn a_log_is_read_after_the_last_write_of_a_dead_process() {
     let after = fs::read(&segment).unwrap();
     fs::write(&segment, before).unwrap();
 
-    // A write on its way holds the open file, and with it the lock, as this handle does.
+    // This handle stands in for a write in flight, which keeps the file open and locked.
     let late = fs::File::options().write(true).open(&segment).unwrap();
     late.try_lock().unwrap();
     let mut late = Some(late);

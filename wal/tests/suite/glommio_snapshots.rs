@@ -46,7 +46,7 @@ impl Host {
         Ok(Self { disk, wal, completions, durables: Vec::new(), recovered })
     }
 
-    /// The end of an operation on a snapshot.
+    /// Waits for an operation on a snapshot to complete.
     async fn end(&mut self, begun: Result<Ticket, SnapshotError>) -> Result<Done<Buffer>, DiskError> {
         let ticket = begun.unwrap();
         loop {
@@ -104,7 +104,7 @@ impl Host {
     }
 }
 
-/// Bytes of which every block is another.
+/// Content in which every block is different.
 fn content(blocks: usize) -> Vec<u8> {
     (0..blocks * BLOCK).map(|at| (at / BLOCK) as u8 ^ (at % 251) as u8).collect()
 }
@@ -184,12 +184,12 @@ fn errors_are_of_the_snapshot_alone() {
         let short = DiskError::Short { operation: "finish", file, done: BLOCK as u64, expected: 4 * BLOCK as u64 };
         assert_eq!(host.finish().await.unwrap_err(), short);
         assert!(!directory.join(NAME.to_string()).exists());
-        // It is gone altogether.
+        // The part file disappears altogether.
         host.piece(0, &content).await.unwrap();
         fs::remove_file(&part).unwrap();
         assert!(host.piece(4 * BLOCK as u64, &content).await.is_err());
         assert!(!part.exists(), "only the first piece makes the file");
-        // Begun anew it is empty first.
+        // Starting over at offset 0 discards the earlier pieces.
         host.piece(0, &content).await.unwrap();
         host.piece(0, &content[..BLOCK]).await.unwrap();
         host.finish().await.unwrap();
@@ -232,7 +232,7 @@ fn the_room_of_a_large_file_that_goes_is_taken_by_the_next_one() {
         host.end(begun).await.unwrap();
         assert_eq!(files(), [next.to_string()]);
         assert_eq!(fs::read(directory.join(next.to_string())).unwrap(), small, "nothing of the other is left");
-        // A second large one that goes is freed, whether or not it was finished.
+        // With a spare in place, another large file is freed on removal, whether or not it was finished.
         for (name, part) in [(NAME, false), (next, true)] {
             for (offset, piece) in (0..).zip(large.chunks(550 * BLOCK)) {
                 let begun = host.wal.write_snapshot(name, offset * 550 * BLOCK as u64, piece, &mut host.disk);

@@ -1,4 +1,4 @@
-//! Golden bytes: the format as it stands on disk. A change here is a change of the format version.
+//! Golden bytes: the on-disk format. A change here is a change of the format version.
 
 use ringraft_wal::meta::Meta;
 use ringraft_wal::record;

@@ -1,4 +1,4 @@
-//! What is shown of a folder: the same decisions as at a start, every entry, and nothing is changed.
+//! Inspecting a folder makes the same decisions as a start, shows every entry and changes nothing.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -34,7 +34,7 @@ fn dump(folder: &Path, options: &DumpOptions) -> String {
     String::from_utf8(out).unwrap()
 }
 
-/// Three segments of one group, a second group with everything else that records say.
+/// Three segments of one group, a second group with all other types of record.
 fn written() -> Log {
     let (mut log, _) = three_segments();
     log.hard_state(2, 4, Some(9));
@@ -181,7 +181,7 @@ fn row_29_segments_without_a_readable_wal_meta() {
     bytes[4_096 + 30] ^= 1;
     fs::write(&path, &bytes).unwrap();
     assert_eq!(error(folder.path()), RecoveryError::Meta);
-    // Only the last file is left: it still is a log without its `wal.meta`.
+    // Even with only the last segment file left, the folder counts as a log that lacks its `wal.meta`.
     fs::remove_file(&path).unwrap();
     (0..4).for_each(|number| fs::remove_file(folder.path().join(format!("000{number}.segment"))).unwrap());
     assert_eq!(error(folder.path()), RecoveryError::MetaMissing);
@@ -206,7 +206,7 @@ fn row_30_an_old_wal_meta_does_not_hide_a_file_that_was_written_to() {
         .unwrap();
     assert_eq!(error(folder.path()), RecoveryError::Uncounted { file: FileNumber(2), counted: 2 });
     fs::write(folder.path().join("0001.segment"), &log.disk.files()[&FileNumber(1)]).unwrap();
-    // A file behind the counted ones that nothing was written to is one whose making a crash ended.
+    // An uncounted file without batches is harmless: a crash interrupted its creation.
     fs::write(folder.path().join("wal.meta"), Meta::new(&config(), 4).encode()).unwrap();
     assert!(inspect::verify(folder.path()).unwrap().is_sound());
 }

@@ -20,7 +20,7 @@ fn wide() -> Log {
     Log::new(config.validate(identity()).unwrap())
 }
 
-/// First byte and length of each read under way.
+/// The offset and length of each read in flight.
 fn ranges(log: &Log) -> Vec<(u64, u64)> {
     let range = |operation: &DiskOperation<_>| match operation {
         DiskOperation::Read { offset, length, .. } => Some((*offset, *length as u64)),
@@ -58,7 +58,8 @@ fn entries_are_read_together_if_at_most_64_kib_of_others_stand_between_them() {
     }
 }
 
-/// Whole records with the right payloads, contiguous from an index, as the log has them now; returns the index behind them.
+/// Checks that `bytes` holds the log's current records from `first_index` on, whole and contiguous. Returns the next
+/// index.
 fn check(bytes: &[u8], tracked: &Tracked, group: u32, first_index: u64) -> Result<u64, TestCaseError> {
     let current = |index: u64| tracked.model.groups[&group].entries.iter().find(|entry| entry.1 == index);
     let (mut rest, mut index) = (bytes, first_index);
@@ -96,7 +97,7 @@ proptest! {
             }
         }
         prop_assert_eq!(tracked.log.wal.reads_in_flight(), tickets.len());
-        // The reads end when all the rest has happened: `Finish` and `Flush` would end them before.
+        // The reads must complete last, so skip `Finish` and `Flush`, which would complete them early.
         for (number, step) in meanwhile.iter().enumerate() {
             if !matches!(step, Step::Finish { .. } | Step::Flush | Step::Crash { .. }) {
                 apply(&mut tracked, step, number as u64 + 200);

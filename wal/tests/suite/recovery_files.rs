@@ -1,4 +1,4 @@
-//! The rows of the decision table in `FORMAT.md` that are about whole files; the name begins with the row.
+//! The rows of the decision table in `FORMAT.md` that are about whole files; each test's name begins with its row.
 
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{FileNumber, Recovery, RecoveryError, WalConfig, WalIdentity};
@@ -11,7 +11,7 @@ fn row_16_missing_file() {
     for number in 0..3 {
         let mut disk = log.crashed();
         disk.files_mut().remove(&FileNumber(number));
-        // wal.meta counts four files, whatever is there.
+        // The expected number of files does not depend on which one is missing.
         let missing = RecoveryError::MissingFile { file: FileNumber(number), expected: 5 };
         assert_eq!(refused(&log.config, &disk), missing);
     }

@@ -1,4 +1,4 @@
-//! What recovery makes of entries that bring configurations, and of beginnings (row 37 of the decision table).
+//! Recovery of entries that carry configurations, and of beginnings (row 37 of the decision table).
 
 use ringraft_wal::record::{self, RecordError};
 use ringraft_wal::{Beginning, SnapshotName, WalError};
@@ -133,7 +133,7 @@ fn row_37_a_replica_that_was_given_up_does_not_come_back() {
     assert_eq!(recovered.groups[&1].hard_state.unwrap().current_term, 7, "terms and votes stay");
     log.wal.remove_snapshot(SnapshotName { group: 1, index: 8 }, false, &mut log.disk).unwrap();
     log.flush();
-    // Its word outlives the segment it stands in.
+    // The beginning outlives the segment that it was written to.
     for index in 2..=80 {
         log.flushed_entry(2, 1, index, 100);
         model.entry(2, 1, index, 100);

@@ -1,4 +1,4 @@
-//! The rows of the decision table in `FORMAT.md` that are about snapshots; the name begins with the row.
+//! The rows of the decision table in `FORMAT.md` that are about snapshots; each test's name begins with its row.
 
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::recovery::Note;
@@ -6,7 +6,7 @@ use ringraft_wal::{RecoveryError, SnapshotName};
 
 use crate::common::{BLOCK, Log, Model, block, config, recover_twice, refused, ten, three_segments};
 
-/// Changes bytes of the only record of a batch of one block and makes all checksums right again.
+/// Changes bytes of the only record in a one-block batch and recomputes all checksums.
 fn patch_record(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
     let block = block(disk, 0, place);
     block[64 + at..64 + at + bytes.len()].copy_from_slice(bytes);
@@ -19,7 +19,7 @@ fn patch_record(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
     block[60..64].copy_from_slice(&crc.to_le_bytes());
 }
 
-/// Where a record's index stands.
+/// The offset of the index in a record.
 const INDEX_AT: usize = 24;
 
 fn gap(log: &Log, place: u64, index: u64) -> RecoveryError {
@@ -63,7 +63,7 @@ fn row_32_a_log_that_ends_below_its_mark() {
     );
 }
 
-/// Three segments of which the first two are reclaimed, with these marks, the last of which covers what is gone.
+/// Three segments with these marks. The first two segments are reclaimed, and the last mark covers their entries.
 fn reclaimed(marks: &[u64]) -> Log {
     let (mut log, _) = three_segments();
     for index in marks {

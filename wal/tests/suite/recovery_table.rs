@@ -7,7 +7,7 @@ use ringraft_wal::{FileNumber, RecoveryError, ValidConfig};
 
 use crate::common::{BLOCK, Log, Model, block, config, patch, recover_twice, refused, ten, three_segments};
 
-/// Goes on after a recovery: appends, crashes, recovers, and expects everything.
+/// Continues after a recovery: appends, crashes, recovers again and expects all entries.
 fn go_on(disk: MemDisk, mut model: Model) {
     let (mut log, _) = Log::open(config(), disk).unwrap();
     let next = log.wal.entry_range(1).map_or(1, |(_, last)| last + 1);
@@ -67,7 +67,7 @@ fn row_03_the_log_ends_before_batches_of_an_earlier_use_of_the_file() {
     assert_eq!(log.disk.recover(&log.config).unwrap().groups[&1].entries.back().unwrap().index, 201);
 }
 
-/// Submits one batch of four blocks behind `ten` and crashes; `keep` says which of the four survive.
+/// Submits one batch of four blocks after `ten` and crashes; `keep` says which of the four survive.
 fn torn(keep: [Survival; 4]) -> (MemDisk, Model) {
     let (mut log, model) = ten();
     log.entry(1, 1, 11, 3 * BLOCK + 100);
@@ -170,7 +170,7 @@ fn row_08_the_segment_that_replaces_a_torn_tail_wins_over_leftovers() {
     let (disk, mut model) = leftover_segment();
     let (mut log, _) = Log::open(config(), disk).unwrap();
     let next = log.wal.entry_range(1).unwrap().1 + 1;
-    // The new segment's first batch is complete and durable; the leftover still stands in its file.
+    // The new segment's first batch is complete and durable; the leftover is still in its file.
     log.entry(1, 7, next, 10);
     log.submit();
     log.finish(0);
@@ -224,7 +224,7 @@ fn row_10_bit_flip_in_a_durable_body() {
             let damage = damage(&log.config, &disk);
             assert_eq!((damage.offset, damage.reason), (4 * BLOCK as u64, StopReason::Body));
         } else {
-            // The filler up to the block's end means nothing.
+            // Damage to the padding at the end of the block is harmless.
             assert_eq!(Model::of(&recover_twice(&log.config, &disk)), model);
         }
     }
@@ -291,7 +291,7 @@ fn row_13_misdirected_write() {
         block(&mut disk, 0, to).copy_from_slice(&moved);
         assert_eq!(damage(&log.config, &disk).offset, to * BLOCK as u64);
     }
-    // Behind the end it changes nothing.
+    // After the end of the log, a misplaced batch changes nothing.
     let mut disk = log.crashed();
     let moved = block(&mut disk, 0, 3).to_vec();
     block(&mut disk, 0, 10).copy_from_slice(&moved);
@@ -364,7 +364,7 @@ fn with_hard_states(called_durable: bool) -> (Log, Model) {
     (log, model)
 }
 
-/// In `with_hard_states`: the two hard states stand behind a batch header and a record of 72 bytes, their copies in the
+/// In `with_hard_states`: the two hard states follow a batch header and a record of 72 bytes; their copies are in the
 /// next block.
 const FIRST: (u64, usize) = (10, 64 + 72);
 const SECOND: (u64, usize) = (10, 64 + 72 + 48);
@@ -409,7 +409,7 @@ fn row_22_an_entry_is_not_mistaken_for_a_hard_state() {
     let mut disk = log.crashed();
     block(&mut disk, 0, 10)[64 + 40] ^= 1;
     assert!(matches!(refused(&log.config, &disk), RecoveryError::Corruption(_)));
-    // One hard state and one entry: still an entry too many.
+    // Damage a hard state as well: the damaged entry still makes it corruption.
     block(&mut disk, 0, 10)[FIRST.1 + 16] ^= 1;
     assert!(matches!(refused(&log.config, &disk), RecoveryError::Corruption(_)));
 }
@@ -444,7 +444,7 @@ fn row_24_damage_in_a_segment_that_is_no_longer_needed() {
 #[test]
 fn row_25_a_header_that_contradicts_itself_is_not_believed() {
     let (log, model) = ten();
-    // It claims to be durable itself; the batch before it is the last that is believed.
+    // The last batch declares itself durable, so the log ends with the batch before it.
     let mut disk = log.crashed();
     patch(&mut disk, 9, 24, &10_u64.to_le_bytes());
     let recovered = recover_twice(&log.config, &disk);
@@ -454,7 +454,7 @@ fn row_25_a_header_that_contradicts_itself_is_not_believed() {
     let mut disk = log.crashed();
     patch(&mut disk, 5, 24, &10_u64.to_le_bytes());
     assert_eq!(damage(&log.config, &disk).reason, StopReason::Contradiction);
-    // So is one that calls itself the first of its segment behind block 0, and a first one that does not.
+    // So is a batch after block 0 that is flagged as first, and a first batch without the flag.
     for (place, flags) in [(5, 1_u16), (0, 0)] {
         let mut disk = log.crashed();
         patch(&mut disk, place, 6, &flags.to_le_bytes());

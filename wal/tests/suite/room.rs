@@ -1,4 +1,4 @@
-//! What a log says about its room holds: a host that asks first is not refused.
+//! The log reports its free space reliably: a host that checks first is not refused.
 
 use proptest::prelude::*;
 use ringraft_wal::mem::Survival;
@@ -60,8 +60,8 @@ proptest! {
         }
     }
 
-    /// When entries are refused a snapshot of each group can still be marked, and then space comes back. (Not if a crash has
-    /// torn the end of a full log, or marks that freed nothing have used what was kept for them: see the last tests.)
+    /// When entries are refused, each group can still append a snapshot mark, which frees space. The last tests show
+    /// the exceptions: a crash tore the end of a full log, or marks that freed nothing used up the reserve.
     #[test]
     fn a_full_log_takes_entries_again_when_all_groups_are_snapshots(
         steps in steps(), blocks in 16..48_u64, files in 3..7_u32,
@@ -100,7 +100,7 @@ proptest! {
         tracked.log.flush();
     }
 
-    /// What a host is told to take snapshots of is what holds the oldest segment.
+    /// Snapshots of the groups that the WAL names are enough to free the oldest segment.
     #[test]
     fn the_oldest_segment_goes_with_the_entries_that_are_named(steps in steps(), blocks in 16..48_u64) {
         let mut tracked = after(&steps, blocks, 60);
@@ -123,8 +123,8 @@ proptest! {
     }
 }
 
-/// What is left of a segment whose end is torn is not written again, so a full log needs another file before it takes
-/// anything. It goes on by itself when there is space for one.
+/// The rest of a segment with a torn tail is never written, so a full log needs another file before it accepts
+/// anything. It resumes by itself once there is space for one.
 #[test]
 fn a_full_log_whose_end_was_torn_waits_for_another_file() {
     let mut log = Log::new(config());
@@ -153,8 +153,8 @@ fn a_full_log_whose_end_was_torn_waits_for_another_file() {
     assert_eq!(log.crashed().recover(&log.config).unwrap().groups[&1].entries.len() as u64, last + 1);
 }
 
-/// Each mark that is flushed alone takes a block. A full log keeps some for them; when those are used and no segment became
-/// free, it waits for another file.
+/// Each mark that is flushed alone takes a block. A full log reserves some blocks for marks. If they are used up and no
+/// segment was freed, it waits for another file.
 #[test]
 fn a_full_log_with_many_marks_that_free_nothing_waits_for_another_file() {
     let mut log = Log::new(config());

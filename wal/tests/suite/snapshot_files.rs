@@ -1,4 +1,5 @@
-//! Snapshot files under random operations, ends in any order and failures, against a model of what each file must hold.
+//! Snapshot files under random operations, completions in any order and failures, against a model of what each file
+//! must hold.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::common::{BLOCK, Log, config};
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// A piece at the end of the part, or so many blocks off; `None`: at 0.
+    /// Writes a piece `off` blocks from the end of the part file, or at offset 0 if `off` is `None`.
     Write {
         name: u64,
         off: Option<i64>,
@@ -46,7 +47,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What is done with a file at the moment.
+/// The operation in flight on a file.
 #[derive(Clone, Debug)]
 enum Doing {
     Write,
@@ -57,7 +58,7 @@ enum Doing {
 
 #[derive(Default)]
 struct Model {
-    /// What was asked to be written, and whether something of it failed.
+    /// For each part file: the submitted bytes, and whether an operation on it failed.
     parts: BTreeMap<u64, (Vec<u8>, bool)>,
     finished: BTreeMap<u64, Vec<u8>>,
     doing: Vec<(Ticket, u64, Doing)>,
@@ -70,7 +71,7 @@ impl Model {
         self.doing.len() >= OPERATIONS_MAX || self.doing.iter().any(alone)
     }
 
-    /// The end of a piece that may come, or why none may.
+    /// The expected result of submitting a piece at `offset`.
     fn extended(&self, snapshot: SnapshotName, offset: u64) -> Result<(), SnapshotError> {
         let (part, failed) = self.parts.get(&snapshot.index).cloned().unwrap_or_default();
         match (self.is_busy(snapshot.index, false), offset) {

@@ -15,7 +15,7 @@ impl Log {
         self.wal.write_snapshot(NAME, offset, bytes, &mut self.disk)
     }
 
-    /// Ends what is pending; returns the ends of operations on snapshots.
+    /// Completes all pending operations and returns the results of those on snapshots.
     fn ends(&mut self) -> Vec<SnapshotDone<MemBuffer>> {
         let ended = self.disk.run(&mut self.wal, &mut self.durables).unwrap();
         let snapshot = |completed| match completed {
@@ -57,7 +57,7 @@ fn a_snapshot_is_written_finished_read_and_removed() {
     assert!(log.disk.parts().is_empty());
     assert_eq!(log.disk.snapshots()[&NAME].len(), 3 * BLOCK);
 
-    // Reads go beside each other, and one beyond the end is an error.
+    // Reads may overlap, and a read beyond the end is an error.
     for offset in [0, BLOCK as u64, 2 * BLOCK as u64] {
         log.wal.read_snapshot(NAME, offset, 2 * BLOCK, &mut log.disk).unwrap();
     }
@@ -90,7 +90,7 @@ fn pieces_are_whole_blocks_in_order_and_bounded() {
     log.piece(0, &[0; BLOCK]).unwrap();
     log.ends();
     assert_eq!(log.piece(1024, &[0; BLOCK]), order(1024, 512));
-    // It may begin anew at any time.
+    // A part file may be started over at any time.
     log.piece(0, &[9; BLOCK]).unwrap();
     log.ends();
     log.wal.finish_snapshot(NAME, &mut log.disk).unwrap();
@@ -110,7 +110,7 @@ fn what_is_under_way_is_bounded() {
     assert_eq!(log.ends().len(), OPERATIONS_MAX);
     log.piece(0, &[0; BLOCK]).unwrap();
     log.ends();
-    // As many parts as there may be.
+    // Create part files up to the limit.
     let mut parts = OPERATIONS_MAX as u64 + 1;
     while log.wal.write_snapshot(SnapshotName { group: 8, index: parts }, 0, &[0; BLOCK], &mut log.disk).is_ok() {
         log.ends();
@@ -133,7 +133,7 @@ fn an_error_fails_the_snapshot_and_nothing_else() {
         assert_eq!(log.wal.finish_snapshot(NAME, &mut log.disk), Err(SnapshotError::Failed { snapshot: NAME }));
         assert!(!log.wal.is_poisoned());
         log.flushed_entry(1, 1, 6, 100);
-        // A failed end, too, asks for a new beginning.
+        // After a failed finish, too, the file must be started over.
         log.piece(0, &[1; BLOCK]).unwrap();
         log.ends();
         log.wal.finish_snapshot(NAME, &mut log.disk).unwrap();
@@ -189,7 +189,7 @@ fn a_snapshot_that_the_log_needs_is_not_removed() {
     log.flush();
     assert_eq!(remove(&mut log, 5), Ok(()), "no log continues it any more");
     assert_eq!(remove(&mut log, 9), needed(9));
-    // Nor is it written again: its mark says how long it is.
+    // A marked file cannot be rewritten either, since its mark records its size.
     let marked = SnapshotName { group: 1, index: 9 };
     assert_eq!(log.wal.write_snapshot(marked, 0, &[1; BLOCK], &mut log.disk).map(|_| ()), needed(9));
 }
@@ -259,7 +259,7 @@ impl Numbers {
     }
 }
 
-/// The policy of a host: a snapshot of what is applied now; the log goes up to the one before.
+/// A host's policy: take a snapshot of everything applied, and reclaim the log up to the previous snapshot.
 fn snapshot(tracked: &mut Tracked, group: u32) {
     let last = tracked.next_index(group) - 1;
     let previous = tracked.covered(group);
@@ -291,7 +291,7 @@ fn endless_appends_with_snapshots_keep_the_segments_bounded_and_any_crash_recove
             snapshot(&mut tracked, group);
         }
         if tracked.log.wal.stats().segments > 6 {
-            // What pins the oldest segment is covered by a snapshot and goes, to the newest one if need be.
+            // Snapshot the groups that pin the oldest segment and reclaim, up to the newest snapshot if needed.
             for (group, before) in tracked.log.wal.oldest_segment_groups() {
                 snapshot(&mut tracked, group);
                 tracked.reclaim(group, before.min(tracked.covered(group) + 1));
@@ -333,7 +333,7 @@ fn a_quiet_group_does_not_pin_the_oldest_segment() {
     let recovered = crate::common::recover_twice(&log.config, &log.crashed());
     assert_eq!(recovered.groups[&2].first_index(), 4);
     let (mut log, _) = Log::open(config(), log.crashed()).unwrap();
-    // A snapshot at the same entry again is the newest one still.
+    // A second snapshot at the same entry is still the newest.
     log.mark(2, 3, false);
     log.flushed_entry(2, 1, 4, 100);
     assert_eq!(log.wal.entry_range(2), Some((4, 4)));

@@ -31,7 +31,7 @@ fn cursors_and_completions_in_order_whatever_order_the_disk_ends_in() {
         log.entry(1, 1, index, 10);
         log.submit();
     }
-    // Two in flight, the third gathers.
+    // Two batches are in flight, and the third is still open.
     assert_eq!((log.wal.accepted_sequence(), log.wal.submitted_sequence(), log.wal.durable_sequence()), (3, 2, 0));
     assert!(!log.wal.can_submit());
     assert!(log.wal.has_open_batch());
@@ -243,7 +243,7 @@ fn a_read_of_a_segment_that_is_used_again_meanwhile_is_no_damage() {
         log.entry(1, 1, index, 300);
         log.submit();
         log.reclaim(1, index);
-        // The read stays pending; everything else ends.
+        // The read stays pending; everything else completes.
         while log.disk.pending().len() > 1 {
             log.finish(1);
         }
@@ -308,12 +308,12 @@ fn a_full_disk_refuses_writes_keeps_reads_and_resumes_by_itself() {
     let last = fill(&mut log);
     assert!(!log.wal.has_room(record::padded_length(300)));
     assert!(log.wal.stats().disk_full);
-    // Terms and votes still go, reads too.
+    // Hard states and reads still work.
     log.hard_state(1, 2, Some(1));
     log.flush();
     assert_eq!(log.wal.durable_sequence(), log.wal.accepted_sequence());
     assert_eq!(read(&mut log, 1, 1, 0).len(), record::padded_length(300));
-    // It is tried again now and then, in vain; then there is space.
+    // Segment creation is retried periodically, and fails until there is space.
     assert_eq!(attempts(&mut log, 80), 10);
     assert!(!log.wal.has_room(300));
     log.disk.files_max = None;
@@ -367,7 +367,7 @@ fn a_full_disk_resumes_when_space_is_reclaimed_and_the_freed_segment_waits_for_t
     assert_eq!(recovered.groups[&1].hard_state.unwrap().current_term, term - 1);
 }
 
-/// How often the WAL asks for another file in so many ticks. While one is asked for, the disk is still full.
+/// How often the WAL requests another file in `ticks` ticks. The disk still counts as full during each attempt.
 fn attempts(log: &mut Log, ticks: u32) -> usize {
     let mut attempts = 0;
     for _ in 0..ticks {
@@ -407,7 +407,7 @@ fn a_failed_write_poisons() {
         log.submit();
         log.entry(1, 1, 3, 10);
         log.submit();
-        // The second of two overlapping batches ends well, the first does not: neither is durable.
+        // The second of two overlapping batches succeeds and the first fails: neither is durable.
         log.finish(1);
         let completion = log.disk.fail(0, error.clone());
         let mut durables = Vec::new();

@@ -1,4 +1,4 @@
-//! What the tests share: a small WAL on a disk in memory, and a model of what it must hold.
+//! Shared test helpers: a small WAL on a disk in memory, and a model of what it must hold.
 
 pub(crate) mod files;
 pub(crate) mod operations;
@@ -53,7 +53,7 @@ pub(crate) fn payload(group: u32, term: u64, index: u64, bytes: usize) -> Vec<u8
 /// Bytes of [`membership`].
 pub(crate) const MEMBERSHIP_BYTES: usize = 12;
 
-/// What stands for a configuration: its term and something more.
+/// A fake configuration: its term and a few more bytes.
 pub(crate) fn membership(term: u64) -> Vec<u8> {
     [&term.to_le_bytes()[..], b"conf"].concat()
 }
@@ -64,7 +64,7 @@ pub(crate) fn mark(group: u32, index: u64, replaces_log: bool) -> SnapshotMark {
     SnapshotMark { term: 1, index, file_bytes: BLOCK as u64, state_hash, replaces_log }
 }
 
-/// The reads among what ended.
+/// The reads among the completions.
 pub(crate) fn reads_of<B>(completed: Vec<Completed<B>>) -> Vec<ReadDone> {
     let read = |completed| match completed {
         Completed::Read(read) => Some(read),
@@ -79,7 +79,7 @@ pub(crate) struct Log {
     pub(crate) disk: MemDisk,
     pub(crate) wal: Wal<MemDisk>,
     pub(crate) durables: Vec<Durable>,
-    /// Every batch that was handed to the disk, if somebody wants to know.
+    /// Every submitted batch, if the test records them.
     pub(crate) written: Option<Vec<written::Written>>,
 }
 
@@ -116,7 +116,7 @@ impl Log {
         self.try_membership(group, term, index).unwrap().sequence
     }
 
-    /// The files of the group's snapshots stay: removing them is the host's.
+    /// Appends a beginning. The group's snapshot files stay, since removing them is the host's job.
     pub(crate) fn try_begin(&mut self, group: u32, beginning: Beginning) -> Result<Appended, WalError> {
         self.wal.append_beginning(group, beginning, &mut self.disk)
     }
@@ -125,7 +125,7 @@ impl Log {
         self.wal.append_hard_state(group, term, voted_for, &mut self.disk).unwrap().sequence
     }
 
-    /// Puts a finished snapshot there and marks it.
+    /// Creates a finished snapshot file and appends its mark.
     pub(crate) fn try_mark(&mut self, group: u32, index: u64, replaces_log: bool) -> Result<Appended, WalError> {
         let mark = mark(group, index, replaces_log);
         let accepted = self.wal.append_snapshot_mark(group, mark, &mut self.disk)?;
@@ -138,7 +138,7 @@ impl Log {
         self.try_mark(group, index, replaces_log).unwrap().sequence
     }
 
-    /// Reclaims what is below an index, with a snapshot mark for it in the open batch.
+    /// Reclaims the entries below an index, after appending a snapshot mark for them if needed.
     pub(crate) fn reclaim(&mut self, group: u32, before_index: u64) -> usize {
         let covered = self.wal.snapshot_marks(group).last().map_or(0, |mark| mark.index);
         if before_index > covered + 1 {
@@ -154,7 +154,7 @@ impl Log {
         }
     }
 
-    /// Ends all operations until nothing waits any more.
+    /// Submits and completes operations until none is pending.
     pub(crate) fn flush(&mut self) {
         loop {
             self.submit();
@@ -178,7 +178,7 @@ impl Log {
         }
     }
 
-    /// Ends the `place`-th pending operation.
+    /// Completes the `place`-th pending operation.
     pub(crate) fn finish(&mut self, place: usize) {
         let completion = self.disk.finish(place);
         self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap();
@@ -202,7 +202,7 @@ pub(crate) struct ModelGroup {
     pub(crate) hard_state: Option<HardState>,
     /// Index of each snapshot mark.
     pub(crate) marks: Vec<u64>,
-    /// Index and term of each live entry that brings a configuration.
+    /// Index and term of each live entry that carries a configuration.
     pub(crate) memberships: Vec<(u64, u64)>,
     pub(crate) beginning: Option<Beginning>,
 }
@@ -325,7 +325,7 @@ pub(crate) fn block(disk: &mut MemDisk, file: u32, block: u64) -> &mut [u8] {
 pub(crate) struct Tracked {
     pub(crate) log: Log,
     pub(crate) model: Model,
-    /// The content if the log ends with this batch, and `first` then.
+    /// For each batch: the expected content and `first` if the log ends with it.
     states: BTreeMap<u64, (Model, First)>,
     /// The first index each group still wants.
     pub(crate) first: First,
@@ -348,7 +348,7 @@ impl Tracked {
         last.map_or(1, |last| last + 1).max(self.covered(group) + 1)
     }
 
-    /// What the newest mark of a group covers.
+    /// The last index that the newest mark of a group covers.
     pub(crate) fn covered(&self, group: u32) -> u64 {
         self.model.groups.get(&group).and_then(|found| found.marks.last().copied()).unwrap_or(0)
     }
@@ -409,7 +409,7 @@ impl Tracked {
         self.note(self.log.wal.accepted_sequence());
     }
 
-    /// Checks a crashed disk: nothing durable lost, nothing half there; returns what was found.
+    /// Checks that a crashed disk has lost no durable batch and yields no partial one. Returns the recovered state.
     pub(crate) fn check(&self, disk: &MemDisk) -> Recovered {
         let recovered = match disk.recover(&self.log.config) {
             Ok(recovered) => recovered,
@@ -429,7 +429,7 @@ impl Tracked {
         self.states.range(..=last).next_back().map(|(_, state)| state.clone()).unwrap_or_default()
     }
 
-    /// Forgets entries that nobody wants any more, and states the log cannot end in any more.
+    /// Drops reclaimed entries, and states in which the log can no longer end.
     pub(crate) fn forget(&mut self) {
         let durable = self.log.wal.durable_sequence();
         let oldest = self.states.range(..=durable).next_back().map_or(0, |(sequence, _)| *sequence);
@@ -437,7 +437,7 @@ impl Tracked {
         self.model = std::mem::take(&mut self.model).wanted_from(&self.first);
     }
 
-    /// Goes on from a crashed disk.
+    /// Reopens the log from a crashed disk.
     pub(crate) fn reopen(&self, disk: MemDisk) -> Self {
         let found = self.check(&disk);
         let (mut log, _) = Log::open(self.log.config.clone(), disk).unwrap();
@@ -480,7 +480,7 @@ pub(crate) fn three_segments() -> (Log, Model) {
     (log, model)
 }
 
-/// Changes a batch header and makes its checksum right again.
+/// Changes a batch header and recomputes its checksum.
 pub(crate) fn patch(disk: &mut MemDisk, place: u64, at: usize, bytes: &[u8]) {
     let block = block(disk, 0, place);
     block[at..at + bytes.len()].copy_from_slice(bytes);

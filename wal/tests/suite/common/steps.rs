@@ -6,7 +6,7 @@ use ringraft_wal::mem::Survival;
 
 use super::Tracked;
 
-/// One of them.
+/// One random step.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
     Entry { group: u32, bytes: usize },
@@ -58,7 +58,7 @@ pub(crate) fn crash(tracked: &Tracked, mut seed: u64) -> Tracked {
     tracked.reopen(disk)
 }
 
-/// Does it; entries are of this term.
+/// Performs the step. New entries get `term`.
 pub(crate) fn apply(tracked: &mut Tracked, step: &Step, term: u64) {
     match *step {
         Step::Entry { group, bytes } => {

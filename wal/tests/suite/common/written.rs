@@ -1,4 +1,4 @@
-//! The batches a log hands to the disk, as they stand in the buffers.
+//! Records the bytes of the batches that a log submits to the disk.
 
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
 use ringraft_wal::mem::{MemBuffer, MemDisk};
@@ -16,7 +16,7 @@ pub(crate) struct Written {
     pub(crate) bytes: Vec<u8>,
     /// All up to this batch were durable when it was submitted.
     pub(crate) durable: u64,
-    /// The segment that stood in the file then.
+    /// The segment that the file held at that time.
     pub(crate) found: Option<u64>,
 }
 
@@ -51,7 +51,7 @@ impl Written {
         records
     }
 
-    /// What the log would hold if this batch were all of it.
+    /// The content of a log that consists of only this batch.
     pub(crate) fn model(&self) -> Model {
         let mut model = Model::default();
         for (_, view) in self.records() {

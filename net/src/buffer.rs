@@ -1,4 +1,4 @@
-//! Buffers of a connection: bytes received and not yet parsed, bytes to send and not yet sent.
+//! Buffers of a connection: received bytes that are not yet parsed, and outgoing bytes that are not yet sent.
 //!
 //! Data path 1/9 and 9/9.
 //!
@@ -7,10 +7,10 @@
 //!  SendBuffer      |  sent      |  pending: goes out next               |
 //! ```
 //!
-//! Invariants: a receive buffer reads straight into its spare part, which was zeroed once and not at every read; it moves
-//! bytes only when the frame at its start does not fit behind; a send buffer never reorders.
+//! Invariants: reads go straight into the spare part, which is zeroed only once; a receive buffer moves bytes only when
+//! the spare part is too small for the next read; a send buffer never reorders bytes.
 //!
-//! They do not bound themselves: the limits of frames and of whoever fills them do.
+//! The buffers have no size limit of their own. The frame limits and the callers bound them.
 
 /// Received bytes.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub struct ReceiveBuffer {
 }
 
 impl ReceiveBuffer {
-    /// An empty one; memory comes with the first [`ReceiveBuffer::spare`].
+    /// Creates an empty buffer. The first [`ReceiveBuffer::spare`] allocates.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -52,20 +52,20 @@ impl ReceiveBuffer {
         &mut self.bytes[self.end..]
     }
 
-    /// The first `count` bytes of the spare part were read into.
+    /// Marks the first `count` bytes of the spare part as filled.
     ///
     /// # Panics
-    /// When there is not that much spare.
+    /// If the spare part is shorter.
     #[inline]
     pub fn fill(&mut self, count: usize) {
         assert!(count <= self.bytes.len() - self.end, "filled more than there is room");
         self.end += count;
     }
 
-    /// The first `count` filled bytes are done with.
+    /// Discards the first `count` filled bytes.
     ///
     /// # Panics
-    /// When fewer are filled.
+    /// If fewer bytes are filled.
     #[inline]
     pub fn consume(&mut self, count: usize) {
         assert!(count <= self.end - self.start, "consumed more than was filled");
@@ -94,17 +94,17 @@ pub struct SendBuffer {
     sent_total: u64,
 }
 
-/// Sent bytes are moved out of the way when they are at least this many and more than what is pending.
+/// The buffer is compacted when the sent bytes reach this size and outnumber the pending bytes.
 const COMPACT_BYTES_MIN: usize = 64 << 10;
 
 impl SendBuffer {
-    /// An empty one.
+    /// Creates an empty buffer.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// What goes out next.
+    /// The bytes to send next.
     #[inline]
     #[must_use]
     pub fn pending(&self) -> &[u8] {
@@ -133,7 +133,7 @@ impl SendBuffer {
         }
     }
 
-    /// Where new bytes are appended. Bytes that are there must stay.
+    /// The vector to append new bytes to. The caller must not remove existing bytes.
     #[inline]
     pub fn tail(&mut self) -> &mut Vec<u8> {
         if self.start >= COMPACT_BYTES_MIN && self.start > self.bytes.len() - self.start {
@@ -150,7 +150,7 @@ impl SendBuffer {
         self.sent_total
     }
 
-    /// How many bytes were sent or are pending: the position in the stream of what is appended next.
+    /// Sent plus pending bytes: the stream offset of the next byte appended.
     #[inline]
     #[must_use]
     pub fn end_total(&self) -> u64 {

@@ -33,19 +33,19 @@ const HEADER_CHECKSUM_OFFSET: usize = 20;
 const HEAD_CHECKSUM_OFFSET: usize = 16;
 const _: () = assert!(HEADER_CHECKSUM_OFFSET + 4 == HEADER_BYTES && HEAD_CHECKSUM_OFFSET + 4 == HEADER_CHECKSUM_OFFSET);
 
-/// What a frame is.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
 pub enum FrameKind {
-    /// The dialing side says who it is and whom it wants.
+    /// The dialing side identifies itself and the node it expects.
     Hello = 1,
-    /// The accepting side says who it is and shows the topology.
+    /// The accepting side identifies itself and sends the topology.
     Welcome = 2,
-    /// The accepting side says why it will not talk; nothing follows.
+    /// The accepting side gives its reason for refusing; nothing follows.
     Refused = 3,
     /// A client's request.
     Request = 4,
-    /// The answer to one, with its correlation.
+    /// The reply to a request, with the same correlation id.
     Reply = 5,
     /// One message of a group's consensus, without entries.
     Raft = 6,
@@ -59,31 +59,31 @@ pub enum FrameKind {
     StatusReply = 10,
     /// The sender is about to close on purpose.
     Goodbye = 11,
-    /// An operator asks something of a group.
+    /// An administrative request.
     Admin = 12,
     /// The answer, with its correlation.
     AdminReply = 13,
     /// A chunk of a snapshot as its tail.
     Snapshot = 14,
-    /// How far the receiver of a snapshot is.
+    /// The progress of a snapshot's receiver.
     SnapshotAnswer = 15,
-    /// How a node and the groups it leads are.
+    /// The status of a node and of the groups it leads.
     Report = 16,
-    /// A wish that a group be led by another node.
+    /// A request to transfer a group's leadership to another node.
     TransferWish = 17,
     /// Heartbeats of many groups.
     Heartbeats = 18,
-    /// The answers to them.
+    /// Responses to heartbeats.
     HeartbeatAnswers = 19,
-    /// A client wants to hear the changes of a group.
+    /// A client subscribes to the changes of a group.
     Watch = 20,
     /// Changes, or the end of a watch, with its correlation.
     WatchEvent = 21,
-    /// The client does not want to hear more of the watch with its correlation.
+    /// The client cancels the watch with this correlation id.
     Unwatch = 22,
-    /// A node that dials says which data directory it lives in, right behind its `Hello`.
+    /// A dialing node identifies its data directory, right after its `Hello`.
     Introduction = 23,
-    /// A client without a certificate shows who it is, before anything else.
+    /// A client without a certificate authenticates. This must be its first frame.
     Token = 24,
 }
 
@@ -125,19 +125,19 @@ impl FrameKind {
 /// One frame, borrowed from the received bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frame<'a> {
-    /// What it is.
+    /// The frame type.
     pub kind: FrameKind,
-    /// Number the asking side chose; an answer repeats it.
+    /// An id chosen by the requester and repeated in the reply.
     pub correlation: u32,
-    /// The archive; its checksum was right.
+    /// The archive. Its checksum has been verified.
     pub head: &'a [u8],
     /// Bytes with checksums of their own.
     pub tail: &'a [u8],
-    /// How many received bytes the frame is.
+    /// Size of the whole frame, including the header.
     pub total_bytes: usize,
 }
 
-/// Why bytes are not a frame. The connection cannot go on after any of them.
+/// Why bytes are not a valid frame. Every such error ends the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The bytes do not start like a frame.
@@ -145,27 +145,27 @@ pub enum FrameError {
         "not a ringraft frame: starts with {found:#06x}, not {MAGIC:#06x}; is the address that of a ringraft shard?"
     )]
     Magic {
-        /// What stood there.
+        /// The magic number received.
         found: u16,
     },
     /// A frame header of another version.
     #[error("frame version {found}, but this side speaks {VERSION}; run the same release on both sides")]
     Version {
-        /// What stood there.
+        /// The version received.
         found: u8,
     },
     /// The header was damaged.
     #[error("frame header checksum {stored:#010x}, but its bytes give {computed:#010x}")]
     HeaderChecksum {
-        /// From the frame.
+        /// The checksum in the frame.
         stored: u32,
-        /// From its bytes.
+        /// The checksum of the received bytes.
         computed: u32,
     },
     /// An intact header with a kind this release does not know.
     #[error("unknown frame kind {found}; run the same release on both sides")]
     Kind {
-        /// What stood there.
+        /// The kind received.
         found: u8,
     },
     /// The frame announces more bytes than the connection allows.
@@ -179,15 +179,15 @@ pub enum FrameError {
     /// The head was damaged.
     #[error("frame head checksum {stored:#010x}, but its bytes give {computed:#010x}")]
     HeadChecksum {
-        /// From the frame.
+        /// The checksum in the frame.
         stored: u32,
-        /// From its bytes.
+        /// The checksum of the received bytes.
         computed: u32,
     },
 }
 
 impl FrameError {
-    /// A new connection may succeed: the bytes were damaged on the way, not meant differently.
+    /// Whether the bytes were corrupted in transit, so that a new connection may succeed.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::HeaderChecksum { .. } | Self::HeadChecksum { .. })
@@ -220,11 +220,11 @@ pub fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Option<Frame<'a>>, 
     Ok(Some(Frame { kind: header.kind, correlation: header.correlation, head, tail, total_bytes }))
 }
 
-/// How many bytes the first frame of `bytes` has in all, as far as can be told yet: what a receive buffer must hold
-/// before [`parse`] can answer. Never more than the limits allow.
+/// The number of bytes that [`parse`] needs for the first frame: the header size until the header is complete, then the
+/// frame size. Never exceeds the limits.
 ///
 /// # Errors
-/// The same as [`parse`] gives for the header.
+/// The header errors of [`parse`].
 pub fn bytes_needed(bytes: &[u8], limits: &Limits) -> Result<usize, FrameError> {
     let Some((header, _)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
         check_prefix(bytes)?;
@@ -293,8 +293,8 @@ fn read_u32(bytes: &[u8; HEADER_BYTES], offset: usize) -> u32 {
     u32::from_le_bytes([bytes[offset], bytes[offset + 1], bytes[offset + 2], bytes[offset + 3]])
 }
 
-/// A frame being written at the end of an outgoing buffer. Head bytes first, then [`FrameWriter::end_head`], then tail
-/// bytes if any, then [`FrameWriter::finish`]. Dropped unfinished it takes its bytes back.
+/// A frame being written at the end of an outgoing buffer. Append the head, call [`FrameWriter::end_head`], append the
+/// tail if any, then call [`FrameWriter::finish`]. Dropping an unfinished writer removes its bytes.
 #[derive(Debug)]
 #[must_use = "a frame that is not finished is removed again"]
 pub struct FrameWriter<'a> {
@@ -331,7 +331,7 @@ impl FrameWriter<'_> {
         self.head_end = self.out.len();
     }
 
-    /// Fills in lengths and checksums. Returns the bytes of the frame.
+    /// Fills in lengths and checksums. Returns the frame size.
     ///
     /// # Panics
     /// When head or tail are longer than 4 GiB: the callers bound both far below.

@@ -1,18 +1,19 @@
 //! Connections of a glommio executor: listen, connect, read, write.
 //!
-//! Data path 1/9, 6b/9 and 9/9: bytes between a socket and the caller's buffers, one system call each, no copy between.
+//! Data path 1/9, 6b/9 and 9/9: moves bytes between a socket and the caller's buffers, in one system call and without a
+//! copy.
 //!
-//! A connection is plain, or TLS from its first byte on: then a write seals what it gets in one go.
+//! A connection is either plaintext or TLS from its first byte. With TLS, a write encrypts its input in one batch.
 //!
-//! Invariants: no wake from another thread, no blocking call after `listen`, no name resolution; a stream is borrowed
-//! inside one poll only, never across an await; a read goes straight into the caller's buffer.
+//! Invariants: no cross-thread wake, no blocking call after `listen`, no name resolution; a stream is borrowed only
+//! within one poll, never across an await; a read goes straight into the caller's buffer.
 //!
-//! glommio's streams read by `recv(2)` at once and wait for readiness only when there is nothing; a partly filled buffer
-//! already starts the wait for more. Writes likewise.
+//! glommio's streams call `recv(2)` first and wait for readiness only if there is no data. A short read already starts
+//! the wait for more. Writes work the same way.
 //!
-//! The one `unsafe` line lends the descriptor of a stream that is borrowed for as long: glommio has `AsRawFd` only.
+//! The one `unsafe` line borrows a stream's descriptor, because glommio only implements `AsRawFd`.
 //!
-//! It does not know frames, and decides nothing.
+//! This module knows nothing about frames.
 
 use crate::{
     buffer::{ReceiveBuffer, SendBuffer},
@@ -62,31 +63,31 @@ struct SharedConnection {
     tls: RefCell<Option<TlsLayer>>,
 }
 
-/// What TLS keeps beside the socket.
+/// The TLS state of a connection.
 #[derive(Debug)]
 struct TlsLayer {
     session: Session,
-    /// Sealed bytes that came and were not opened.
+    /// Received ciphertext that is not yet decrypted.
     wire: ReceiveBuffer,
-    /// Sealed bytes that the socket has not taken.
+    /// Ciphertext that the socket has not yet accepted.
     unsent: SendBuffer,
-    /// So many of the next bytes to be written are among them: they must not be sealed twice.
+    /// Number of plaintext bytes already encrypted into `unsent`. The next write must not encrypt them again.
     sealed: usize,
 }
 
-/// So many bytes are sealed at once.
+/// Maximum bytes encrypted in one batch.
 const SEALED_BYTES_MAX: usize = 1 << 20;
-/// Room for what is read of a TLS connection.
+/// Minimum buffer space for a read from a TLS connection.
 const WIRE_BYTES_MIN: usize = 32 << 10;
 
-/// Listens on an address, for one shard.
+/// Listens on one shard's address.
 ///
-/// glommio binds with `SO_REUSEPORT`, by which two processes could share an address without noticing and each get a part
-/// of the connections. So it is first seen whether somebody answers there. (To bind without that option would also fail
-/// while old connections of a node that just stopped are in `TIME_WAIT`.) This blocks for a moment: for the start only.
+/// glommio binds with `SO_REUSEPORT`, so two processes could silently share an address and split its connections. This
+/// function therefore first probes for another listener. (Binding without the option would fail while connections of a
+/// just-stopped node are in `TIME_WAIT`.) The probe blocks briefly, so call this only at startup.
 ///
 /// # Errors
-/// What the system says, e.g. that the address is in use.
+/// An I/O error, for example if the address is in use.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     if address.port() != 0 && somebody_listens(address) {
         let message = format!("{address} is in use: somebody listens there already; stop it or take another port");
@@ -96,7 +97,7 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 fn somebody_listens(address: SocketAddr) -> bool {
-    // Without a listener a socket may, by chance of its own port, connect to itself.
+    // Without a listener, a socket connects to itself if its ephemeral port happens to be the target port.
     std::net::TcpStream::connect_timeout(&address, PROBE_TIMEOUT)
         .is_ok_and(|stream| stream.local_addr().ok() != stream.peer_addr().ok())
 }
@@ -104,11 +105,11 @@ fn somebody_listens(address: SocketAddr) -> bool {
 /// Accepts one connection and sets its options.
 ///
 /// # Errors
-/// What the system says; the listener can go on.
+/// An I/O error. The listener stays usable.
 pub async fn accept(listener: &TcpListener, options: &SocketOptions) -> io::Result<Connection> {
     let stream = listener.accept().await.map_err(io_error)?;
     let connection = Connection::new(stream, options)?;
-    // glommio may accept without it; a program that this process starts must not keep the connection open.
+    // glommio may accept without `CLOEXEC`. A child process must not keep the connection open.
     rustix::io::fcntl_setfd(connection.0.stream.borrow().descriptor(), FdFlags::CLOEXEC)?;
     Ok(connection)
 }
@@ -116,7 +117,7 @@ pub async fn accept(listener: &TcpListener, options: &SocketOptions) -> io::Resu
 /// Connects within `timeout` and sets the options.
 ///
 /// # Errors
-/// What the system says, or that the time is over.
+/// An I/O error or a timeout.
 pub async fn connect(address: SocketAddr, timeout: Duration, options: &SocketOptions) -> io::Result<Connection> {
     let stream = TcpStream::connect_timeout(address, timeout).await.map_err(io_error)?;
     Connection::new(stream, options)
@@ -135,16 +136,17 @@ impl Connection {
     /// Takes over a stream and sets its options.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub fn new(stream: TcpStream, options: &SocketOptions) -> io::Result<Self> {
         socket::configure(&stream, options)?;
         Ok(Self(Rc::new(SharedConnection { stream: RefCell::new(stream), tls: RefCell::new(None) })))
     }
 
-    /// Goes on in TLS, as `session` begins it. `received`: what came already; then what was said behind the handshake.
+    /// Performs the TLS handshake of `session`. On entry, `received` holds the bytes already read. On return, it holds
+    /// the plaintext that followed the handshake.
     ///
     /// # Errors
-    /// What the system says, or that the other side is not who it must be.
+    /// An I/O error, or the remote side failed authentication.
     pub async fn secure(&self, mut session: Session, received: &mut ReceiveBuffer) -> io::Result<()> {
         let (mut wire, mut unsent) = (std::mem::take(received), SendBuffer::new());
         loop {
@@ -166,7 +168,7 @@ impl Connection {
         }
     }
 
-    /// Who the other side is by its certificate; `None`: it has shown none.
+    /// The identity in the remote certificate; `None` if none was presented.
     #[must_use]
     pub fn proven(&self) -> Option<Proven> {
         self.0.tls.borrow().as_ref()?.session.proven()
@@ -178,7 +180,7 @@ impl Connection {
         self.0.tls.borrow().is_some()
     }
 
-    /// Opens what came; `Some`: so many bytes, 0 at the end of the stream.
+    /// Decrypts received bytes. Returns the plaintext length, 0 at end of stream, or `None` if more input is needed.
     fn open(&self, buffer: &mut ReceiveBuffer) -> io::Result<Option<usize>> {
         let mut tls = self.0.tls.borrow_mut();
         let Some(TlsLayer { session, wire, .. }) = &mut *tls else { return Ok(None) };
@@ -188,7 +190,7 @@ impl Connection {
         Ok((count > 0 || !goes_on).then_some(count))
     }
 
-    /// The buffer for sealed bytes, taken out for a read; [`Connection::put_wire`] puts it back.
+    /// Takes out the ciphertext buffer for a read; [`Connection::put_wire`] puts it back.
     fn take_wire(&self) -> ReceiveBuffer {
         self.0.tls.borrow_mut().as_mut().map(|tls| std::mem::take(&mut tls.wire)).unwrap_or_default()
     }
@@ -202,7 +204,7 @@ impl Connection {
     /// The other side's address.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub fn peer_address(&self) -> io::Result<SocketAddr> {
         self.0.stream.borrow().peer_addr().map_err(io_error)
     }
@@ -210,7 +212,7 @@ impl Connection {
     /// This side's address.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub fn local_address(&self) -> io::Result<SocketAddr> {
         self.0.stream.borrow().local_addr().map_err(io_error)
     }
@@ -218,7 +220,7 @@ impl Connection {
     /// Reads what is there into the buffer's spare part, which is at least `bytes_min`. 0 is the end of the stream.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub async fn read_some(&self, buffer: &mut ReceiveBuffer, bytes_min: usize) -> io::Result<usize> {
         if !self.has_tls() {
             return self.read_plain(buffer, bytes_min).await;
@@ -246,10 +248,10 @@ impl Connection {
         Ok(count)
     }
 
-    /// Reads what is there already; `None`: nothing.
+    /// Reads the available bytes without waiting. Returns `None` if there are none.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub fn read_now(&self, buffer: &mut ReceiveBuffer, bytes_min: usize) -> io::Result<Option<usize>> {
         if !self.has_tls() {
             return self.read_plain_now(buffer, bytes_min);
@@ -275,10 +277,10 @@ impl Connection {
         }
     }
 
-    /// As [`Connection::read_some`], but what comes afterwards wakes nobody before the next read.
+    /// Like [`Connection::read_some`], but data that arrives later causes no wake-up until the next read.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub async fn read_once(&self, buffer: &mut ReceiveBuffer, bytes_min: usize) -> io::Result<usize> {
         if !self.has_tls() {
             return self.read_plain_once(buffer, bytes_min).await;
@@ -297,7 +299,7 @@ impl Connection {
     }
 
     async fn read_plain_once(&self, buffer: &mut ReceiveBuffer, bytes_min: usize) -> io::Result<usize> {
-        // glommio waits for more by itself after a read that did not fill the buffer: one byte always does.
+        // glommio starts waiting for more data after a short read. A one-byte read is never short.
         let first = poll_fn(|context| {
             let mut stream = self.0.stream.borrow_mut();
             Pin::new(&mut *stream).poll_read(context, &mut buffer.spare(bytes_min)[..1])
@@ -308,10 +310,10 @@ impl Connection {
         Ok(first + more.unwrap_or(0))
     }
 
-    /// Writes everything. After a [`Connection::write_now`] that did not take all, `bytes` begins with what was left.
+    /// Writes all of `bytes`. After a partial [`Connection::write_now`], `bytes` must begin with the unwritten rest.
     ///
     /// # Errors
-    /// What the system says; some of it may have been sent.
+    /// An I/O error. Some bytes may have been sent.
     pub async fn write_all(&self, mut bytes: &[u8]) -> io::Result<()> {
         if !self.has_tls() {
             return self.write_plain(bytes).await;
@@ -343,10 +345,10 @@ impl Connection {
         Ok(())
     }
 
-    /// Writes what the socket takes at once, without waiting; how much that was.
+    /// Writes as much as the socket accepts without waiting. Returns the number of bytes written.
     ///
     /// # Errors
-    /// What the system says.
+    /// An I/O error from the operating system.
     pub async fn write_now(&self, bytes: &[u8]) -> io::Result<usize> {
         if !self.has_tls() {
             return self.write_plain_now(bytes).await;
@@ -354,7 +356,7 @@ impl Connection {
         let (mut unsent, sealed) = self.seal(bytes)?;
         let sent = self.write_plain_now(unsent.pending()).await;
         unsent.sent(*sent.as_ref().unwrap_or(&0));
-        // What was sealed must leave in order: while some of it waits, none of the bytes count as written.
+        // Ciphertext must be sent in order. While any is pending, none of its plaintext counts as written.
         let (waiting, written) = if unsent.is_empty() { (0, sealed) } else { (sealed, 0) };
         self.put_unsent(unsent, waiting);
         sent.map(|_| written)
@@ -371,7 +373,7 @@ impl Connection {
         .await
     }
 
-    /// Takes out what is to be sent next, and says how many of `bytes` are in it.
+    /// Takes out the ciphertext to send next, and returns how many of `bytes` it covers.
     fn seal(&self, bytes: &[u8]) -> io::Result<(SendBuffer, usize)> {
         let mut tls = self.0.tls.borrow_mut();
         let Some(tls) = &mut *tls else { return Ok((SendBuffer::new(), 0)) };
@@ -511,7 +513,7 @@ mod tests {
             let first = listen("127.0.0.1:0".parse().unwrap()).unwrap();
             let address = first.local_addr().unwrap();
             assert_eq!(listen(address).unwrap_err().kind(), io::ErrorKind::AddrInUse);
-            // With connections of before in TIME_WAIT it can be listened on again.
+            // Listening again works even while old connections are in TIME_WAIT.
             let connection = connect(address, Duration::from_secs(1), &SocketOptions::default()).await.unwrap();
             accept(&first, &SocketOptions::default()).await.unwrap().close();
             drop((first, connection));

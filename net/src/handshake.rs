@@ -1,21 +1,22 @@
-//! Handshake: who talks to whom, decided before anything else is said.
-//!
-//! Once per connection.
+//! Handshake: both sides identify themselves, once per connection, before any other message.
 //!
 //! ```text
 //!  dialer                                   acceptor
 //!    | -- Hello{cluster, protocol, role, ..} -> | check_hello
 //!    | -- Introduction{instance} (peers) -----> | check_expected, check_peer, check_introduction
-//!    | <- Welcome{cluster, node, shard, ..} --- | accepted: both sides go on
+//!    | <- Welcome{cluster, node, shard, ..} --- | accepted: both sides continue
 //!    | check_welcome                            |
 //!    | <- Refused{code, message} -------------- | or refused: both sides close and say why
 //! ```
 //!
-//! Invariants: nothing else of a connection is believed before its handshake is done; a mismatch is a typed error on both
-//! sides whose text names both values and a remedy; peers must agree on everything, a client may leave cluster, node and
-//! shard open; a node speaks the version of this release and that of the one before.
+//! Invariants:
+//! - No other data on a connection is trusted before the handshake completes.
+//! - A mismatch is a typed error on both sides. Its text names both values and a remedy.
+//! - Peers must agree on everything; a client may leave cluster, node and shard unspecified.
+//! - A node speaks the protocol versions of this release and the previous one.
 //!
-//! It does no I/O and keeps no time: the host bounds how long it takes. Who is at the other end is shown by a certificate ([`crate::tls`]), or by nothing.
+//! This module has no I/O and no clock; the host enforces the timeout. Without TLS ([`crate::tls`]) the remote side is
+//! not authenticated.
 
 use crate::{
     frame::{self, FrameError, FrameKind},
@@ -34,7 +35,7 @@ pub const ANY_NODE: u64 = 0;
 /// A client's "any shard".
 pub const ANY_SHARD: u16 = u16::MAX;
 
-/// What one shard of a node says about itself.
+/// The identity of one shard, and the facts it checks dialers against.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Identity {
     /// Its cluster, not [`ANY_CLUSTER`].
@@ -45,42 +46,42 @@ pub struct Identity {
     pub shard: u16,
     /// Digest of the configuration every node must share.
     pub config_digest: u64,
-    /// All nodes of the cluster, its own among them. None: this node reaches nobody of those it knows, so whoever it does
-    /// not know may be a member.
+    /// All nodes of the cluster, including this one. Empty if this node reaches none of the nodes it knows; any unknown
+    /// node may then be a member.
     pub members: Vec<u64>,
-    /// Nodes that were removed from it.
+    /// Nodes that were removed from the cluster.
     pub removed: Vec<u64>,
-    /// What it says of itself to its peers.
+    /// The introduction that this node sends to its peers.
     pub introduction: Introduction,
-    /// The data directories that other nodes live in, as far as they are known: node and instance.
+    /// The known data directories of other nodes, as (node, instance).
     pub instances: Vec<(u64, u64)>,
-    /// It is about to found a cluster without others, so nobody can be its peer.
+    /// This node is about to found a cluster alone, so it accepts no peers.
     pub founds_alone: bool,
-    /// Whom it does not know has never taken part: it has kept the instances of all since its own beginning.
+    /// This node has recorded instances since it was created, so a node without a record has never taken part.
     pub knows_all: bool,
 }
 
 /// Why a handshake failed. The connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HandshakeError {
-    /// The bytes are no frame.
+    /// The bytes are not a valid frame.
     #[error("handshake: {0}")]
     Frame(#[from] FrameError),
-    /// The frame's head is no archive of its kind.
+    /// The frame's head is not a valid archive of its kind.
     #[error("handshake: {0}")]
     Wire(#[from] WireError),
-    /// This side does not want the other; the other is told by a `Refused` frame where there is one to send.
+    /// This side rejects the remote side. An acceptor reports this in a `Refused` frame.
     #[error("handshake: {}", .0.message)]
     Mismatch(Refused),
-    /// The other side wants the node of this id that lives in another data directory; it is told by a `Refused` frame.
+    /// The remote side expects this node id with a different data directory. It gets a `Refused` frame.
     #[error("handshake: {}", .refused.message)]
     WantsOther {
         /// The other side.
         by: u64,
-        /// What it is told.
+        /// The refusal sent to it.
         refused: Refused,
     },
-    /// The other side does not want this one.
+    /// The remote side rejected this side.
     #[error("handshake: refused by the other side ({:?}): {}", .0.code, .0.message)]
     Refused(Refused),
 }
@@ -112,14 +113,14 @@ pub struct Acceptor<'a> {
     proven: Option<&'a Proven>,
 }
 
-/// A dialer that may stay.
+/// A dialer that passed the handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Accepted {
-    /// Who it is.
+    /// The dialer's identity.
     pub hello: Hello,
-    /// What a peer says of itself; clients say nothing.
+    /// A peer's introduction; `None` for clients.
     pub introduction: Option<Introduction>,
-    /// Bytes of its first frames; what follows belongs to the connection.
+    /// Size of the handshake frames. Any bytes after them are regular traffic.
     pub consumed: usize,
 }
 
@@ -130,14 +131,14 @@ impl<'a> Acceptor<'a> {
         Self { identity, proven: None }
     }
 
-    /// The dialer has shown this certificate: it is the node whose certificate that is, or none.
+    /// Sets the dialer's authenticated identity. The dialer may then only claim to be the node in its certificate.
     #[must_use]
     pub fn proven(self, proven: Option<&'a Proven>) -> Self {
         Self { proven, ..self }
     }
 
-    /// Looks at all bytes received so far. `Ok(None)`: more are needed. Writes the answer to `out`, also on failure: then
-    /// the host sends it and closes.
+    /// Processes all bytes received so far; `Ok(None)` means that more are needed. Writes the response to `out`. On
+    /// failure the host must send that response and then close the connection.
     ///
     /// # Errors
     /// [`HandshakeError`]; `net/PROTOCOL.md` has the rules.
@@ -176,7 +177,7 @@ impl<'a> Acceptor<'a> {
         if hello.role == Role::Client {
             return Ok(Some(Accepted { hello, introduction: None, consumed: first.total_bytes }));
         }
-        // Before anything that a node says of itself or of this one has any effect.
+        // Authenticate the peer before any of its claims can have an effect.
         self.check_certificate(hello.node).map_err(HandshakeError::Mismatch)?;
         let Some(second) = frame::parse(&bytes[first.total_bytes..], &Limits::HANDSHAKE)? else { return Ok(None) };
         if second.kind != FrameKind::Introduction {
@@ -184,7 +185,7 @@ impl<'a> Acceptor<'a> {
             return Err(HandshakeError::Mismatch(Refused { code: RefusalCode::NotHello, message }));
         }
         let introduction = wire::view_introduction(second.head)?;
-        // First of all: a node that was wiped and made anew knows no members.
+        // Check this before membership: a node that was wiped and recreated knows no members.
         check_expected(self.identity, &hello, introduction.expects)?;
         check_peer(self.identity, &hello).map_err(HandshakeError::Mismatch)?;
         check_introduction(self.identity, hello.node, introduction).map_err(HandshakeError::Mismatch)?;
@@ -201,8 +202,8 @@ impl<'a> Acceptor<'a> {
     }
 }
 
-/// Whether this is the node that the other side means, and not one that was made anew under its id. An established node
-/// listens only to those that could be its peers.
+/// Checks that this node is the instance that the dialer expects, not one recreated under the same id. An established
+/// node only trusts the expectation of a dialer with the same configuration digest.
 fn check_expected(identity: &Identity, hello: &Hello, expects: u64) -> Result<(), HandshakeError> {
     let Introduction { instance, newcomer, .. } = identity.introduction;
     let is_other = expects != instance && (expects != 0 || identity.founds_alone);
@@ -315,8 +316,8 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// A peer dials the same shard of another node, and wants to speak `protocol`: [`PROTOCOL_VERSION`], or
-    /// [`PROTOCOL_VERSION_BEFORE`] with a node that refused it ([`HandshakeError::is_of_version`]).
+    /// A dialer for the same shard of another node. `protocol` is [`PROTOCOL_VERSION`], or [`PROTOCOL_VERSION_BEFORE`]
+    /// if that node refused the current version ([`HandshakeError::is_of_version`]).
     #[must_use]
     pub fn peer(identity: &Identity, to_node: u64, protocol: u16) -> Self {
         let known = identity.instances.iter().find(|(node, _)| *node == to_node);
@@ -337,7 +338,7 @@ impl Dialer {
         }
     }
 
-    /// A client dials a shard; what it does not know yet is [`ANY_CLUSTER`], [`ANY_NODE`], [`ANY_SHARD`].
+    /// A dialer for a client. Pass [`ANY_CLUSTER`], [`ANY_NODE`] or [`ANY_SHARD`] for values that are not yet known.
     #[must_use]
     pub fn client(cluster: [u8; 16], to_node: u64, to_shard: u16) -> Self {
         let protocol = CLIENT_PROTOCOL_VERSION;
@@ -346,7 +347,7 @@ impl Dialer {
         Self { hello, introduction: None }
     }
 
-    /// Appends the first frames, which are to leave in one send.
+    /// Appends the handshake frames. Send them in one write.
     pub fn start(&self, out: &mut Vec<u8>) {
         self.hello.append_frame(out);
         if let Some(introduction) = &self.introduction {
@@ -354,8 +355,8 @@ impl Dialer {
         }
     }
 
-    /// Looks at all bytes received so far. `Ok(None)`: more are needed; else the answer and the bytes of its frame, after
-    /// which the connection's own frames follow.
+    /// Processes all bytes received so far; `Ok(None)` means that more are needed. Returns the `Welcome` and its frame
+    /// size. Regular frames follow it.
     ///
     /// # Errors
     /// [`HandshakeError`]; the host closes the connection.

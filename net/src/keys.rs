@@ -1,6 +1,6 @@
 //! Bounds of key ranges. Keys are ordered byte by byte.
 
-/// The first key behind all that begin with `prefix`; empty: there is none.
+/// The smallest key after all keys that begin with `prefix`; empty if there is none.
 #[must_use]
 pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();

@@ -1,61 +1,61 @@
-//! Limits: the bounds everything received from a socket is held to.
+//! Limits on everything received from a socket.
 //!
-//! Data path 1/9: checked before a length is believed.
+//! Data path 1/9: a length is checked before it is trusted.
 //!
-//! Invariant: a receiver never buffers more than `frame_bytes_max` plus one read for a connection, because a frame that
-//! announces more is refused when its header is seen.
+//! Invariant: a receiver buffers at most `frame_bytes_max` plus one read per connection, because an oversized frame is
+//! refused as soon as its header arrives.
 //!
-//! It holds no state and no policy: what is refused and how is decided by the callers.
+//! The callers decide what to refuse and how.
 
-/// Most bytes of a key.
+/// Maximum size of a key.
 pub const KEY_BYTES_MAX: usize = 4_096;
-/// Most bytes of a value.
+/// Maximum size of a value.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
-/// Most operations of one request.
+/// Maximum number of operations of one request.
 pub const OPERATIONS_MAX: usize = 1_024;
-/// Most keys in the answer to one range.
+/// Maximum number of keys in the answer to one range.
 pub const RANGE_KEYS_MAX: usize = 4_096;
-/// An answer to a range ends before it has more bytes of keys and values than this, unless its first key has.
+/// Maximum bytes of keys and values in a range reply. The first item is always included.
 pub const RANGE_BYTES_MAX: usize = 1 << 20;
-/// Most changes in one frame of a watch.
+/// Maximum number of changes in one frame of a watch.
 pub const WATCH_EVENTS_MAX: usize = 1_024;
-/// A frame of a watch ends before it has more bytes of keys and values than this, unless its first change has.
+/// Maximum bytes of keys and values in a watch frame. The first change is always included.
 pub const WATCH_BYTES_MAX: usize = 256 << 10;
-/// Most entries whose times a shard keeps and tells.
+/// Maximum number of entries whose timestamps a shard keeps and reports.
 pub const ENTRY_TIMES_MAX: usize = 4_096;
-/// Most bytes of a frame between a client and a node.
+/// Maximum size of a frame between a client and a node.
 pub const CLIENT_FRAME_BYTES_MAX: usize = 4 << 20;
-/// Most bytes of a frame between two nodes: an append holds whole entries, each at least one request.
+/// Maximum size of a frame between two nodes: an append holds whole entries, each at least one request.
 pub const PEER_FRAME_BYTES_MAX: usize = 16 << 20;
-/// Most bytes of a frame before the handshake is over.
+/// Maximum size of a frame before the handshake is over.
 pub const HANDSHAKE_FRAME_BYTES_MAX: usize = 1 << 20;
-/// Most nodes of a cluster.
+/// Maximum number of nodes of a cluster.
 pub const NODES_MAX: usize = 64;
-/// Most shards of a node.
+/// Maximum number of shards of a node.
 pub const SHARDS_MAX: usize = 256;
-/// Most bytes of an address: a name, a colon, a port.
+/// Maximum size of an address: a name, a colon, a port.
 pub const ADDRESS_BYTES_MAX: usize = 255 + 1 + 5;
-/// Most bytes of the text of a topology.
+/// Maximum size of the text of a topology.
 pub const TOPOLOGY_BYTES_MAX: usize = 1 << 20;
-/// Text of the users and roles of a cluster.
+/// Maximum size of the document with a cluster's users and roles.
 pub const ACCESS_BYTES_MAX: usize = 1 << 20;
-/// Most bytes of a snapshot in one answer.
+/// Maximum size of a snapshot in one answer.
 pub const SNAPSHOT_PIECE_BYTES_MAX: usize = 1 << 20;
-/// Most settings that nodes share.
+/// Maximum number of settings that nodes share.
 pub const SETTINGS_MAX: usize = 256;
-/// Most bytes of a sentence for people, and of the name or value of a setting.
+/// Maximum size of a human-readable message, or of a setting's name or value.
 pub const TEXT_BYTES_MAX: usize = 1 << 16;
 
 /// Bounds of one connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Most bytes of a frame: header, head and tail together.
+    /// Maximum size of a frame: header, head and tail together.
     pub frame_bytes_max: usize,
-    /// Most bytes of a key; a key has at least one.
+    /// Maximum size of a key; a key has at least one.
     pub key_bytes_max: usize,
-    /// Most bytes of a value.
+    /// Maximum size of a value.
     pub value_bytes_max: usize,
-    /// Most operations of a request.
+    /// Maximum number of operations of a request.
     pub operations_max: usize,
 }
 

@@ -1,20 +1,22 @@
-//! Link: the outgoing queue of a peer and the pauses between attempts to reach it.
+//! Link: the outgoing queue for a peer, and the backoff between connection attempts.
 //!
 //! Data path 6b/9.
 //!
-//! All frames of a turn for one peer, of all groups, gather in one buffer and go out in one send; while a writer holds
-//! that buffer the next turn fills the other one.
+//! A turn's frames for one peer, from all groups, are collected in one buffer and sent together. While the writer holds
+//! that buffer, the next turn fills the other one.
 //!
 //! ```text
 //!   turn: push, push, ... -> [ queued ]      take          -> writer: send
 //!                            [ spare  ]   <- give_back
 //! ```
 //!
-//! Invariants: queued and held bytes together never exceed the bound; a frame that does not fit is dropped whole, counted,
-//! and reported once through [`Outgoing::take_overflow`] so that the cores start again from what the peer acknowledged;
-//! what was queued for a broken connection is forgotten with it.
+//! Invariants:
+//! - Queued plus held bytes never exceed the limit, except for a single oversized frame.
+//! - A frame that does not fit is dropped whole, counted, and reported once through [`Outgoing::take_overflow`], so
+//!   that the Raft cores resend from what the peer acknowledged.
+//! - When a connection breaks, its queue is discarded.
 //!
-//! It does no I/O, and knows no messages.
+//! This module does no I/O and knows no message types.
 
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 use std::time::Duration;
@@ -35,13 +37,13 @@ pub struct Outgoing {
 pub struct OutgoingStatistics {
     /// Frames queued.
     pub frames: u64,
-    /// Their bytes.
+    /// Bytes queued.
     pub bytes: u64,
     /// Frames that did not fit or were queued for a connection that broke.
     pub dropped_frames: u64,
-    /// Their bytes.
+    /// Bytes dropped.
     pub dropped_bytes: u64,
-    /// Buffers taken: sends.
+    /// Buffers handed to the writer, one per send.
     pub sends: u64,
 }
 
@@ -59,8 +61,8 @@ impl Outgoing {
         }
     }
 
-    /// Queues what `encode` appends, one frame; it must not touch the bytes before. `false`: it did not fit and was taken
-    /// back. A frame larger than the bound fits an empty queue, so that it can go at all.
+    /// Queues the one frame that `encode` appends; `encode` must not touch earlier bytes. Returns `false` if the frame
+    /// was dropped because it did not fit. An empty queue accepts even a frame larger than the limit.
     pub fn push(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> bool {
         let before = self.queued.len();
         encode(&mut self.queued);
@@ -90,8 +92,8 @@ impl Outgoing {
         self.queued.is_empty()
     }
 
-    /// Everything queued, for the writer, which brings it back with [`Outgoing::give_back`]. `None`: nothing is queued, or
-    /// a buffer is out already.
+    /// Hands all queued bytes to the writer, which must return the buffer with [`Outgoing::give_back`]. Returns `None`
+    /// if nothing is queued or the writer already holds a buffer.
     pub fn take(&mut self) -> Option<Vec<u8>> {
         if self.queued.is_empty() || self.held_bytes > 0 {
             return None;
@@ -108,7 +110,7 @@ impl Outgoing {
         self.spare = buffer;
     }
 
-    /// The connection broke: what is queued will not go out. The writer still gives back what it holds.
+    /// Discards the queue after the connection broke. The writer must still return its buffer.
     pub fn disconnected(&mut self) {
         self.statistics.dropped_bytes += self.queued.len() as u64;
         self.statistics.dropped_frames += u64::from(!self.queued.is_empty());
@@ -128,7 +130,7 @@ impl Outgoing {
     }
 }
 
-/// Growing pauses with jitter, from a seeded generator.
+/// Exponential backoff with jitter from a seeded generator.
 #[derive(Debug, Clone)]
 pub struct Backoff {
     min_us: u64,
@@ -150,7 +152,7 @@ impl Backoff {
         Self { min_us, max_us, attempts: 0, random: SmallRng::seed_from_u64(seed) }
     }
 
-    /// The next pause in microseconds: each twice as long as the one before, of which a random upper half is kept.
+    /// The next pause in microseconds: between 50% and 100% of a ceiling that doubles each time.
     pub fn next_us(&mut self) -> u64 {
         let ceiling = ceiling_us(self.min_us, self.max_us, self.attempts);
         self.attempts = self.attempts.saturating_add(1);
@@ -162,7 +164,7 @@ impl Backoff {
         Duration::from_micros(self.next_us())
     }
 
-    /// It worked: the next pause is the shortest again.
+    /// Returns to the shortest pause after a success.
     pub fn reset(&mut self) {
         self.attempts = 0;
     }
@@ -179,7 +181,7 @@ pub fn ceiling_us(min_us: u64, max_us: u64, attempts: u32) -> u64 {
     min_us.saturating_mul(1 << attempts.min(32)).min(max_us)
 }
 
-/// A random part of the upper half of `ceiling_us`, at least 1.
+/// A random value between half of `ceiling_us` and `ceiling_us`, at least 1.
 pub fn jittered_us(ceiling_us: u64, random: &mut SmallRng) -> u64 {
     (ceiling_us - ceiling_us / 2 + random.random_range(0..=ceiling_us / 2)).max(1)
 }

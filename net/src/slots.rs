@@ -21,8 +21,8 @@ pub const SLOTS: u16 = 16_384;
 
 const CRC16: Crc<u16, Table<16>> = Crc::<u16, Table<16>>::new(&CRC_16_XMODEM);
 
-/// The part of a key that decides its slot: what stands between the first `{` and the next `}` when that is not empty,
-/// else the whole key.
+/// The part of a key that decides its slot: the bytes between the first `{` and the next `}` if there are any,
+/// otherwise the whole key.
 #[must_use]
 #[inline]
 pub fn hash_tag(key: &[u8]) -> &[u8] {

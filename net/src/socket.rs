@@ -19,7 +19,7 @@ use std::{
     time::Duration,
 };
 
-/// What counts as one address: with IPv6 a network of 64 bits, of which whoever has one address has all.
+/// The source that an address counts as. For IPv6 this is its /64 prefix, since one owner controls all of it.
 #[must_use]
 pub fn source(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
@@ -28,16 +28,16 @@ pub fn source(address: IpAddr) -> IpAddr {
     }
 }
 
-/// What is set on a connection.
+/// The socket options of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SocketOptions {
-    /// Send at once.
+    /// `TCP_NODELAY`: send without delay.
     pub nodelay: bool,
     /// Idle time before the first keepalive probe; probes follow at the same interval. `None`: no probes.
     pub keepalive: Option<Duration>,
     /// Probes without an answer before the connection is given up.
     pub keepalive_probes: u32,
-    /// How long sent bytes may stay unacknowledged. `None`: the kernel's way.
+    /// How long sent bytes may stay unacknowledged. `None` uses the kernel default.
     pub user_timeout: Option<Duration>,
     /// `SO_SNDBUF`; `None`: the kernel tunes it.
     pub send_buffer_bytes: Option<usize>,
@@ -79,7 +79,7 @@ impl Socket for std::net::TcpStream {
 /// Sets the options on a connection.
 ///
 /// # Errors
-/// What the system says.
+/// An I/O error from the operating system.
 pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()> {
     let descriptor = socket.descriptor();
     let socket = SockRef::from(&descriptor);

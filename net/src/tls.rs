@@ -1,4 +1,4 @@
-//! TLS 1.3 between nodes and of native clients, without sockets: who somebody is, and bytes sealed and opened.
+//! TLS 1.3 for peers and native clients, without sockets: authentication, encryption and decryption.
 //!
 //! ```text
 //!   files ──> Keys ──> Tls ──> Session ── open ──> plain bytes      a session for each connection
@@ -6,10 +6,13 @@
 //!   a client without a certificate begins with a token (`token`)
 //!   names of a node's certificate:  node-3.CLUSTER.ringraft.internal  CLUSTER.ringraft.internal
 //! ```
-//! Invariants: both sides have a certificate of an authority of the cluster, or the client has a token; who dials checks the name of whom it dials, and a
-//! node is who its certificate says, whatever its `Hello` claims; no session is resumed, so that nobody comes back without his
-//! certificate.
-//! Names are no addresses: nobody asks a name server for them.
+//! Invariants:
+//! - Both sides have a certificate from one of the cluster's authorities, except that a client may use a token.
+//! - The dialer verifies the name of the node it dials.
+//! - A node's identity comes from its certificate, whatever its `Hello` claims.
+//! - Sessions are never resumed, so every connection authenticates again.
+//!
+//! The names are not addresses and are never looked up in DNS.
 
 use std::{
     io,
@@ -41,19 +44,19 @@ pub const FIRST_BYTE: u8 = 0x16;
 /// Which connections are TLS.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Mode {
-    /// None.
+    /// No connection uses TLS.
     #[default]
     Off,
-    /// Those of whoever begins with it; the own ones are plain.
+    /// Incoming connections may use TLS; outgoing ones are plaintext.
     Accept,
-    /// Those of whoever begins with it, and all own ones.
+    /// Incoming connections may use TLS; outgoing ones always do.
     Prefer,
-    /// All. A connection that is not is refused.
+    /// All connections use TLS; plaintext is refused.
     Require,
 }
 
 impl Mode {
-    /// As the setting has it.
+    /// The mode's name in the configuration.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -65,8 +68,7 @@ impl Mode {
     }
 }
 
-/// What a process knows of TLS. Clones share it: certificates that are read again count for all of them, from the next
-/// connection on.
+/// The TLS configuration of a process. Clones share it, so reloaded certificates apply to all new connections.
 #[derive(Clone, Debug, Default)]
 pub struct Tls(Arc<SharedTls>);
 
@@ -81,7 +83,7 @@ struct SharedTls {
 struct TlsState {
     mode: Mode,
     keys: Option<Keys>,
-    /// For own connections.
+    /// Configuration for outgoing connections.
     dialing: Option<Dialing>,
     takes_tokens: bool,
 }
@@ -93,14 +95,14 @@ impl TlsState {
 }
 
 impl Tls {
-    /// Of a client: everything it connects to must speak TLS.
+    /// A client's configuration: every connection must use TLS.
     #[must_use]
     pub fn of_client(dialing: impl Into<Dialing>) -> Self {
         let state = TlsState { mode: Mode::Require, dialing: Some(dialing.into()), ..TlsState::default() };
         Self(Arc::new(SharedTls { state: RwLock::new(state), ..SharedTls::default() }))
     }
 
-    /// Takes a mode with its certificates; without any it is off.
+    /// Sets the mode and the certificates. Without certificates, TLS is off.
     pub fn set(&self, mode: Mode, keys: Option<Keys>) {
         let mode = if keys.is_some() { mode } else { Mode::Off };
         let dialing = keys.clone().map(Dialing::from);
@@ -109,7 +111,7 @@ impl Tls {
         state.update_keys();
     }
 
-    /// Whether clients may show a token in the place of a certificate, from the next connection on.
+    /// Sets whether new connections may present a token instead of a certificate.
     pub fn take_tokens(&self, takes: bool) {
         let mut state = self.0.state.write().unwrap_or_else(PoisonError::into_inner);
         state.takes_tokens = takes;
@@ -132,7 +134,7 @@ impl Tls {
         self.state().keys
     }
 
-    /// Counts a connection that somebody made without TLS, until what is returned is dropped.
+    /// Counts an incoming plaintext connection as open until the returned guard is dropped.
     #[must_use]
     pub fn count_plain(&self) -> Plain {
         self.0.plain.fetch_add(1, Ordering::Relaxed);
@@ -140,35 +142,35 @@ impl Tls {
         Plain(self.clone())
     }
 
-    /// Connections to this process that are not TLS: those that are open, and all since its start.
+    /// The number of incoming plaintext connections: (currently open, total since startup).
     #[must_use]
     pub fn plain(&self) -> (u64, u64) {
         (self.0.plain.load(Ordering::Relaxed), self.0.plain_ever.load(Ordering::Relaxed))
     }
 
-    /// For a connection that begins with [`FIRST_BYTE`]; `None`: it is off.
+    /// A session for an incoming connection that begins with [`FIRST_BYTE`]; `None` if TLS is off.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn accepting(&self) -> io::Result<Option<Session>> {
         self.keys().map(|keys| Session::accepting(&keys)).transpose()
     }
 
-    /// For a connection to a node; `None`: it is to be plain.
+    /// A session for an outgoing connection to a node; `None` if it should be plaintext.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn dialing(&self, node: Option<u64>) -> io::Result<Option<Session>> {
         self.own().map(|own| Session::dialing(&own, node)).transpose()
     }
 
-    /// What own connections are made with; `None`: they are plain.
+    /// The configuration for outgoing connections; `None` if they are plaintext.
     fn own(&self) -> Option<Dialing> {
         let TlsState { mode, dialing, .. } = self.state();
         dialing.filter(|_| matches!(mode, Mode::Prefer | Mode::Require))
     }
 
-    /// For a connection on tokio to any node, with the name to check and what is to be sent first; `None`: it is to be plain.
+    /// A tokio connector for any node, the name to verify, and the bytes to send first; `None` for plaintext.
     #[must_use]
     pub fn connector(&self) -> Option<(TlsConnector, ServerName<'static>, Vec<u8>)> {
         self.own().map(|own| {
@@ -178,20 +180,20 @@ impl Tls {
         })
     }
 
-    /// For HTTP connections on tokio that begin with [`FIRST_BYTE`]; `None`: it is off.
+    /// A tokio acceptor for HTTP connections that begin with [`FIRST_BYTE`]; `None` if TLS is off.
     #[must_use]
     pub fn http_acceptor(&self) -> Option<TlsAcceptor> {
         self.keys().map(|keys| Arc::clone(&keys.http).into())
     }
 }
 
-/// Who the client of an HTTPS connection is by its certificate; `None`: it has shown none.
+/// The identity in an HTTPS client's certificate; `None` if it presented none.
 #[must_use]
 pub fn proven(connection: &ServerConnection) -> Option<Proven> {
     connection.peer_certificates()?.first().map(Proven::of)
 }
 
-/// A connection without TLS, which counts as long as this lives.
+/// A guard that counts one open plaintext connection.
 #[derive(Debug)]
 pub struct Plain(Tls);
 

@@ -1,4 +1,4 @@
-//! Bounds of lists and texts in messages that are not on the data path: what is longer is no message.
+//! Tests that messages off the data path are rejected if a list or text exceeds its limit.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

@@ -1,6 +1,6 @@
-//! Bytes nobody vouches for, as the body of every message and as a handshake: an error or a message, no panic.
+//! Feeds untrusted bytes to every message parser and to the handshake. They may fail but must not panic.
 //!
-//! The same, for hours and with coverage: `net/fuzz`.
+//! `net/fuzz` does the same with long, coverage-guided runs.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ use ringraft_net::wire::{
     OperationResult, Outcome, PeerBody, PeerMessage, Position, Reply, Request, Role, Topology, Welcome,
 };
 
-/// Reads the bytes as every message, and everything in it.
+/// Parses the bytes as every message type and reads all fields.
 fn read_all(bytes: &[u8]) {
     if let Ok(request) = wire::view_request(bytes) {
         let _ = wire::validate_request(request, &Limits::CLIENT);

@@ -92,7 +92,7 @@ proptest! {
         let mut bytes = write(&[owned]);
         bytes[at] ^= flip;
         bytes.truncate(HEADER_BYTES);
-        // A checksum of the head needs the head.
+        // Skip the head checksum field, which can only be compared once the head has arrived.
         if !(16..20).contains(&at) {
             prop_assert!(frame::parse(&bytes, &Limits::CLIENT).is_err());
         }

@@ -1,6 +1,7 @@
 //! Golden bytes: every frame and archive, byte by byte. A change here is a change of the protocol.
 //!
-//! `REWRITE=1 cargo test -p ringraft-net --test golden` prints them; a change needs another version and its paragraph there.
+//! `REWRITE=1 cargo test -p ringraft-net --test golden` prints them. A change needs a new protocol version and a note
+//! in `net/PROTOCOL.md`.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

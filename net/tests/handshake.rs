@@ -38,7 +38,7 @@ fn shake(dialer: &Dialer, accepting: &Identity) -> Sides {
     dialer.start(&mut hello);
     let acceptor = Acceptor::new(accepting);
     let mut answer = Vec::new();
-    // Who is refused for its `Hello` hears it before the rest has come.
+    // A bad `Hello` is refused before the rest of the handshake arrives.
     let early = (0..hello.len()).find_map(|end| acceptor.receive(&hello[..end], topology, &mut answer).transpose());
     hello.extend_from_slice(b"what follows");
     let accepted = early.unwrap_or_else(|| Ok(acceptor.receive(&hello, topology, &mut answer)?.unwrap()));
@@ -96,25 +96,25 @@ fn a_node_in_another_data_directory_than_before_is_refused() {
     assert_refused(sides, RefusalCode::OtherDirectory, &parts);
     let first_met = Identity { instances: vec![(3, 103)], ..identity(2) };
     assert!(shake(&Dialer::peer(&wiped, 2, PROTOCOL_VERSION), &first_met).0.is_ok());
-    // A node that has not kept the instances of all since its own beginning cannot tell a new founder from a wiped one.
+    // A node that has not recorded instances from the start cannot tell a new founder from a wiped node.
     let older = Identity { knows_all: false, ..first_met };
     let sides = shake(&Dialer::peer(&wiped, 2, PROTOCOL_VERSION), &older);
     assert_refused(sides, RefusalCode::OtherDirectory, &["node 1", "earlier release", "--replace 1"]);
-    // The other way round it is told that it is not the one that is meant, though it knows no members.
+    // When dialed, the wiped node learns that it is not the expected instance, even though it knows no members.
     let alone = Identity { node: 1, members: vec![1], config_digest: 0xBAD, instances: vec![], ..wiped.clone() };
     let (accepted, welcomed) = shake(&Dialer::peer(&identity(2), 1, PROTOCOL_VERSION), &alone);
     assert!(
         matches!(accepted, Err(HandshakeError::WantsOther { by: 2, refused }) if refused.message.contains("with instance 101"))
     );
     assert!(matches!(welcomed, Err(HandshakeError::Refused(refused)) if refused.code == RefusalCode::Node));
-    // Whoever founds a cluster alone has no peers, also none that does not know it yet.
+    // A node that founds a cluster alone refuses all peers, even those that expect no particular instance.
     let (stranger, lone) =
         (Identity { instances: vec![], ..identity(2) }, Identity { founds_alone: true, ..alone.clone() });
     for protocol in [PROTOCOL_VERSION_BEFORE, PROTOCOL_VERSION] {
         let accepted = shake(&Dialer::peer(&stranger, 1, protocol), &lone).0;
         assert!(matches!(accepted, Err(HandshakeError::WantsOther { by: 2, .. })), "{accepted:?}");
     }
-    // A node that has taken part does not listen to one of another cluster that has the same name.
+    // An established node ignores the expectation of a node from another cluster with the same name.
     let introduction = Introduction { newcomer: false, ..introduction };
     let serving = Identity { introduction, ..alone };
     let accepted = shake(&Dialer::peer(&identity(2), 1, PROTOCOL_VERSION), &serving).0;

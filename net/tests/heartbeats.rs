@@ -1,4 +1,4 @@
-//! Frames of heartbeats and their answers: what goes in comes out, and nothing else is one.
+//! Tests that heartbeat frames and their responses round-trip, and that invalid ones are rejected.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

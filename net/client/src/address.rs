@@ -1,7 +1,6 @@
-//! Where to connect: a socket address, or a name that the driver resolves whenever it connects.
+//! An address to connect to: a socket address, or a host name that the driver resolves on every connect.
 //!
-//! Invariant: a name is kept as it was told, so that a node that moved to another machine is found under it.
-//! It resolves nothing by itself.
+//! Invariant: a name is stored unresolved, so that a node is still found after it moves to another machine.
 
 use std::{
     fmt, io,
@@ -19,7 +18,7 @@ pub enum Address {
 }
 
 impl Address {
-    /// Reads `host:port`; `None`: it is nothing that can be connected to.
+    /// Parses `host:port`. Returns `None` if the text is not a valid address.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         if let Ok(address) = text.parse() {
@@ -42,18 +41,17 @@ impl Address {
     }
 }
 
-/// What stands in lists as people write them, `a:1, b:1,`: spaces around an address are no part of it, and an empty place
-/// names nothing.
+/// Splits comma-separated lists such as `a:1, b:1,`. Trims spaces and skips empty items.
 #[must_use]
 pub fn listed(lists: &[String]) -> Vec<String> {
     let items = lists.iter().flat_map(|list| list.split(',')).map(str::trim);
     items.filter(|item| !item.is_empty()).map(String::from).collect()
 }
 
-/// The same, when all of it can be connected to.
+/// Like `listed`, but checks that every item is a valid address.
 ///
 /// # Errors
-/// Names what is no address, or says that there is none.
+/// Names the invalid item, or says that the list is empty.
 pub fn addresses(lists: &[String]) -> Result<Vec<String>, String> {
     let found = listed(lists);
     match found.iter().find(|item| Address::parse(item).is_none()) {
@@ -63,7 +61,7 @@ pub fn addresses(lists: &[String]) -> Result<Vec<String>, String> {
     }
 }
 
-/// Why an address has no socket address, with the address.
+/// Adds the address to a resolver error.
 pub(super) fn unresolved(address: &impl fmt::Debug) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{address:?}: {error}"))
 }

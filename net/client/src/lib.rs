@@ -47,39 +47,40 @@ struct Readme;
 /// How a client behaves.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Some addresses to begin with; the others are learnt from the first that answers.
+    /// Seed addresses. The client learns the others from the first node that answers.
     pub endpoints: Vec<SocketAddr>,
-    /// The cluster it must be; `None`: whichever answers.
+    /// The expected cluster id; `None` accepts any cluster.
     pub cluster: Option<[u8; 16]>,
-    /// Connections to each shard that is asked.
+    /// Number of connections to each shard in use.
     pub connections: usize,
-    /// Requests submitted and not completed at most, up to [`IN_FLIGHT_MAX`].
+    /// Maximum number of requests in flight, up to [`IN_FLIGHT_MAX`].
     pub in_flight_max: usize,
     /// Bytes of their frames at most.
     pub pending_bytes_max: usize,
-    /// Exactly-once writes. Without, a write whose connection breaks ends as `OutcomeUnknown`.
+    /// Enables exactly-once writes. Otherwise a write whose connection breaks ends as `OutcomeUnknown`.
     pub sessions: bool,
-    /// Writes of a session from the lowest unanswered on; must not exceed the servers' bound.
+    /// Maximum number of a session's writes, counted from the lowest unanswered one. Must not exceed the servers'
+    /// limit.
     pub session_window_max: usize,
-    /// How long a request may take in all, unless it says otherwise.
+    /// Default total timeout of a request.
     pub request_timeout: Duration,
-    /// How long a connection may take to be made and welcomed.
+    /// Timeout for connecting, including the handshake.
     pub connect_timeout: Duration,
-    /// How long a connection may owe an answer without sending anything before it is given up.
+    /// A connection with requests in flight is closed after it has received nothing for this long.
     pub stall_timeout: Duration,
-    /// How long a write is tried again while its leader's disk is full: another node with room may come to lead.
+    /// How long to retry a write while the leader's disk is full. A node with free space may take over meanwhile.
     pub disk_full_patience: Duration,
-    /// First pause after something did not work.
+    /// Initial backoff after a failure.
     pub backoff_min: Duration,
     /// Longest pause.
     pub backoff_max: Duration,
-    /// The node to ask for reads that any replica may answer, while it can be reached; `None`: all of them in turn.
+    /// Preferred node, while reachable, for reads that any replica may serve; `None` means round robin.
     pub near: Option<u64>,
     /// Of the jitter.
     pub seed: u64,
     /// Bounds of requests and frames.
     pub limits: Limits,
-    /// Whether its connections are TLS. Whoever owns the sockets looks at it, the core does not.
+    /// TLS settings. Only the driver uses them, not the core.
     pub tls: Tls,
 }
 
@@ -107,7 +108,7 @@ impl Default for Options {
     }
 }
 
-/// Most requests a client can have in flight.
+/// Maximum number of requests a client can have in flight.
 pub const IN_FLIGHT_MAX: usize = 1 << 15;
 
 /// Options that contradict themselves.
@@ -170,7 +171,7 @@ pub enum ClientError {
     /// Its time is over.
     #[error("no answer before the deadline{}", if *.outcome_unknown { "; it may have been or may yet be applied" } else { "; it was not applied" })]
     DeadlineExceeded {
-        /// It may have been applied, or may yet be.
+        /// Whether the request may have been applied, or may yet be.
         outcome_unknown: bool,
     },
     /// Not applied: the leader has no room for it on its disk.
@@ -194,7 +195,7 @@ pub enum ClientError {
     /// Sent, and the connection broke or the server does not know: it may have been or may yet be applied.
     #[error("the outcome is unknown: it may have been or may yet be applied")]
     OutcomeUnknown,
-    /// The cluster does not want this client, or is not the one it means.
+    /// The cluster refused this client, or is not the expected cluster.
     #[error("refused by the cluster ({code:?}): {message}")]
     Refused {
         /// Why, for programs.
@@ -205,7 +206,7 @@ pub enum ClientError {
     /// The client was closed.
     #[error("the client is closed{}", if *.outcome_unknown { "; the request may have been applied" } else { "" })]
     Closed {
-        /// It may have been applied, or may yet be.
+        /// Whether the request may have been applied, or may yet be.
         outcome_unknown: bool,
     },
 }
@@ -215,13 +216,13 @@ impl ClientError {
         Self::BadRequest { message: format!("there is no shard {shard} of node {node}") }
     }
 
-    /// It was surely not applied, and the same request may succeed later.
+    /// Whether the request was certainly not applied and may succeed on a retry.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::DeadlineExceeded { outcome_unknown: false } | Self::DiskFull | Self::Overloaded { .. })
     }
 
-    /// It may have been applied, or may yet be.
+    /// Whether the request may have been applied, or may yet be.
     #[must_use]
     pub fn is_outcome_unknown(&self) -> bool {
         matches!(

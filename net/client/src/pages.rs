@@ -6,11 +6,12 @@
 //!   group 2   (not answered) -'    nothing is taken while a group that may have a smaller key has not answered
 //! ```
 //!
-//! Invariants: a page has the keys of the range in order, each once, without gaps, as far as each group had them when it
-//! answered; it ends at `limit` keys or [`PAGE_BYTES_MAX`]; memory is bounded by the page and one answer of each group.
-//! It is no snapshot of the cluster: each group is read at its own moment.
+//! Invariants: a page has the keys of the range in order, each once, without gaps, as far as each group had them when
+//! it answered; it ends at `limit` keys or [`PAGE_BYTES_MAX`]; memory is bounded by the page and one answer of each
+//! group.
+//! A page is not a snapshot of the cluster: each group is read at its own moment.
 //!
-//! It sends nothing: `tokio` does.
+//! The requests are sent in `tokio`.
 
 use ringraft_net::keys::{key_behind, prefix_end};
 use ringraft_net::limits::RANGE_KEYS_MAX;
@@ -19,19 +20,19 @@ use ringraft_net::wire::items::{self, ItemRef, ItemsError};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-/// Keys of a page whose query names no limit.
+/// Default number of keys per page.
 pub const PAGE_KEYS: usize = 1_000;
-/// A page ends before it has more bytes of keys and values than this, unless its first key has.
+/// Maximum bytes of keys and values in a page. The first item is always included.
 pub const PAGE_BYTES_MAX: usize = 4 << 20;
 
-/// What to list.
+/// The range of keys to list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RangeQuery {
     /// The first key that may be part of the answer.
     pub start: Vec<u8>,
-    /// The first key behind; empty: there is no end.
+    /// Exclusive end; empty means unbounded.
     pub end: Vec<u8>,
-    /// Most keys of a page; 0: [`PAGE_KEYS`].
+    /// Maximum keys per page; 0 means [`PAGE_KEYS`].
     pub limit: u32,
     /// Without the values.
     pub keys_only: bool,
@@ -45,20 +46,20 @@ impl RangeQuery {
         Self { end: prefix_end(&start), start, ..Self::default() }
     }
 
-    /// At most so many keys of it.
+    /// Sets the maximum number of keys per page.
     #[must_use]
     pub fn limit(self, limit: u32) -> Self {
         Self { limit, ..self }
     }
 
-    /// What comes after a page: `cursor` is its [`RangePage::next`].
+    /// The query for the next page. `cursor` is the previous page's [`RangePage::next`].
     #[must_use]
     pub fn after(self, cursor: Vec<u8>) -> Self {
         Self { start: cursor, ..self }
     }
 }
 
-/// A key and what it has.
+/// A key with its value and version.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct KeyValue {
     /// The key.
@@ -85,25 +86,25 @@ pub struct RangePage {
     pub next: Option<Vec<u8>>,
 }
 
-/// What one group has answered so far.
+/// The items received from one group so far.
 #[derive(Debug)]
 struct Source {
-    /// Taken from the front into the heap.
+    /// Items that are not yet in the heap, smallest first.
     items: VecDeque<KeyValue>,
-    /// Where its next answer begins.
+    /// Start key of the next request to this group.
     start: Vec<u8>,
-    /// It may have more.
+    /// The group may have more keys.
     more: bool,
     /// One of its items is in the heap.
     in_heap: bool,
 }
 
-/// A page in the making.
+/// A page that is being merged.
 #[derive(Debug)]
 pub(super) struct Merge {
     query: RangeQuery,
     limit: usize,
-    /// Keys asked for at once.
+    /// Number of keys to request from a group at a time.
     portion: u32,
     sources: Vec<Source>,
     /// The smallest key of each group that has any left, with its group.
@@ -114,10 +115,10 @@ pub(super) struct Merge {
 }
 
 impl Merge {
-    /// The beginning of a page over `groups` groups.
+    /// Starts a page over `groups` groups.
     pub(super) fn new(query: &RangeQuery, groups: u32) -> Self {
         let limit = if query.limit == 0 { PAGE_KEYS } else { query.limit as usize };
-        // Keys are spread evenly: about as many from each, and some for luck.
+        // Keys are spread evenly, so request an equal share from each group, plus a margin.
         let portion = (limit / groups.max(1) as usize * 2 + 16).min(limit).min(RANGE_KEYS_MAX) as u32;
         let source = |_| Source { items: VecDeque::new(), start: query.start.clone(), more: true, in_heap: false };
         Self {
@@ -132,7 +133,7 @@ impl Merge {
         }
     }
 
-    /// What has to be asked before the page can go on; nothing: it is done.
+    /// The range requests needed to continue the page; empty if the page is complete.
     pub(super) fn requests(&self) -> Vec<(u32, Operation)> {
         let (end, keys_only) = (&self.query.end, self.query.keys_only);
         let ask = |(group, source): (u32, &Source)| {
@@ -143,13 +144,13 @@ impl Merge {
         if self.full { Vec::new() } else { waiting.map(ask).collect() }
     }
 
-    /// Takes what a group answered; the page goes on when all that were asked have.
+    /// Stores a group's reply. Merging continues once all queried groups have replied.
     pub(super) fn answer(&mut self, group: u32, bytes: &[u8], more: bool) -> Result<(), ItemsError> {
         let Some(source) = self.sources.get_mut(group as usize) else { return Ok(()) };
         for item in items::items(bytes) {
             source.items.push_back(item?.into());
         }
-        // An answer without keys that promises more would be asked for ever.
+        // Ignore `more` in an empty reply, or the same request would repeat forever.
         source.more = more && !source.items.is_empty();
         if let Some(last) = source.items.back() {
             source.start = key_behind(&last.key);
@@ -157,7 +158,7 @@ impl Merge {
         Ok(())
     }
 
-    /// Takes keys into the page as far as the answers reach.
+    /// Moves keys into the page until it is full or another reply is needed.
     pub(super) fn go_on(&mut self) {
         for group in 0..self.sources.len() {
             self.lift(group);
@@ -181,7 +182,7 @@ impl Merge {
         }
     }
 
-    /// The next key of a group goes into the heap, unless one is there.
+    /// Moves a group's next key into the heap, unless the group already has one there.
     fn lift(&mut self, group: usize) {
         let source = &mut self.sources[group];
         if !source.in_heap
@@ -192,7 +193,7 @@ impl Merge {
         }
     }
 
-    /// The page, when there is nothing left to ask.
+    /// Returns the page. Call this when no more requests are needed.
     pub(super) fn into_page(self) -> RangePage {
         let more = !self.heads.is_empty() || self.sources.iter().any(|source| source.more);
         let next = self.page.last().filter(|_| more).map(|last| key_behind(&last.key));
@@ -209,7 +210,7 @@ mod tests {
 
     type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 
-    /// What a group answers.
+    /// Simulates a group's reply.
     fn answer(model: &Model, groups: u32, operation: &Operation, bytes_max: usize) -> (Vec<u8>, bool) {
         let Operation::Range { group, start, end, limit, keys_only } = operation else { panic!("{operation:?}") };
         let inside = |key: &[u8]| key >= &start[..] && (end.is_empty() || key < &end[..]);

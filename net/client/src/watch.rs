@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 pub enum WatchFrom {
     /// With what is applied from now on.
     Now,
-    /// With this index of every group. 1 is the beginning, which is forgotten in a cluster that has been written to much.
+    /// At this index in every group. The log starts at 1, but a cluster with many writes no longer has those changes.
     Index(u64),
     /// Resumes at the [`positions`](crate::tokio::WatchStream::positions) of an earlier watch. Other groups start now.
     Positions(BTreeMap<u32, u64>),
@@ -40,7 +40,7 @@ pub struct Change {
     pub key: Vec<u8>,
     /// Its new value; `None`: it was removed.
     pub value: Option<Vec<u8>>,
-    /// Its new version; of a removal the one that a value set there would have had.
+    /// The key's new version. For a removal, the version that a put at that position would have had.
     pub version: u64,
 }
 
@@ -49,15 +49,15 @@ pub struct Change {
 pub enum WatchMessage {
     /// A key was set or removed.
     Change(Change),
-    /// Changes of a group before `first_index` are forgotten and were not told: what its keys have now is to be read. The
-    /// watch goes on from `first_index`.
+    /// The group's changes before `first_index` are no longer available and were missed, so read its keys again. The
+    /// watch continues from `first_index`.
     Compacted {
         /// The group.
         group: u32,
         /// The first index that is told.
         first_index: u64,
     },
-    /// A group is watched from `index` on: told once for each, before its first change.
+    /// The watch of a group starts at `index`. Sent once per group, before its first change.
     Started {
         /// The group.
         group: u32,
@@ -69,7 +69,7 @@ pub enum WatchMessage {
 /// How far the watch of one group is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WatchProgress {
-    /// Everything of entries before it is told; 0: the watch begins with the next one, whichever that is.
+    /// All changes before this index are delivered. 0 means that the watch starts at the next entry applied.
     next: u64,
     /// Changes of that entry that are told.
     delivered: u64,
@@ -88,13 +88,13 @@ impl WatchProgress {
         self.next
     }
 
-    /// Another connection is asked; the index to begin with.
+    /// Prepares to resume on another connection. Returns the index to request.
     pub(super) fn ask(&mut self) -> u64 {
         self.again = self.delivered;
         self.next
     }
 
-    /// Takes the changes of one frame; adds what is new to `out`.
+    /// Processes one frame and appends its new changes to `out`.
     pub(super) fn changes(
         &mut self,
         group: u32,
@@ -104,7 +104,8 @@ impl WatchProgress {
     ) -> Result<(), ItemsError> {
         let all = items::all_items(bytes)?;
         if !std::mem::replace(&mut self.started, true) {
-            // From now on: `next` is behind what stands in this frame, and whoever goes on from `index` must get that.
+            // For a watch that starts now, `next` is past this frame's changes. Resuming from `index` must include
+            // them.
             let first = all.first().map_or(next, |item| index_of_version(item.version));
             let index = if self.next == 0 { first } else { self.next };
             out.push(WatchMessage::Started { group, index });
@@ -185,7 +186,7 @@ mod tests {
     }
 
     proptest! {
-        /// Replicas tell a log of entries in frames cut anywhere, connections end anywhere: each change is told once.
+        /// Each change is delivered once, wherever frames are split and whenever connections break.
         #[test]
         fn no_gaps_and_no_duplicates(
             entries in prop::collection::vec(0..5_u32, 1..20), from in 1..6_u64, cuts in prop::collection::vec((1..7_usize, any::<bool>()), 1..200)

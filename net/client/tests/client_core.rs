@@ -119,7 +119,7 @@ fn moved_leads_to_the_right_shard() {
     let address = address(1, 1).to_string();
     world.put(0, "warm");
     world.settle();
-    // The cluster says that the group lives on the other shard, once; that shard says where it really is.
+    // The cluster wrongly redirects to the other shard once, and that shard redirects back.
     let operation = [OperationRef::Get { key: b"b" }];
     let group = ringraft_net::wire::group_of_operations(operation, 4).unwrap();
     let other = 1 - (group % 2) as u16;

@@ -79,8 +79,8 @@ fn take(world: &mut World, step: Step, tag: u64) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
-    /// Whatever happens: each request ends once, in time; a write takes effect at most once; one that is acknowledged
-    /// took effect exactly once; one that surely failed did not.
+    /// Under any faults, each request completes once and in time, and a write takes effect at most once. An
+    /// acknowledged write took effect exactly once; a definitely failed one did not.
     #[test]
     fn exactly_once(steps in prop::collection::vec(step(), 1..60), sessions in any::<bool>(), piece in 1usize..200) {
         let mut world = World::new(4, 2, Options { sessions, connections: 2, session_window_max: 5, ..options() });
@@ -111,7 +111,7 @@ proptest! {
                 Err(error) => prop_assert_eq!(applied, 0, "{} {}", tag, error),
             }
         }
-        // Afterwards the cluster is whole again, and so is the client.
+        // Once the cluster is healthy again, the client must recover too.
         world.cluster.script.clear();
         world.cluster.leaders = vec![1, 2, 3, 1];
         world.down.clear();

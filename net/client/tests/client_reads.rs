@@ -1,4 +1,4 @@
-//! Tests of the client core against a scripted cluster: which replica is asked what may be read elsewhere.
+//! Tests of the client core against a scripted cluster: routing of reads that any replica may serve.
 //!
 //! No sockets, no clock: time passes when the test says so.
 
@@ -46,7 +46,7 @@ fn a_near_node_is_asked_first_and_others_when_it_does_not_have_the_group() {
     assert_eq!(world.ended.len(), 20, "the others answer for it");
 }
 
-/// Submits a read of "a" and lets it end.
+/// Submits a read of "a" and runs until nothing more happens.
 fn read(world: &mut World, tag: u64, consistency: Consistency, max_staleness_ms: u32) {
     let operation = [OperationRef::Get { key: b"a" }];
     let submission = Submission { consistency, max_staleness_ms, ..Submission::new(tag, &operation) };

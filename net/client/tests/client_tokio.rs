@@ -176,7 +176,7 @@ fn nobody_there() {
     });
 }
 
-/// A listener whose queue is full: who connects to it hears nothing.
+/// A listener with a full backlog, so that connection attempts get no response.
 fn black_hole() -> (socket2::Socket, Vec<socket2::Socket>, SocketAddr) {
     let socket = || socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).unwrap();
     let listener = socket();
@@ -224,7 +224,7 @@ fn calls_that_wait_for_the_cluster_are_bounded() {
         let first = calls.join_next().await.unwrap().unwrap();
         assert!(matches!(first, Err(ClientError::Overloaded { .. })), "{first:?}");
         calls.shutdown().await;
-        // Those that nobody waits for make room.
+        // Abandoned calls free their queue slots.
         let again = tokio::time::timeout(Duration::from_millis(50), client.prefix("", 0)).await;
         assert!(again.is_err(), "{again:?}");
     });

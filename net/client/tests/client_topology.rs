@@ -81,7 +81,7 @@ fn a_node_that_is_reached_where_it_was_and_told_to_be_elsewhere() {
     for connections in 1..=2 {
         let mut world = connected(Options { connections, ..options() });
         world.cluster.topology.epoch += 1;
-        // To this world the last number of an address is the node.
+        // In these tests, the last octet of an address is the node id.
         world.cluster.topology.nodes[0].addresses[0] = String::from("10.0.9.1:7000");
         world.cut(1);
         world.put(1, "a");
@@ -114,7 +114,7 @@ fn a_caller_that_only_listens_hears_of_nodes_by_looking() {
 #[test]
 fn connections_to_nodes_that_left_are_closed() {
     let mut world = connected(options());
-    // They left and have not noticed.
+    // Node 3 leaves the topology but keeps running.
     world.change_nodes(&[1, 2, 3, 4]);
     world.cluster.topology.nodes.retain(|info| info.node != 3);
     world.cluster.leaders = vec![4];
@@ -130,7 +130,7 @@ fn connections_to_nodes_that_left_are_closed() {
     assert!(world.cluster.received[asked..].iter().all(|received| received.node != 3));
 }
 
-/// A request is in flight to node 1, silent, when the client learns that it left.
+/// A request is in flight to the silent node 1 when the client learns that the node has left.
 fn in_flight_at_a_node_that_leaves(options: Options) -> World {
     let mut world = connected(options);
     world.silent.insert(1);
@@ -140,7 +140,7 @@ fn in_flight_at_a_node_that_leaves(options: Options) -> World {
     world.cluster.leaders = vec![2];
     world.cluster.topology.epoch += 1;
     world.cluster.topology.nodes.retain(|info| info.node != 1);
-    // Whatever makes it reconnect.
+    // Force a reconnect.
     world.cut(3);
     world.run(10_000, 100);
     for tag in 3..=5 {
@@ -212,7 +212,7 @@ fn an_epoch_of_before_is_ignored() {
     world.put(1, "a");
     world.run(1_000_000, 2);
     assert_eq!((world.core.epoch(), world.core.nodes()), (2, &[1, 2, 4][..]));
-    // Node 2 welcomes it with the nodes of before.
+    // Node 2 welcomes the client with the old topology.
     world.cluster.leaders = vec![2];
     world.put(2, "a");
     world.run(1_000_000, 3);

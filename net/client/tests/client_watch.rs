@@ -27,7 +27,7 @@ async fn begin() -> (Shared, Vec<SocketAddr>, Rc<Notify>) {
     (cluster, addresses, cut)
 }
 
-/// Nodes 4 to 6 join, and they alone have the group.
+/// Nodes 4 to 6 join and become the group's only replicas.
 async fn join(cluster: &Shared) {
     let sockets = listeners(3).await;
     let mut state = cluster.borrow_mut();

@@ -1,4 +1,4 @@
-//! Any bytes as the body of any message: an error, or a message all of which can be read and written again.
+//! Fuzzes all message parsers: input either fails or yields a message that can be fully read and re-encoded.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! A client among servers that send anything: every submission ends at most once, and all end by their deadline.
+//! Fuzzes the client with arbitrary server output: every submission must complete once, by its deadline.
 #![no_main]
 
 use std::collections::BTreeSet;

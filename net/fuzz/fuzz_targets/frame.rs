@@ -1,4 +1,4 @@
-//! Any bytes are no frame, a part of one, or one; what was written is read back.
+//! Fuzzes the frame parser: input is invalid, incomplete or a frame, and written frames round-trip.
 #![no_main]
 
 use libfuzzer_sys::arbitrary::Unstructured;

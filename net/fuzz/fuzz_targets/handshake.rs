@@ -1,4 +1,4 @@
-//! Any frames as either side of a handshake, and as a client's token before it: refused, unfinished or accepted, never more.
+//! Fuzzes both sides of the handshake and the token frame: input must be refused, incomplete or accepted.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! Any bytes are no command of the Redis protocol, a part of one, or one; and a part becomes the same when the rest comes.
+//! Fuzzes the Redis parser: input is invalid, incomplete or a command, and splitting it does not change the result.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

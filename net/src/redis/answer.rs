@@ -12,23 +12,23 @@ use super::collection::Kind;
 use super::reply::{self, Version};
 use crate::wire::{DISK_FULL, OperationResultRef, OutcomeRef};
 
-/// A command is about something else than what its key has.
+/// The error for a command that does not match the type of its key's value.
 pub const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong kind of value";
 
-/// How the results of a request are told.
+/// How a request's results are turned into a Redis reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// `OK`.
     Ok,
-    /// The first value, or nothing.
+    /// The first value, or null.
     Value,
-    /// The value of each key, or nothing in its place.
+    /// The value of each key, or null for an absent key.
     Values,
     /// How many keys had a value.
     Count,
-    /// The replica has written the reply.
+    /// The reply that the replica has already encoded.
     Reply,
-    /// The replies to all commands of a transaction, or nothing if a key had another version than it should.
+    /// The replies to all commands of a transaction, or null if a version check failed.
     Transaction,
 }
 
@@ -84,7 +84,7 @@ fn had_value(result: &OperationResultRef<'_>) -> bool {
     matches!(result, OperationResultRef::Deleted { existed: true })
 }
 
-/// A request is done as a whole or not at all.
+/// Whether the request was applied. It is applied entirely or not at all.
 fn took_effect(results: &[OperationResultRef<'_>]) -> bool {
     !results.iter().any(|result| {
         matches!(
@@ -96,7 +96,7 @@ fn took_effect(results: &[OperationResultRef<'_>]) -> bool {
     })
 }
 
-/// What a client is told of a request that was not done, or of which nobody knows whether it was.
+/// The Redis error for a request that was not applied or whose outcome is unknown.
 #[must_use]
 pub fn error_of(outcome: &OutcomeRef<'_>, slot: u16) -> String {
     match outcome {

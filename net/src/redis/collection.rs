@@ -1,21 +1,22 @@
-//! Values that are more than a string: hashes, lists, sets and sorted sets.
+//! The encoding of collection values: hashes, lists, sets and sorted sets.
 //!
 //! ```text
 //!   | \0ringraft/ | h, l, s or z | length | bytes | length | bytes | ...     lengths as LEB128
 //!     hash: field, value, ...    list, set: member, ...    sorted set: member, score (f64, little endian), ...
 //! ```
-//! Such a value is a value like any other: every interface may read it, copy it and set it. Only Redis commands look into it.
-//! Invariants: no bytes make it panic; what follows a part that is cut short is not there. A sorted set stands in the order of
-//! its scores, and where they are equal in that of its members.
+//! A collection is an ordinary value: every interface may read, copy and set it. Only Redis commands interpret it.
+//!
+//! Invariants: no input causes a panic; iteration stops at a truncated part; a sorted set is ordered by score, then by
+//! member.
 
 /// Values that begin like this are collections.
 const MARK: &[u8] = b"\0ringraft/";
-/// With the letter of the kind.
+/// Size of the prefix plus the type letter.
 const HEADER_BYTES: usize = MARK.len() + 1;
-/// Bytes of a length below 2^32.
+/// Maximum size of a 32-bit length in LEB128.
 const LENGTH_BYTES_MAX: usize = 5;
 
-/// What a collection is.
+/// The type of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
 pub enum Kind {
@@ -25,12 +26,12 @@ pub enum Kind {
     List = b'l',
     /// Members, each of them once.
     Set = b's',
-    /// Members with scores, in their order.
+    /// Members with scores, ordered by score.
     Sorted = b'z',
 }
 
 impl Kind {
-    /// What a value is; `None`: a string.
+    /// The collection type of a value; `None` for a string.
     #[inline]
     #[must_use]
     pub fn of(value: &[u8]) -> Option<Self> {
@@ -43,7 +44,7 @@ impl Kind {
         }
     }
 
-    /// How `TYPE` calls it.
+    /// The name that `TYPE` returns.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -62,7 +63,7 @@ pub struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
-    /// Those of a value that is a collection.
+    /// Iterates over `value`, which must be a collection.
     #[must_use]
     pub fn of(value: &'a [u8]) -> Self {
         Self { rest: value.get(HEADER_BYTES..).unwrap_or_default() }
@@ -101,16 +102,16 @@ pub struct Built {
 }
 
 impl Built {
-    /// An empty one.
+    /// Starts an empty collection.
     #[must_use]
     pub fn new(kind: Kind) -> Self {
         Self { value: [MARK, &[kind as u8]].concat() }
     }
 
-    /// Adds a part behind the others.
+    /// Appends a part.
     ///
     /// # Panics
-    /// It has 4 GiB or more.
+    /// If the part is 4 GiB or larger.
     #[inline]
     pub fn push(&mut self, part: &[u8]) {
         let mut length = u32::try_from(part.len()).expect("a part is within a value");
@@ -122,7 +123,7 @@ impl Built {
         self.value.extend_from_slice(part);
     }
 
-    /// Adds all that is left of another collection.
+    /// Appends the remaining parts of another collection.
     pub fn push_all(&mut self, parts: Parts<'_>) {
         self.value.extend_from_slice(parts.rest);
     }

@@ -1,36 +1,36 @@
-//! One command of a client: an array of strings, read where it lies.
+//! Parses a client command, an array of strings, in place.
 //!
 //! ```text
 //!   *2\r\n  $3\r\nGET\r\n  $1\r\nk\r\n
-//!              └─ 0 ─┘        └ 1 ┘      where the words lie
+//!              └─ 0 ─┘        └ 1 ┘      byte ranges of the words
 //! ```
-//! Invariant: a length is believed only within the bound that the caller gives.
+//! Invariant: a length is trusted only within the caller's limit.
 
 use std::ops::Range;
 
-/// Most words of a command, its name included. Each read of an unfinished command looks at all of them again.
+/// Maximum words in a command, including its name. Each read of an incomplete command rescans all of them.
 pub const ARGUMENTS_MAX: usize = 16_384;
 /// `*` or `$`, a number, CR and LF.
 const LINE_BYTES_MAX: usize = 24;
 const LINE_END: &[u8] = b"\r\n";
-/// An empty word.
+/// Encoded size of an empty word.
 const WORD_BYTES_MIN: usize = b"$0\r\n\r\n".len();
 
-/// Why bytes are no command. The connection cannot go on.
+/// Why bytes are not a valid command. The connection must be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProtocolError {
-    /// Another byte than the one that begins an array or a string.
+    /// An array or a string starts with the wrong type byte.
     #[error("Protocol error: expected '{}', got '{}'", *expected as char, found.escape_ascii())]
     Unexpected {
-        /// What would be right.
+        /// The expected byte.
         expected: u8,
-        /// What is there.
+        /// The byte received.
         found: u8,
     },
-    /// No number of words, or too many.
+    /// The word count is malformed or too large.
     #[error("Protocol error: invalid multibulk length; a command has at most {ARGUMENTS_MAX} words")]
     Count,
-    /// No length of a word.
+    /// A word's length is malformed.
     #[error("Protocol error: invalid bulk length")]
     Length,
     /// More bytes than a command may have.
@@ -41,16 +41,16 @@ pub enum ProtocolError {
     },
 }
 
-/// What bytes begin with.
+/// The result of parsing the start of a buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Read {
-    /// A whole command of so many bytes.
+    /// A complete command of this size.
     Whole(usize),
-    /// The beginning of one, which has at least so many bytes. With fewer there is no need to read it again.
+    /// An incomplete command. Parse again when at least this many bytes are available.
     Part(usize),
 }
 
-/// Where the words of a command lie. One of them serves many commands, so that reading allocates nothing.
+/// The byte ranges of a command's words. Reused across commands, so that parsing does not allocate.
 #[derive(Debug, Default)]
 pub struct Arguments {
     places: Vec<Range<usize>>,
@@ -108,7 +108,7 @@ pub struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// How many there are; 0 for an empty command, which asks for nothing.
+    /// The number of words; 0 for an empty command.
     #[must_use]
     pub fn len(&self) -> usize {
         self.places.len()
@@ -120,34 +120,34 @@ impl<'a> Words<'a> {
         self.places.is_empty()
     }
 
-    /// One of them; 0 is the name of the command.
+    /// The word at an index; 0 is the command name.
     #[must_use]
     pub fn get(&self, place: usize) -> Option<&'a [u8]> {
         self.places.get(place).map(|range| &self.bytes[range.clone()])
     }
 
-    /// All bytes of the command, if it was read from the beginning of them.
+    /// The encoded command, provided that it starts at the beginning of the buffer.
     #[must_use]
     pub fn text(&self) -> &'a [u8] {
         let end = self.places.last().map_or(0, |place| place.end + LINE_END.len());
         &self.bytes[..end]
     }
 
-    /// All from this one on.
+    /// The words from this index on.
     pub fn from(&self, place: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + use<'a> {
         let bytes = self.bytes;
         self.places[place.min(self.places.len())..].iter().map(move |range| &bytes[range.clone()])
     }
 }
 
-/// The words of one command in its text, read one after the other without keeping their places.
+/// An iterator over the words of an encoded command that stores no offsets.
 #[derive(Clone, Debug, Default)]
 pub struct Strings<'a> {
     rest: &'a [u8],
     left: usize,
 }
 
-/// The words of the command that is this text; `None`: it does not begin as one.
+/// Iterates over the words in `text`. Returns `None` if it does not start like a command.
 #[must_use]
 pub fn strings(text: &[u8]) -> Option<Strings<'_>> {
     let (count, start) = line(text, 0, b'*', ProtocolError::Count).ok()??;
@@ -156,14 +156,14 @@ pub fn strings(text: &[u8]) -> Option<Strings<'_>> {
 }
 
 impl Strings<'_> {
-    /// Whether the words that are left are all there, with nothing behind them.
+    /// Whether all remaining words are present, with no trailing bytes.
     #[must_use]
     pub fn is_whole(mut self) -> bool {
         let expected = self.left;
         self.by_ref().count() == expected && self.rest.is_empty()
     }
 
-    /// How many words the command says are left.
+    /// The number of remaining words, according to the command's header.
     #[must_use]
     pub fn len(&self) -> usize {
         self.left
@@ -240,7 +240,7 @@ mod tests {
 
     const MAX: usize = 1 << 16;
 
-    /// The bytes of a command, and its words.
+    /// The size of a command, and its words.
     type Command = Option<(usize, Vec<Vec<u8>>)>;
 
     fn read(bytes: &[u8]) -> Result<Command, ProtocolError> {

@@ -1,9 +1,8 @@
-//! The commands about keys that replicas carry out: what each is called, where its keys stand, and what it may tell.
+//! The key commands that replicas execute: their names, key positions, and whether their replies reveal values.
 //!
-//! Such a command stands in the log as its client sent it.
-//! So what it does is part of the log's format: replicas of two releases must do the same.
-//! A release that changes what a command does speaks a new version of the protocol between nodes, and a leader takes the
-//! new form only when all members understand it.
+//! The log stores such a command as the client sent it. Its behaviour is therefore part of the log format: replicas of
+//! two releases must execute it identically. Changing a command needs a new peer protocol version, and a leader accepts
+//! the new form only when all members understand it.
 
 use super::command::{Strings, Words, strings};
 
@@ -16,15 +15,15 @@ const WAIT_S_MAX: f64 = 1e9;
 /// What a command does with its keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// It reads them.
+    /// Only reads.
     Read,
-    /// It writes them; the reply is short.
+    /// Writes, and has a short reply.
     Write,
-    /// It writes them and tells what they were.
+    /// Writes, and returns previous values.
     Exchange,
 }
 
-/// Which command it is.
+/// Identifies a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the names of the commands")]
 pub enum Verb {
@@ -169,23 +168,23 @@ pub enum Verb {
 pub struct Command {
     /// Its name in lower case.
     pub name: &'static str,
-    /// How many words it has, its name included; negative: at least so many.
+    /// Number of words, including the name. A negative number is a minimum.
     pub arity: i32,
-    /// Place of the first key, of the last (-1: the last word), and how far apart they are. All 0: it is about a whole group.
+    /// Index of the first key, index of the last (-1 is the last word), and step. All 0 if no key has a fixed index.
     pub keys: (i32, i32, i32),
-    /// Place of the word that says how many keys follow it; 0: none does.
+    /// Index of the word that gives the number of keys after it; 0 if there is none.
     pub counted: i32,
-    /// Which it is.
+    /// The command's identifier.
     pub verb: Verb,
-    /// Since this version of the protocol between nodes they know it.
+    /// The peer protocol version that introduced the command.
     pub since: u16,
     class: Class,
-    /// Who may write the keys but not read them may send it: the reply tells nothing of their values.
+    /// The reply reveals no values, so write permission without read permission is enough.
     is_blind: bool,
 }
 
 impl Command {
-    /// Whether it may have so many words.
+    /// Whether the command accepts this number of words.
     #[must_use]
     pub fn takes(&self, words: usize) -> bool {
         let least = self.arity.unsigned_abs() as usize;
@@ -198,13 +197,13 @@ impl Command {
         self.class == Class::Read
     }
 
-    /// Whether it is about all keys of a group, and names none.
+    /// Whether the command names no key and applies to a whole group.
     #[must_use]
     pub fn is_about_group(&self) -> bool {
         self.keys.0 == 0 && self.counted == 0
     }
 
-    /// Whether it waits until one of its keys has members. Carried out, it pops or finds nothing.
+    /// Whether the command waits until one of its keys has members. Each execution either pops or finds nothing.
     #[must_use]
     pub fn blocks(&self) -> bool {
         use Verb::{BLMPop, BLMove, BLPop, BRPop, BRPopLPush, BZMPop, BZPopMax, BZPopMin};
@@ -219,20 +218,20 @@ impl Command {
         Self { since, ..self }
     }
 
-    /// What it does with these words.
+    /// The command's class, given its arguments.
     pub fn class<'a>(&self, words: impl Iterator<Item = &'a [u8]>) -> Class {
         let is_exchange = self.verb == Verb::Set && returns_value(words);
         if is_exchange { Class::Exchange } else { self.class }
     }
 }
 
-/// Whether the options of a `SET` make it tell something of the value before.
+/// Whether the options of a `SET` reveal anything about the previous value.
 fn returns_value<'a>(words: impl Iterator<Item = &'a [u8]>) -> bool {
     let mut options = words.skip(3);
     options.any(|option| [&b"GET"[..], b"IFEQ"].iter().any(|name| option.eq_ignore_ascii_case(name)))
 }
 
-/// The command of this name, in any case.
+/// Looks up a command by name, ignoring case.
 #[must_use]
 pub fn find(name: &[u8]) -> Option<&'static Command> {
     let mut lower = [0; NAME_BYTES_MAX];
@@ -243,15 +242,15 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     Some(&COMMANDS[place])
 }
 
-/// `ONCE key name mark ms` is the last command of a request that is done once, however often it comes. It is for gateways, which
-/// ask for others: neither Redis clients nor scripts find it, and alone it does nothing.
+/// `ONCE key name mark ms`, as the last command, makes a request idempotent. Gateways add it on behalf of their
+/// clients. It is hidden from Redis clients and scripts, and does nothing by itself.
 static ONCE: Command = write("once", 5, ONE, Verb::Once).since(6);
 
 fn find_any(name: &[u8]) -> Option<&'static Command> {
     find(name).or_else(|| (name == b"ONCE").then_some(&ONCE))
 }
 
-/// The command in a text, its name and the number of its words; `None`: it is no whole command about keys.
+/// Parses `text` into a command and its words. `None` unless it is a complete key command with a valid arity.
 #[must_use]
 pub fn parse(text: &[u8]) -> Option<(&'static Command, Strings<'_>)> {
     let words = strings(text)?;
@@ -259,10 +258,10 @@ pub fn parse(text: &[u8]) -> Option<(&'static Command, Strings<'_>)> {
     words.clone().is_whole().then_some((command, words))
 }
 
-/// How long a command that blocks waits, in seconds; 0: for ever.
+/// The timeout of a blocking command in seconds; 0 means forever.
 ///
 /// # Errors
-/// What Redis says of it.
+/// The Redis error text for an invalid timeout.
 pub fn wait_s(command: &Command, words: &Words<'_>) -> Result<f64, &'static str> {
     let place = if matches!(command.verb, Verb::BLMPop | Verb::BZMPop) { 1 } else { words.len() - 1 };
     let seconds = words.get(place).and_then(|word| std::str::from_utf8(word).ok()?.parse::<f64>().ok());
@@ -294,7 +293,7 @@ pub fn keys(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// What Redis says of a command that names another number of keys than it has, or none.
+/// The Redis error text for a key count that is zero or does not match the keys given.
 #[must_use]
 pub fn wrong_count(text: &[u8]) -> String {
     let mut words = strings(text).unwrap_or_default();
@@ -311,7 +310,7 @@ pub fn wrong_count(text: &[u8]) -> String {
     })
 }
 
-/// Whether who may only write the keys of a command may send it.
+/// Whether a user with write-only permission on the keys may send this command.
 #[must_use]
 pub fn is_blind(text: &[u8]) -> bool {
     parse(text).is_some_and(|(command, words)| command.is_blind && command.class(words) != Class::Exchange)
@@ -327,7 +326,7 @@ const fn read(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb)
     Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Read, is_blind: false }
 }
 
-/// A write whose reply tells nothing of values.
+/// A write whose reply reveals no values.
 const fn blind(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
     Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Write, is_blind: true }
 }
@@ -340,7 +339,7 @@ const fn exchange(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: V
     Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Exchange, is_blind: false }
 }
 
-/// All of them, in the order of their names.
+/// All commands, sorted by name.
 pub static COMMANDS: &[Command] = &[
     write("append", 3, ONE, Verb::Append),
     exchange("blmove", 6, TWO, Verb::BLMove).since(6),

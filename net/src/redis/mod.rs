@@ -1,13 +1,14 @@
 //! The Redis protocol: commands are read in place, replies are written as RESP2 or RESP3.
 //!
 //! ```text
-//!   *2 $3 GET $1 k  ──▶ Arguments ──▶ [what the command asks for] ──▶ a request, as any client sends it
+//!   *2 $3 GET $1 k  ──▶ Arguments ──▶ [operations] ──▶ an ordinary request
 //!   value, outcome  ──▶ Answer ─────▶ $1 v, +OK, -TRYAGAIN ...
 //! ```
-//! A connection speaks Redis if its first byte is `*`: frames of ringraft begin with `R`, and TLS with 22. Commands that are
-//! a line of words (`PING`) are not taken, so no browser can be made to send one.
-//! Invariants: no bytes make it panic; a command is read the same however the stream was split; a reply is never cut in two
-//! by what it says.
+//! A connection speaks Redis if its first byte is `*`; native frames begin with `R`, and TLS with 22. Inline commands
+//! (a plain line such as `PING`) are rejected, so a browser cannot be tricked into sending a command.
+//!
+//! Invariants: no input causes a panic; a command parses the same however the stream was split; the content of a reply
+//! can never split it in two.
 
 mod answer;
 pub mod collection;
@@ -25,20 +26,20 @@ pub use value::Value;
 
 /// First byte of each command.
 pub const FIRST_BYTE: u8 = b'*';
-/// Longest first command that may show who somebody is.
+/// Maximum size of a first command that authenticates the client.
 const FIRST_COMMAND_BYTES_MAX: usize = 4 << 10;
 
-/// Whether whoever sent these first bytes speaks Redis.
+/// Whether a connection that starts with these bytes speaks Redis.
 #[must_use]
 pub fn begins(bytes: &[u8]) -> bool {
     bytes.first() == Some(&FIRST_BYTE)
 }
 
-/// The token that a connection begins with: `AUTH [user] TOKEN` or `HELLO 3 AUTH user TOKEN`. `Ok(None)`: more bytes are
-/// needed.
+/// The token in a connection's first command: `AUTH [user] TOKEN` or `HELLO 3 AUTH user TOKEN`. `Ok(None)` means that
+/// more bytes are needed.
 ///
 /// # Errors
-/// [`TokenError::Missing`]: the first command shows none. [`TokenError::Malformed`]: it shows something else.
+/// [`TokenError::Missing`] if the command has no password, [`TokenError::Malformed`] if the password is not a token.
 pub fn first_token(bytes: &[u8]) -> Result<Option<Token>, TokenError> {
     let mut arguments = Arguments::default();
     match arguments.read(bytes, FIRST_COMMAND_BYTES_MAX) {
@@ -52,13 +53,13 @@ pub fn first_token(bytes: &[u8]) -> Result<Option<Token>, TokenError> {
     }
 }
 
-/// The token that an `AUTH` or a `HELLO` shows.
+/// The token in an `AUTH` or `HELLO` command.
 #[must_use]
 pub fn token_in(words: &Words<'_>) -> Option<Token> {
     Token::parse(std::str::from_utf8(words.get(password_place(words)?)?).ok()?).ok()
 }
 
-/// Where a command has a password.
+/// The index of a command's password argument.
 fn password_place(words: &Words<'_>) -> Option<usize> {
     let is = |place: usize, name: &[u8]| words.get(place).is_some_and(|word| word.eq_ignore_ascii_case(name));
     if is(0, b"AUTH") {

@@ -1,12 +1,12 @@
-//! The parts of replies, as RESP2 and RESP3 write them.
+//! Encodes reply elements in RESP2 and RESP3.
 //!
-//! Invariant: a text within a line never ends it.
+//! Invariant: text in a single-line reply can never terminate that line.
 
 use std::io::Write;
 
 use super::command::{number_line, text_line};
 
-/// What a client understands: it begins with 2 and may ask for 3 (`HELLO 3`).
+/// A client's protocol version. It starts at 2; `HELLO 3` switches to 3.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Version {
     /// RESP2.
@@ -18,7 +18,7 @@ pub enum Version {
 
 const NO_LIST: &[u8] = b"*-1\r\n";
 
-/// What begins a line of [`pairs`].
+/// The type byte of [`pairs`].
 pub(super) const PAIRS: u8 = b'&';
 
 /// `+OK`.
@@ -50,17 +50,17 @@ pub fn bulk(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(b"\r\n");
 }
 
-/// Nothing.
+/// A null.
 pub fn null(out: &mut Vec<u8>, version: Version) {
     out.extend_from_slice(if version == Version::Two { b"$-1\r\n" } else { b"_\r\n" });
 }
 
-/// Nothing in the place of a list. Replicas write it as RESP2 does, since RESP3 knows no difference.
+/// A null array. Replicas use the RESP2 form, because RESP3 does not distinguish it from other nulls.
 pub fn null_array(out: &mut Vec<u8>, version: Version) {
     out.extend_from_slice(if version == Version::Two { NO_LIST } else { b"_\r\n" });
 }
 
-/// Replies that were written as RESP3 with [`pairs`], for a client of any version.
+/// Converts replies from the replicas' format (RESP3 plus [`pairs`]) to the client's version.
 pub fn translated(out: &mut Vec<u8>, mut replies: &[u8], version: Version) {
     if version == Version::Three && !replies.contains(&PAIRS) {
         return if replies == NO_LIST { null(out, version) } else { out.extend_from_slice(replies) };
@@ -90,26 +90,26 @@ pub fn translated(out: &mut Vec<u8>, mut replies: &[u8], version: Version) {
     }
 }
 
-/// `count` pairs of single replies follow: for RESP3 a list of lists, for RESP2 one list of twice as many. Only replicas write
-/// that, and [`translated`] makes a reply of it that clients know.
+/// The header of `count` pairs of scalar replies. Only replicas write it. [`translated`] turns it into an array of
+/// arrays for RESP3, or a flat array of twice the length for RESP2.
 pub fn pairs(out: &mut Vec<u8>, count: usize) {
     numbered(out, PAIRS, count as i64);
 }
 
-/// `count` members follow, in no order. As RESP3.
+/// The header of a RESP3 set with `count` members.
 pub fn set(out: &mut Vec<u8>, count: usize) {
     numbered(out, b'~', count as i64);
 }
 
-/// A number that is no integer. As RESP3.
+/// A RESP3 floating-point number.
 pub fn double(out: &mut Vec<u8>, number: f64) {
     line(out, b',', &decimal(number));
 }
 
-/// Numbers below it that are integers are written as such.
+/// Whole numbers below this magnitude are formatted as integers.
 const INTEGER_MAX: f64 = 9e18;
 
-/// A number with as few digits as it takes to read the same number again, written as Redis does.
+/// Formats a number as Redis does, with the fewest digits that round-trip.
 #[must_use]
 pub fn decimal(number: f64) -> String {
     if number.is_infinite() {
@@ -127,12 +127,12 @@ pub fn decimal(number: f64) -> String {
     if is_plain { number.to_string() } else { format!("{digits}e{exponent:+}") }
 }
 
-/// `count` replies follow.
+/// The header of an array with `count` elements.
 pub fn array(out: &mut Vec<u8>, count: usize) {
     numbered(out, b'*', count as i64);
 }
 
-/// `count` names follow, each with what it stands for.
+/// The header of a map with `count` key-value pairs.
 pub fn map(out: &mut Vec<u8>, count: usize, version: Version) {
     match version {
         Version::Two => array(out, 2 * count),

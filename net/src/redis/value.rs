@@ -1,32 +1,32 @@
-//! A reply as a program takes it.
+//! A parsed Redis reply, for applications.
 //!
-//! Invariant: no bytes make it panic; lists within lists go [`DEPTH_MAX`] deep.
+//! Invariant: no input causes a panic; lists nest at most [`DEPTH_MAX`] deep.
 
 use super::command::{number_line, text_line};
 use super::reply::PAIRS;
 
-/// Lists within lists.
+/// Maximum nesting depth of lists.
 const DEPTH_MAX: usize = 8;
 
-/// What a command answers.
+/// The reply to a command.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Value {
     /// Nothing, for example the value of a key that is absent.
     Null,
     /// A number.
     Integer(i64),
-    /// A word of the server, such as `OK`.
+    /// A status text, such as `OK`.
     Text(String),
     /// Bytes, for example a value.
     Bytes(Vec<u8>),
-    /// The command was not done, and why.
+    /// The command failed with this message.
     Error(String),
-    /// Several answers. Those that belong together, as a field and its value, are a list of two.
+    /// Several replies. A pair, such as a field and its value, is a nested list of two.
     List(Vec<Self>),
 }
 
 impl Value {
-    /// The reply that these bytes are, in RESP3; `None`: they are none, or more than one.
+    /// Parses RESP3. Returns `None` unless the bytes are exactly one reply.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let (value, taken) = parse(bytes, 0)?;

@@ -1,7 +1,7 @@
-//! Certificates with their key and authorities: read from files, and what a connection is made of.
+//! Loads certificates, keys and authorities from files, and builds the rustls configurations.
 //!
-//! Invariant: a node's certificate counts for [`GRACE`] after its end, on both sides: a cluster whose certificates nobody has
-//! renewed goes on, and starts again. That of a user does not.
+//! Invariant: both sides accept a node's certificate for [`GRACE`] after it expires, so a cluster with overdue
+//! certificates keeps running and can restart. User certificates have no grace period.
 
 use std::{
     fmt, fs, io,
@@ -38,20 +38,20 @@ use super::{
 
 /// HTTP/2, and HTTP/1.1.
 const HTTP_PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
-/// Certificates between one's own and the authority. Whoever connects sends them before anything of him is checked, and the
-/// ways in which many could belong together take long to look through.
+/// Maximum number of intermediate certificates. Unauthenticated clients supply them, and searching many for a valid
+/// chain is expensive.
 const BETWEEN_MAX: usize = 3;
-/// A node's certificate counts for so long after its end.
+/// How long a node's certificate is still accepted after it expires.
 pub const GRACE: Duration = Duration::from_secs(7 * 86_400);
 
-/// Where certificates and their key lie, as PEM.
+/// Paths of the PEM files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Files {
-    /// The own certificate, and those between it and the authority.
+    /// This process's certificate, followed by any intermediates.
     pub certificate: PathBuf,
     /// Its key. Nobody else may read it.
     pub key: PathBuf,
-    /// The authorities whose certificates count: one, or the old and the new one side by side.
+    /// The trusted authorities: one, or both the old and the new one during a rotation.
     pub authorities: PathBuf,
 }
 
@@ -63,7 +63,7 @@ pub enum KeysError {
     Read {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The I/O error.
         error: io::Error,
     },
     /// A secret that others may read.
@@ -72,7 +72,7 @@ pub enum KeysError {
         /// The file.
         path: PathBuf,
     },
-    /// A file has something else in it.
+    /// A file's content is invalid.
     #[error("{path}: {problem}", path = path.display())]
     Content {
         /// The file.
@@ -86,17 +86,17 @@ fn content(path: &Path, problem: impl fmt::Display) -> KeysError {
     KeysError::Content { path: path.to_owned(), problem: problem.to_string() }
 }
 
-/// How a process connects to a cluster, and shows there who it is.
+/// The TLS configuration and credentials for connecting to a cluster.
 #[derive(Clone)]
 pub struct Dialing {
     pub(super) cluster: [u8; 16],
     pub(super) client: Arc<ClientConfig>,
-    /// What it shows, unless it has a certificate.
+    /// The token to present if there is no certificate.
     pub(super) token: Option<Token>,
 }
 
 impl Dialing {
-    /// With a token in the place of a certificate.
+    /// Authenticates with a token instead of a certificate.
     ///
     /// # Errors
     /// [`KeysError`]
@@ -123,10 +123,10 @@ impl From<Keys> for Dialing {
 #[derive(Clone)]
 pub struct Keys {
     pub(super) server: Arc<ServerConfig>,
-    /// The same for HTTP, whose versions are agreed upon.
+    /// The server configuration for HTTP, which negotiates the version with ALPN.
     pub(super) http: Arc<ServerConfig>,
     pub(super) dialing: Dialing,
-    /// Whether whoever connects may show a token in the place of a certificate.
+    /// Whether clients may present a token instead of a certificate.
     takes_tokens: Arc<AtomicBool>,
     own: CertificateDer<'static>,
     /// All certificates that were read.
@@ -141,10 +141,10 @@ impl fmt::Debug for Keys {
 }
 
 impl Keys {
-    /// Reads them.
+    /// Reads the certificates and the key.
     ///
     /// # Errors
-    /// [`KeysError`]; also when the key is not that of the certificate, or no authority has signed it.
+    /// [`KeysError`], also if the key does not match the certificate or no trusted authority signed it.
     pub fn read(cluster: [u8; 16], files: &Files) -> Result<Self, KeysError> {
         let (authorities, mut known) = read_authorities(&files.authorities)?;
         let chain = read_certificates(&files.certificate)?;
@@ -169,19 +169,19 @@ impl Keys {
         Ok(Self { server, http, dialing, takes_tokens, own, read: known, expires })
     }
 
-    /// When the certificate ends, in seconds since 1970.
+    /// When the certificate expires, in Unix seconds.
     #[must_use]
     pub fn expires(&self) -> u64 {
         self.expires
     }
 
-    /// Whether the own certificate is the same.
+    /// Whether both have the same leaf certificate.
     #[must_use]
     pub fn have_own_of(&self, other: &Self) -> bool {
         self.own == other.own
     }
 
-    /// Whether they are made from the same certificates.
+    /// Whether both were loaded from the same certificates.
     #[must_use]
     pub fn are_as(&self, other: &Self) -> bool {
         self.read == other.read
@@ -193,7 +193,7 @@ impl Keys {
         Proven::of(&self.own).is_node(self.dialing.cluster, node)
     }
 
-    /// Whether whoever connects from now on may show a token in the place of a certificate.
+    /// Sets whether new connections may present a token instead of a certificate.
     pub(super) fn take_tokens(&self, takes: bool) {
         self.takes_tokens.store(takes, Ordering::Relaxed);
     }
@@ -203,12 +203,12 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
-/// Whether a secret in this file is one.
+/// Checks that a file's permissions are strict enough for a secret.
 ///
 /// # Errors
-/// Others can read it.
+/// Other users have access to the file.
 pub fn check_private(path: &Path) -> Result<(), KeysError> {
-    // A file of root that a group may read is how secrets are handed to a service.
+    // Allow root-owned, group-readable files: that is a common way to give secrets to a service.
     let is_readable =
         |found: fs::Metadata| found.is_file() && found.mode() & if found.uid() == 0 { 0o027 } else { 0o077 } != 0;
     match fs::metadata(path).is_ok_and(is_readable) {
@@ -236,10 +236,10 @@ fn read_authorities(path: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateD
     Ok((Arc::new(authorities), known))
 }
 
-/// A certificate with those between it and the authority, and its key.
+/// A certificate chain and its private key.
 type Own<'a> = (&'a [CertificateDer<'static>], &'a PrivateKeyDer<'static>);
 
-/// The side that connects; without a certificate it has to show a token.
+/// Builds the client configuration. A client without a certificate must present a token.
 fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<'_>>) -> Result<ClientConfig, String> {
     let text = |error: &dyn fmt::Display| error.to_string();
     let nodes = WebPkiServerVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
@@ -256,7 +256,7 @@ fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<
     Ok(client)
 }
 
-/// The side that is connected to.
+/// Builds the server configuration.
 fn accepting(
     cluster: [u8; 16],
     authorities: &Arc<RootCertStore>,
@@ -275,16 +275,16 @@ fn accepting(
     Ok(server)
 }
 
-/// A verifier that is asked again as of a certificate's end, if that is not long ago.
+/// A verifier that checks a recently expired certificate again as of its expiry time.
 #[derive(Debug)]
 struct Graced<V: ?Sized> {
     cluster: [u8; 16],
     strict: Arc<V>,
-    /// Whether whoever connects may show a token in the place of a certificate; of no meaning for a node.
+    /// Whether clients may present a token instead of a certificate. Unused when verifying a server.
     takes_tokens: Arc<AtomicBool>,
 }
 
-/// Verifies as of now, or as of the end.
+/// Verifies as of `now`, or as of the expiry time if that is within the grace period.
 fn in_grace<T>(now: UnixTime, verify: impl Fn(UnixTime) -> Result<T, Error>) -> Result<T, Error> {
     match verify(now) {
         Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }))
@@ -304,7 +304,7 @@ fn check_length(between: &[CertificateDer<'_>]) -> Result<(), Error> {
     }
 }
 
-/// Whom one connects to is always a node: its name is checked.
+/// The server is always a node, because its name is verified.
 impl ServerCertVerifier for Graced<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,
@@ -387,7 +387,7 @@ impl ClientCertVerifier for Graced<dyn ClientCertVerifier> {
 /// Later than any certificate is valid.
 const FAR: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(253_402_300_799));
 
-/// When a certificate ends that an authority has signed: the verifier says so when it is asked as of later.
+/// The expiry time of a trusted certificate, taken from the error of verifying it at a far-future time.
 fn expiry(chain: &[CertificateDer<'static>], authorities: &Arc<RootCertStore>) -> Result<u64, String> {
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
     let verifier = verifier.map_err(|error| error.to_string())?;
@@ -396,7 +396,7 @@ fn expiry(chain: &[CertificateDer<'static>], authorities: &Arc<RootCertStore>) -
     match verify(FAR) {
         Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
             let ends = not_after.as_secs();
-            // As of a moment at which it is valid everything else must be right, but for the name.
+            // Just before the expiry time, every check except the name must pass.
             match verify(UnixTime::since_unix_epoch(Duration::from_secs(ends.saturating_sub(1)))) {
                 Ok(_) | Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })) => Ok(ends),
                 Err(error) => Err(format!("no authority of the cluster has signed it: {error}")),

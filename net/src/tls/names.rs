@@ -1,4 +1,4 @@
-//! Who the other side of a connection is: the names in its certificate, or that of its token.
+//! The authenticated identity of a remote side: the names in its certificate, or the name of its token.
 
 use std::{
     sync::Arc,
@@ -8,7 +8,7 @@ use std::{
 use rustls::pki_types::{CertificateDer, ServerName};
 use webpki::EndEntityCert;
 
-/// The name of a node, or the one that all nodes of a cluster have.
+/// The certificate name of a node, or with `None` the name shared by all nodes of the cluster.
 #[must_use]
 pub fn name(cluster: [u8; 16], node: Option<u64>) -> String {
     let cluster: String = cluster.iter().map(|byte| format!("{byte:02x}")).collect();
@@ -18,7 +18,7 @@ pub fn name(cluster: [u8; 16], node: Option<u64>) -> String {
     }
 }
 
-/// Whether a certificate can be for this name or address.
+/// Whether this host name or IP address is valid in a certificate.
 #[must_use]
 pub fn is_host(name: &str) -> bool {
     ServerName::try_from(name).is_ok()
@@ -28,45 +28,44 @@ pub(super) fn name_of(cluster: [u8; 16], node: Option<u64>) -> ServerName<'stati
     ServerName::try_from(name(cluster, node)).expect("digits and letters make a name")
 }
 
-/// Clocks differ: a token counts for so much longer.
+/// A token is accepted for this long after it expires, to allow for clock skew.
 const SLACK: Duration = Duration::from_secs(60);
 
-/// Who the other side of a connection is: the DNS names in the certificate that it has shown, in lower case, or the name of its
-/// token.
+/// An authenticated identity: the lower-case DNS names in the remote certificate, or the name of a token.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Proven {
     names: Arc<[String]>,
-    /// When a token ends, in seconds since 1970; certificates are looked at when a connection begins.
+    /// A token's expiry in Unix seconds. Certificates are checked only during the handshake.
     ends: Option<u64>,
 }
 
 impl Proven {
-    /// Whose certificate this is. It must have been verified.
+    /// The identity in a certificate, which must already be verified.
     pub(super) fn of(certificate: &CertificateDer<'_>) -> Self {
         let parsed = EndEntityCert::try_from(certificate);
         let names = parsed.iter().flat_map(|parsed| parsed.valid_dns_names().map(str::to_ascii_lowercase));
         Self { names: names.collect(), ends: None }
     }
 
-    /// Whoever has a certificate with these names.
+    /// An identity with these certificate names.
     #[must_use]
     pub fn named(names: impl IntoIterator<Item = String>) -> Self {
         Self { names: names.into_iter().collect(), ends: None }
     }
 
-    /// The same until so many seconds after 1970.
+    /// Sets the expiry time, in Unix seconds.
     pub(super) fn until(self, ends: u64) -> Self {
         Self { ends: Some(ends), ..self }
     }
 
-    /// How long it counts still; `None`: for as long as the connection.
+    /// The remaining validity; `None` if the identity is valid as long as the connection lasts.
     #[must_use]
     pub fn time_left(&self, now: SystemTime) -> Option<Duration> {
         let ends = Duration::from_secs(self.ends?).saturating_add(SLACK);
         Some(ends.saturating_sub(now.duration_since(UNIX_EPOCH).unwrap_or_default()))
     }
 
-    /// Whether it counts no more.
+    /// Whether the identity has expired.
     #[must_use]
     pub fn has_ended(&self, now: SystemTime) -> bool {
         self.time_left(now).is_some_and(|left| left.is_zero())

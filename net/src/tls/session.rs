@@ -1,6 +1,6 @@
-//! One connection's TLS, without its socket.
+//! The TLS state of one connection, without its socket.
 //!
-//! Invariant: one call seals all that it gets, never a record for each frame.
+//! Invariant: each call encrypts its whole input together, never one TLS record per frame.
 
 use std::{
     io::{self, Read, Write},
@@ -17,7 +17,7 @@ use super::{
 };
 use crate::buffer::ReceiveBuffer;
 
-/// Plain bytes that are opened at once.
+/// Minimum buffer space for each read of decrypted bytes.
 const OPENED_BYTES: usize = 16 << 10;
 
 /// One connection's TLS.
@@ -28,7 +28,7 @@ fn failed(error: rustls::Error) -> io::Error {
     explained(io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// An error of the library in words that say what to do about it, where there are any.
+/// Replaces a known rustls error with a message that a user can act on.
 #[must_use]
 pub fn explained(error: io::Error) -> io::Error {
     let text = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
@@ -70,19 +70,19 @@ pub fn explained(error: io::Error) -> io::Error {
 }
 
 impl Session {
-    /// Of a connection that somebody made.
+    /// A session for an incoming connection.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn accepting(keys: &Keys) -> io::Result<Self> {
         let connection = ServerConnection::new(Arc::clone(&keys.server)).map_err(failed)?;
         Ok(Self::of(Connection::Server(connection)))
     }
 
-    /// Of a connection to a node; `None`: to any of the cluster. Whoever has no certificate begins with its token.
+    /// A session for dialing `node`, or any node of the cluster if `None`. Sends the token first, if there is one.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn dialing(own: &Dialing, node: Option<u64>) -> io::Result<Self> {
         let connection = ClientConnection::new(Arc::clone(&own.client), name_of(own.cluster, node)).map_err(failed)?;
         let mut session = Self::of(Connection::Client(connection));
@@ -99,23 +99,23 @@ impl Session {
         Self(Box::new(connection))
     }
 
-    /// Whether the handshake goes on.
+    /// Whether the handshake is still in progress.
     #[must_use]
     pub fn is_greeting(&self) -> bool {
         self.0.is_handshaking()
     }
 
-    /// Who the other side is by its certificate, when the handshake is done; `None`: it has shown none.
+    /// The identity in the remote certificate, after the handshake; `None` if none was presented.
     #[must_use]
     pub fn proven(&self) -> Option<Proven> {
         Some(Proven::of(self.0.peer_certificates()?.first()?))
     }
 
-    /// Opens what came. `false`: the other side has said that nothing follows. There may be something to send, see
-    /// [`Session::take_sealed`].
+    /// Decrypts received bytes. Returns `false` if the remote side closed the session. This may produce bytes to send,
+    /// see [`Session::take_sealed`].
     ///
     /// # Errors
-    /// The other side is not who it must be, or what came was changed on its way. What is to be sent tells it.
+    /// The remote side failed authentication, or the data was altered in transit. The bytes to send then hold an alert.
     pub fn open(&mut self, wire: &mut ReceiveBuffer, plain: &mut ReceiveBuffer) -> io::Result<bool> {
         while !wire.filled().is_empty() {
             let taken = self.0.read_tls(&mut wire.filled())?;
@@ -133,19 +133,19 @@ impl Session {
         Ok(true)
     }
 
-    /// Seals bytes, behind what is to be sent already.
+    /// Encrypts `plain` and appends it to `sealed`, after any pending output.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn seal(&mut self, plain: &[u8], sealed: &mut Vec<u8>) -> io::Result<()> {
         self.0.writer().write_all(plain)?;
         self.take_sealed(sealed)
     }
 
-    /// Takes what the library wants sent.
+    /// Appends the pending TLS output to `sealed`.
     ///
     /// # Errors
-    /// What the library says.
+    /// An error from rustls.
     pub fn take_sealed(&mut self, sealed: &mut Vec<u8>) -> io::Result<()> {
         while self.0.wants_write() {
             self.0.write_tls(sealed)?;

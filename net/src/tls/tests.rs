@@ -1,4 +1,4 @@
-//! Certificates of an authority that a test makes.
+//! TLS tests, with certificates from a test authority.
 
 use std::{
     fs,
@@ -60,7 +60,7 @@ impl Drop for Authority {
     }
 }
 
-/// Passes bytes between two sides until both are silent; what each one read.
+/// Exchanges bytes between two sessions until both are idle. Returns the plaintext that each received.
 fn talk(sides: &mut [Session; 2], said: [&[u8]; 2]) -> io::Result<[Vec<u8>; 2]> {
     let mut plain = [ReceiveBuffer::new(), ReceiveBuffer::new()];
     let mut has_said = [false; 2];
@@ -197,7 +197,7 @@ fn a_client_without_a_certificate_begins_with_its_token() {
     let (proven, taken) = Token::first_of(&received[1], SystemTime::now()).unwrap().unwrap();
     assert_eq!((&received[1][taken..], met[1].proven()), (&b"hello"[..], None));
     assert_eq!(token_of_name(&proven.names()[0]), Some(token.hash().as_str()));
-    // New certificates know it too.
+    // Tokens stay enabled after the certificates are replaced.
     tls.set(Mode::Require, Some(authority.node(3)));
     let mut met = [Session::dialing(&dialing, None).unwrap(), tls.accepting().unwrap().unwrap()];
     talk(&mut met, [b"", b""]).unwrap();

@@ -1,12 +1,13 @@
-//! Tokens: how a client without a certificate shows who it is.
+//! Tokens: how a client without a certificate authenticates.
 //!
 //! ```text
-//!   ringraft-1830000000-5b1f...          when it ends, in seconds since 1970, and 32 random bytes
+//!   ringraft-1830000000-5b1f...          expiry in Unix seconds, and 32 random bytes
 //!        └── SHA-256 of all of it ──>    token:9c41...    the name that the cluster knows its owner by
 //! ```
-//! Invariants: nobody can guess a token, or give one another end, since all of it is hashed; it leaves a process sealed only, as
-//! the first frame of a connection or in a request of HTTP; it is not printed by accident.
-//! A native client sends it once, and keeps its connection when the token ends.
+//! Invariants: a token cannot be guessed; its expiry cannot be changed, since the hash covers it; it is sent only over
+//! TLS, as the first frame or in an HTTP request; it is never printed by accident.
+//!
+//! A native client sends the token once, and keeps its connection after the token expires.
 
 use std::{fmt, io, time::SystemTime};
 
@@ -19,45 +20,45 @@ use crate::{
 };
 
 const BEGIN: &str = "ringraft-";
-/// What names of tokens begin with. No name in a certificate has a colon.
+/// The prefix of token names. Certificate names never contain a colon.
 const NAME_BEGIN: &str = "token:";
 const RANDOM_BYTES: usize = 32;
-/// Longer than the frame of any token. Whoever sends it is nobody yet.
+/// Enough for any token frame, but small because the sender is not yet authenticated.
 const FRAME_BYTES_MAX: usize = 256;
 
-/// A secret that shows who somebody is, until it ends.
+/// A secret that authenticates its holder until it expires.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token {
     text: String,
     ends: u64,
 }
 
-/// Why somebody is not known by a token.
+/// Why token authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// There is none.
+    /// No token was presented.
     #[error("show who you are: connect with a certificate, or with a token from `ringraft access token`")]
     Missing,
-    /// It is something else.
+    /// The text is not a token.
     #[error("this is no whole token of ringraft. HTTP clients send it once, as `Authorization: Bearer TOKEN`")]
     Malformed,
-    /// Its time is over.
+    /// The token has expired.
     #[error("this token has ended: create another one with `ringraft access token`")]
     Ended,
 }
 
 impl Token {
-    /// A new one that ends so many seconds after 1970.
+    /// Creates a token that expires at `ends`, in Unix seconds.
     ///
     /// # Errors
-    /// When the system has no random bytes.
+    /// The system cannot supply random bytes.
     pub fn create(ends: u64) -> io::Result<Self> {
         let mut random = [0; RANDOM_BYTES];
         rand::fill(&mut random).map_err(|_| io::Error::other("the system has no random bytes"))?;
         Ok(Self { text: format!("{BEGIN}{ends}-{}", hex(&random)), ends })
     }
 
-    /// Reads one.
+    /// Parses a token.
     ///
     /// # Errors
     /// [`TokenError::Malformed`]
@@ -69,25 +70,25 @@ impl Token {
         Ok(Self { text: text.to_owned(), ends })
     }
 
-    /// All of it, which is secret.
+    /// The full token text, which is secret.
     #[must_use]
     pub fn secret(&self) -> &str {
         &self.text
     }
 
-    /// When it ends, in seconds since 1970.
+    /// The expiry time, in Unix seconds.
     #[must_use]
     pub fn ends(&self) -> u64 {
         self.ends
     }
 
-    /// What the cluster keeps of it: 64 hexadecimal digits.
+    /// The hash that the cluster stores: 64 hexadecimal digits.
     #[must_use]
     pub fn hash(&self) -> String {
         hex(digest::digest(&digest::SHA256, self.text.as_bytes()).as_ref())
     }
 
-    /// Whoever shows it.
+    /// The identity of the token's holder.
     ///
     /// # Errors
     /// [`TokenError::Ended`]
@@ -103,7 +104,8 @@ impl Token {
         frame.finish();
     }
 
-    /// Who begins a connection with these bytes, and how many of them say so. `Ok(None)`: more are needed.
+    /// Reads a connection's token frame. Returns the identity and the frame size, or `Ok(None)` if more bytes are
+    /// needed.
     ///
     /// # Errors
     /// [`TokenError`]
@@ -126,13 +128,13 @@ impl fmt::Debug for Token {
     }
 }
 
-/// The name of whoever shows the token with this hash.
+/// The identity name for the token with this hash.
 #[must_use]
 pub fn name_of_token(hash: &str) -> String {
     format!("{NAME_BEGIN}{hash}")
 }
 
-/// The hash in such a name.
+/// Extracts the hash from a token's identity name.
 #[must_use]
 pub fn token_of_name(name: &str) -> Option<&str> {
     name.strip_prefix(NAME_BEGIN)
@@ -163,7 +165,7 @@ mod tests {
         assert!(!format!("{token:?}").contains(&token.secret()[18..]));
     }
 
-    /// What is said of the beginning of a long frame.
+    /// Parses just the header of an oversized token frame.
     fn proven_longer(token: &Token) -> Result<Option<(Proven, usize)>, TokenError> {
         let mut bytes = Vec::new();
         let mut frame = frame::begin(&mut bytes, FrameKind::Token, 0);

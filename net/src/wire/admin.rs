@@ -1,10 +1,10 @@
-//! Admin messages: what an operator asks of the leader of a group, and the answer.
+//! Admin messages: an operator's requests and their replies.
 //!
-//! Invariants: a request names its group and goes to the shard that hosts it; it is answered once, with what became of it
-//! or with a code that programs understand and a sentence for people; asking again is always safe; lists and texts are
-//! bounded (`limits`) before anything is copied out of a frame.
+//! Invariants: a request about a group goes to the shard that hosts it; each request gets one reply, either a result or
+//! a refusal with a code and a message; a retry is always safe; lists and texts are checked against `limits` before
+//! they are copied out of a frame.
 //!
-//! It does not decide who may ask.
+//! Authorization happens elsewhere.
 
 use super::archive::{self, WireError};
 use crate::frame::{self, FrameKind};
@@ -14,25 +14,25 @@ use crate::limits::{
 };
 use rkyv::{Archive, Deserialize, Serialize};
 
-/// What an operator asks for.
+/// An operator's request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum AdminRequest {
-    /// The leader of the group hands leadership over. Answered when the new leader is known, or an error is.
+    /// Asks the group's leader to transfer leadership. Answered when the new leader is known or the transfer fails.
     Transfer {
         /// The group.
         group: u32,
-        /// The node that is to lead; 0: the voter that holds most of the log among those that can be reached.
+        /// The new leader; 0 picks the reachable voter with the longest log.
         to: u64,
     },
-    /// The asked replica takes a snapshot. Answered when it is durable, at once if nothing is new.
+    /// The receiving replica takes a snapshot. Answered when it is durable, or immediately if nothing has changed.
     Snapshot {
         /// The group.
         group: u32,
     },
-    /// The topology as the asked node knows it.
+    /// Returns the receiving node's view of the topology.
     Topology,
-    /// A node joins. Goes to the leader of group 0, as the next two; answered when it is committed.
+    /// Adds a node. Like the next two requests, it goes to the leader of group 0 and is answered once committed.
     AddNode {
         /// Its id.
         node: u64,
@@ -41,7 +41,7 @@ pub enum AdminRequest {
         /// Identity of its data directory; 0: not known.
         instance: u64,
     },
-    /// A node leaves: what it holds is moved away, then it is deleted.
+    /// Removes a node after moving its replicas away.
     RemoveNode {
         /// Its id.
         node: u64,
@@ -57,33 +57,34 @@ pub enum AdminRequest {
         /// Identity of its data directory; 0: not known.
         instance: u64,
     },
-    /// The asked node reads its configuration again.
+    /// The receiving node reloads its configuration.
     Reload,
-    /// When the latest entries of the asked shard took their steps there.
+    /// Returns the stage timestamps of the receiving shard's latest entries.
     Times,
     /// The users and roles of the cluster, as the leader of group 0 knows them.
     Access,
-    /// Puts others in their place; asked of the leader of group 0.
+    /// Replaces the users and roles. Goes to the leader of group 0.
     SetAccess {
         /// The new document, whose epoch is one higher than that of the one it replaces.
         text: String,
     },
-    /// The asked replica tells a piece of a snapshot that it has taken.
+    /// Reads a piece of one of the receiving replica's snapshots.
     ReadSnapshot {
         /// The group.
         group: u32,
-        /// The last entry that the snapshot covers; 0: one is asked for that covers entry `offset`, and taken if there is none.
+        /// The last entry that the snapshot covers. 0 requests a snapshot that covers entry `offset`, taking one if
+        /// needed.
         index: u64,
-        /// Where in the file the piece begins: first 0, then what follows the piece before.
+        /// The piece's file offset: 0 at first, then the end of the previous piece.
         offset: u64,
     },
 }
 
-/// What became of an [`AdminRequest`].
+/// The result of an [`AdminRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum AdminReply {
-    /// The node that was asked for leads the group, from now on or already.
+    /// The requested node now leads the group, or already did.
     Transferred {
         /// The group.
         group: u32,
@@ -96,7 +97,7 @@ pub enum AdminReply {
     NotLeader {
         /// The group.
         group: u32,
-        /// Who does, as far as known.
+        /// The leader, if known.
         leader: Option<u64>,
     },
     /// Nothing was done: this shard does not host the group.
@@ -106,11 +107,11 @@ pub enum AdminReply {
         /// The shard that hosts it, on every node.
         shard: u16,
     },
-    /// It was not done.
+    /// The request was refused or failed.
     Refused {
-        /// Why, for programs.
+        /// Machine-readable reason.
         code: AdminRefusal,
-        /// Why, for people.
+        /// Human-readable reason.
         message: String,
     },
     /// A snapshot is durable.
@@ -120,7 +121,7 @@ pub enum AdminReply {
         /// The last entry it covers.
         index: u64,
     },
-    /// The topology, with what was asked for.
+    /// The topology, including any requested change.
     Topology {
         /// Its text, see `engine/src/topology`.
         text: String,
@@ -141,34 +142,34 @@ pub enum AdminReply {
         /// At most `limits::ENTRY_TIMES_MAX`.
         entries: Vec<EntryTimes>,
     },
-    /// The users and roles, with what was asked for.
+    /// The users and roles, including any requested change.
     Access {
         /// The document, see `engine/access`.
         text: String,
     },
     /// The piece of a snapshot's file that was asked for, see `engine/SNAPSHOT.md`.
     SnapshotPiece {
-        /// All bytes of the file.
+        /// Size of the whole file.
         file_bytes: u64,
         /// At most `limits::SNAPSHOT_PIECE_BYTES_MAX`.
         bytes: Vec<u8>,
     },
 }
 
-/// When an entry took its steps on one node, in microseconds since that machine was started; 0: it did not, or not yet.
+/// When an entry reached each stage on one node, in microseconds since boot; 0 if it has not reached that stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct EntryTimes {
     /// The group.
     pub group: u32,
     /// The entry.
     pub index: u64,
-    /// This node proposed it as the leader, or it came in from the leader.
+    /// When this node proposed the entry, or received it from the leader.
     pub begun_us: u64,
-    /// Its flush batch was handed to the disk.
+    /// When the entry's flush batch was submitted to the disk.
     pub submitted_us: u64,
-    /// It is durable here.
+    /// When the entry became durable on this node.
     pub durable_us: u64,
-    /// This node had proposed it and has committed, applied and answered it.
+    /// When this node had committed, applied and answered the entry. Set only if it proposed the entry.
     pub applied_us: u64,
     /// The follower whose answer committed it; 0: this node's own disk did.
     pub decided_by: u64,
@@ -188,18 +189,18 @@ pub enum AdminRefusal {
     Unreachable = 4,
     /// Leadership is being handed over already.
     Pending = 5,
-    /// It did not happen in time; the asked node leads on.
+    /// The request timed out; the receiving node remains the leader.
     TimedOut = 6,
-    /// Another node than the one that was asked for became the leader.
+    /// A node other than the requested one became the leader.
     OtherLeader = 7,
-    /// The nodes or the topology do not admit it: the message says why and what to do.
+    /// The state of the nodes or the topology forbids the request. The message gives reason and remedy.
     NotAllowed = 8,
     /// It failed on this node; the message says why.
     Failed = 9,
 }
 
 impl AdminRefusal {
-    /// The same request may be done a little later.
+    /// Whether the same request may succeed later.
     #[must_use]
     pub fn is_retryable(self) -> bool {
         matches!(self, Self::Unreachable | Self::Pending | Self::TimedOut | Self::OtherLeader)
@@ -207,7 +208,7 @@ impl AdminRefusal {
 }
 
 impl AdminRequest {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::Admin, correlation);
         archive::append(frame.bytes(), self, usize::MAX);
@@ -216,7 +217,7 @@ impl AdminRequest {
 }
 
 impl AdminReply {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::AdminReply, correlation);
         archive::append(frame.bytes(), self, usize::MAX);
@@ -227,7 +228,7 @@ impl AdminReply {
 /// Reads the head of an `Admin` frame.
 ///
 /// # Errors
-/// When the bytes are not one, or are out of its bounds.
+/// The bytes are malformed or exceed a limit.
 pub fn view_admin_request(bytes: &[u8]) -> Result<AdminRequest, WireError> {
     const NAME: &str = "admin request";
     let archived = archive::access::<ArchivedAdminRequest>(bytes, NAME)?;
@@ -238,7 +239,7 @@ pub fn view_admin_request(bytes: &[u8]) -> Result<AdminRequest, WireError> {
 /// Reads the head of an `AdminReply` frame.
 ///
 /// # Errors
-/// When the bytes are not one, or are out of its bounds.
+/// The bytes are malformed or exceed a limit.
 pub fn view_admin_reply(bytes: &[u8]) -> Result<AdminReply, WireError> {
     const NAME: &str = "admin reply";
     let archived = archive::access::<ArchivedAdminReply>(bytes, NAME)?;

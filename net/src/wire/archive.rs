@@ -1,14 +1,12 @@
-//! The door to archived bytes: the only file that reads or writes rkyv archives.
+//! Reads and writes rkyv archives. No other file does.
 //!
 //! Data path 1/9 and 9/9.
 //!
-//! Archives are little endian and unaligned (rkyv feature `unaligned`): they may stand at any offset of any buffer. A
-//! root stands at the end of its bytes, so the slice given to [`access`] must be exact; frames see to that.
+//! Archives are little endian and unaligned (rkyv feature `unaligned`), so they may start at any offset. The root is at
+//! the end, so the slice given to [`access`] must be exact; framing guarantees that.
 //!
-//! Invariants: bytes are always checked before they are looked at; serializing appends to the caller's buffer and, for
-//! lists of up to [`SCRATCH_ITEMS`] items, allocates nothing else.
-//!
-//! It does not know any message.
+//! Invariants: bytes are always validated before access; serializing appends to the caller's buffer and, for lists of
+//! up to [`SCRATCH_ITEMS`] items, allocates nothing else.
 
 use rkyv::{
     Archive, Archived, Deserialize, Place, Portable, Serialize,
@@ -29,19 +27,19 @@ use std::mem::MaybeUninit;
 pub struct WireError {
     /// Name of the message.
     pub type_name: &'static str,
-    /// How many bytes were looked at.
+    /// Size of the input.
     pub bytes: usize,
 }
 
 impl WireError {
-    /// The same bytes will never be valid.
+    /// Always false: the same bytes will never be valid.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         false
     }
 }
 
-/// Looks at archived bytes in place, after checking all of them that can be reached from the root.
+/// Validates everything reachable from the root, then returns an in-place view.
 #[inline]
 pub(super) fn access<'a, T>(bytes: &'a [u8], type_name: &'static str) -> Result<&'a T, WireError>
 where
@@ -55,7 +53,7 @@ pub(super) fn check_bounds(is_bounded: bool, bytes: &[u8], type_name: &'static s
     if is_bounded { Ok(()) } else { Err(WireError { type_name, bytes: bytes.len() }) }
 }
 
-/// An owned or `Copy` value of checked archived bytes. Not for the data path, except where the value is `Copy`.
+/// Deserializes a validated archive. On the data path, use it only for `Copy` types.
 #[inline]
 pub(super) fn to_native<T>(archived: &Archived<T>, type_name: &'static str) -> Result<T, WireError>
 where
@@ -74,7 +72,7 @@ pub(super) type StackSerializer<'a, 'b> = LowSerializer<&'a mut Vec<u8>, SubAllo
 /// Serializer with scratch space in the thread's arena.
 pub(super) type ArenaSerializer<'a, 'b> = LowSerializer<&'a mut Vec<u8>, ArenaHandle<'b>, Failure>;
 
-/// What can be appended to a buffer as an archive.
+/// A type that can be appended to a buffer as an archive.
 pub(super) trait Encode:
     for<'a, 'b> Serialize<StackSerializer<'a, 'b>> + for<'a, 'b> Serialize<ArenaSerializer<'a, 'b>>
 {

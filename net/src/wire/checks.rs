@@ -7,17 +7,18 @@ use crate::limits::Limits;
 use crate::redis::commands::{self, Verb};
 use crate::slots;
 
-/// Bytes of each word behind the key of `ONCE`: the name becomes part of a key, and any key may have so many.
+/// Maximum size of each `ONCE` argument after the key. The name becomes part of a key, and every key limit allows this
+/// size.
 const ONCE_BYTES_MAX: usize = 32;
 
 /// What path a request takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RequestClass {
-    /// Only gets, or commands that read, or a range: no entry in the log.
+    /// Only gets, read commands or a range. Needs no log entry.
     Read,
-    /// Anything else with keys: into the log, whole.
+    /// Any other request on keys. The whole request is logged.
     Write,
-    /// Opens a session: into the log.
+    /// Opens a session. The request is logged.
     OpenSession,
 }
 
@@ -30,49 +31,49 @@ pub enum RequestError {
     /// Too many operations.
     #[error("the request has {operations} operations, at most {operations_max} are allowed; split it")]
     TooManyOperations {
-        /// How many it has.
+        /// The number of operations in the request.
         operations: usize,
         /// The limit.
         operations_max: usize,
     },
-    /// A key of no bytes or too many.
+    /// A key is empty or too long.
     #[error("a key has {bytes} bytes, 1 to {bytes_max} are allowed")]
     KeyLength {
-        /// How many it has.
+        /// The key's length.
         bytes: usize,
         /// The limit.
         bytes_max: usize,
     },
-    /// A value, or an expected value, of too many bytes.
+    /// A value or an expected value is too long.
     #[error("a value has {bytes} bytes, at most {bytes_max} are allowed")]
     ValueLength {
-        /// How many it has.
+        /// The value's length.
         bytes: usize,
         /// The limit.
         bytes_max: usize,
     },
-    /// `OpenSession` beside other operations or inside a session.
+    /// `OpenSession` is combined with other operations or sent inside a session.
     #[error("open_session must be the only operation of a request without a session")]
     OpenSessionNotAlone,
-    /// A range beside other operations.
+    /// A range is combined with other operations.
     #[error("a range must be the only operation of its request")]
     RangeNotAlone,
-    /// A command about a whole group beside other operations.
+    /// A group-wide command is combined with other operations.
     #[error("a command about all keys of a group must be the only operation of its request")]
     GroupCommandNotAlone,
-    /// Commands beside other operations.
+    /// Commands are combined with operations other than leading version checks.
     #[error("beside commands a request may only check versions, and it must do so before the first command")]
     CommandsMixed,
-    /// A text that is no command about keys, or one about a key that names a group, or the other way round.
+    /// The text is not a valid key command, a command with keys names a group, or one without keys names none.
     #[error("this is no command about keys, or it has the wrong number of words")]
     NoCommand,
-    /// A client tells the time.
+    /// A client sent a `Clock` operation.
     #[error("only the leader of a group tells it the time")]
     ClockOfClient,
-    /// An end of a range of too many bytes.
+    /// The start or end of a range is too long.
     #[error("a start or end of a range has {bytes} bytes, at most {bytes_max} are allowed")]
     BoundLength {
-        /// How many it has.
+        /// The actual length.
         bytes: usize,
         /// The limit.
         bytes_max: usize,
@@ -82,36 +83,36 @@ pub enum RequestError {
         "sequence {sequence} with acknowledged {acknowledged}: sequences start at 1 and are not below acknowledged"
     )]
     Sequence {
-        /// Number of the request.
+        /// The request's sequence number.
         sequence: u64,
-        /// Lowest unanswered one.
+        /// The lowest unanswered sequence number.
         acknowledged: u64,
     },
     /// Keys of more than one group, or no such group.
     #[error("the keys of a request must be in one group; give them a common {{tag}} or send several requests")]
     CrossGroup,
-    /// A session in a group, or a range of one, that does not exist.
+    /// The request names a group that does not exist.
     #[error("there is no group {group}, the cluster has {groups}")]
     NoSuchGroup {
-        /// The one asked for.
+        /// The requested group.
         group: u32,
-        /// How many there are.
+        /// The number of groups.
         groups: u32,
     },
 }
 
 impl RequestError {
-    /// The same request will never be accepted.
+    /// Always false: the same request will never be accepted.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         false
     }
 }
 
-/// Holds a request to the limits and tells its class.
+/// Checks a request against the limits and returns its class.
 ///
 /// # Errors
-/// [`RequestError`] for the first thing that is wrong.
+/// [`RequestError`] for the first violation.
 #[inline]
 pub fn validate_request(request: &ArchivedRequest, limits: &Limits) -> Result<RequestClass, RequestError> {
     let operations = request.operations.len();
@@ -141,7 +142,7 @@ pub fn validate_request(request: &ArchivedRequest, limits: &Limits) -> Result<Re
     }
 }
 
-/// Commands stand alone, behind versions to check: nothing has to be undone then.
+/// Commands may only be combined with version checks that precede them, so no rollback is ever needed.
 #[cold]
 fn validate_commands(request: &ArchivedRequest) -> Result<(), RequestError> {
     let mut has_command = false;
@@ -156,7 +157,7 @@ fn validate_commands(request: &ArchivedRequest) -> Result<(), RequestError> {
     Ok(())
 }
 
-/// Holds operations to the limits; the class of all together. An open-session among them makes it that class.
+/// Checks operations against the limits and returns their combined class. `OpenSession` overrides the others.
 #[inline]
 pub fn validate_operations<'a>(
     operations: impl IntoIterator<Item = OperationRef<'a>>,
@@ -212,7 +213,7 @@ fn validate_command(group: Option<u32>, text: &[u8], limits: &Limits) -> Result<
     Ok(if command.reads() { RequestClass::Read } else { RequestClass::Write })
 }
 
-/// A range may begin right behind the longest key.
+/// Range bounds may be one byte longer than a key, so that a range can start right after the longest key.
 fn validate_keyless(operation: &OperationRef<'_>, limits: &Limits) -> Result<RequestClass, RequestError> {
     let (start, end) = match *operation {
         OperationRef::Range { start, end, .. } => (start, end),

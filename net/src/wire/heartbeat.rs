@@ -1,16 +1,14 @@
-//! Heartbeats of many groups in one frame, and the answers to them.
-//!
-//! It is what idle groups say.
+//! Heartbeats of many groups in one frame, and their responses. This is the traffic of idle groups.
 //!
 //! ```text
 //!   leaders of a shard --Heartbeats{sent_us, [group, term, leader_commit, read_sequence]}--> the same shard of a peer
 //!                     <--HeartbeatAnswers{sent_us, shield_us, [group, term, read_sequence]}--
 //! ```
 //!
-//! Invariants: a frame holds 1 to [`HEARTBEATS_MAX`] groups, further ones follow in frames of their own; what groups have in
-//! common stands once, in front of them; each record is of its group alone, as if it had come by itself.
+//! Invariants: a frame holds 1 to [`HEARTBEATS_MAX`] groups, and further groups go in further frames; shared fields
+//! appear once per frame; each record affects only its own group, as if it were a separate message.
 //!
-//! It gathers nothing: the engine does.
+//! The engine does the batching.
 
 use super::archive::{self, AsVec, WireError};
 use crate::frame::{self, FrameKind};
@@ -20,10 +18,10 @@ use rkyv::{
     ser::{Allocator, Writer},
 };
 
-/// Groups in one frame at most.
+/// Maximum number of groups in one frame.
 pub const HEARTBEATS_MAX: usize = 1_024;
 
-/// The leader of a group lives; also one round of ReadIndex.
+/// Shows that a group's leader is alive. Also serves as one round of ReadIndex.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[rkyv(derive(Debug))]
 pub struct Heartbeat {
@@ -37,7 +35,7 @@ pub struct Heartbeat {
     pub read_sequence: u64,
 }
 
-/// Heartbeats of one time, borrowed: the form that is encoded.
+/// Heartbeats with the same timestamp, in the borrowed form used for encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedHeartbeats, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
 pub struct HeartbeatsRef<'a> {
@@ -48,7 +46,7 @@ pub struct HeartbeatsRef<'a> {
     pub groups: &'a [Heartbeat],
 }
 
-/// The same, as it is read in place.
+/// The owned form of the heartbeats, whose archive is read in place.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive)]
 #[rkyv(derive(Debug))]
 pub struct Heartbeats {
@@ -70,20 +68,20 @@ pub struct HeartbeatAnswer {
     pub read_sequence: u64,
 }
 
-/// Answers to heartbeats of one time, borrowed: the form that is encoded.
+/// Responses to heartbeats with the same timestamp, in the borrowed form used for encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedHeartbeatAnswers, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
 pub struct HeartbeatAnswersRef<'a> {
     /// The time in the heartbeats, 0 when they were of a past term.
     pub sent_us: u64,
-    /// So long, by its own clock, the follower votes for nobody since it heard them.
+    /// For this long after receiving the heartbeats, by its own clock, the follower grants no votes.
     pub shield_us: u64,
     /// One for each group.
     #[rkyv(with = AsVec, omit_bounds)]
     pub groups: &'a [HeartbeatAnswer],
 }
 
-/// The same, as it is read in place.
+/// The owned form of the responses, whose archive is read in place.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive)]
 #[rkyv(derive(Debug))]
 pub struct HeartbeatAnswers {
@@ -95,7 +93,7 @@ pub struct HeartbeatAnswers {
     pub groups: Vec<HeartbeatAnswer>,
 }
 
-/// Bytes of one group in a frame, and of what stands behind them.
+/// Size of one group's record in a frame.
 pub const HEARTBEAT_BYTES: usize = size_of::<ArchivedHeartbeat>();
 /// See [`HEARTBEAT_BYTES`].
 pub const HEARTBEAT_ANSWER_BYTES: usize = size_of::<ArchivedHeartbeatAnswer>();
@@ -103,7 +101,7 @@ const _: () = assert!(HEARTBEAT_BYTES == 28 && size_of::<ArchivedHeartbeats>() =
 const _: () = assert!(HEARTBEAT_ANSWER_BYTES == 20 && size_of::<ArchivedHeartbeatAnswers>() == 24);
 
 impl HeartbeatsRef<'_> {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::Heartbeats, 0);
         archive::append(frame.bytes(), self, self.groups.len());
@@ -112,7 +110,7 @@ impl HeartbeatsRef<'_> {
 }
 
 impl HeartbeatAnswersRef<'_> {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::HeartbeatAnswers, 0);
         archive::append(frame.bytes(), self, self.groups.len());
@@ -146,7 +144,7 @@ impl ArchivedHeartbeatAnswers {
 /// Reads the head of a `Heartbeats` frame.
 ///
 /// # Errors
-/// When the bytes are not one, or it has no group or too many.
+/// The bytes are malformed, or there are no groups or too many.
 pub fn view_heartbeats(bytes: &[u8]) -> Result<&ArchivedHeartbeats, WireError> {
     const NAME: &str = "list of heartbeats";
     let view = archive::access::<ArchivedHeartbeats>(bytes, NAME)?;
@@ -157,7 +155,7 @@ pub fn view_heartbeats(bytes: &[u8]) -> Result<&ArchivedHeartbeats, WireError> {
 /// Reads the head of a `HeartbeatAnswers` frame.
 ///
 /// # Errors
-/// When the bytes are not one, or it has no group or too many.
+/// The bytes are malformed, or there are no groups or too many.
 pub fn view_heartbeat_answers(bytes: &[u8]) -> Result<&ArchivedHeartbeatAnswers, WireError> {
     const NAME: &str = "list of answers to heartbeats";
     let view = archive::access::<ArchivedHeartbeatAnswers>(bytes, NAME)?;

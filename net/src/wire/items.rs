@@ -1,23 +1,24 @@
-//! Items: keys with their values and versions, one behind the other as plain bytes: answers to ranges, changes of a watch.
+//! Items: keys with values and versions, packed back to back. Range replies and watch events use this format.
 //!
 //! The ring of recent changes is written on data path 8/9.
-//! Invariants: what [`push`] wrote [`items`] yields unchanged; reading never panics, whatever the bytes are; a list is
-//! well-formed when its items fill it exactly.
+//! Invariants: [`items`] yields exactly what [`push`] wrote; no input causes a panic; a list is well-formed when its
+//! items fill it exactly.
 //!
 //! ```text
 //!   0         8            12             16
 //!   | version | key length | value length | key | value | the next item ...      u64, u32, u32, little endian
 //! ```
-//! A value length of 2^32 - 1 says that there is none: the key was removed. It bounds nothing: frames do.
+//! A value length of 2^32 - 1 marks a removed key. Only the frame limits bound a list's size.
 
-/// A key and what it has.
+/// A key with its value and version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ItemRef<'a> {
     /// The key.
     pub key: &'a [u8],
     /// Its value, empty when only keys were asked for; `None`: the key was removed.
     pub value: Option<&'a [u8]>,
-    /// Which request wrote it: the index of its entry, then 16 bits of its position in it. Not 0, higher with every write.
+    /// Identifies the last write: its entry index, then 16 bits of its position in the entry. Never 0; always
+    /// increases.
     pub version: u64,
 }
 
@@ -25,14 +26,14 @@ pub struct ItemRef<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{left} bytes at byte {at} of a list of keys are none; run the same release on both sides")]
 pub struct ItemsError {
-    /// Where in the list.
+    /// Offset of the error in the list.
     pub at: usize,
-    /// Bytes from there on.
+    /// Bytes remaining at that offset.
     pub left: usize,
 }
 
 impl ItemsError {
-    /// The same bytes will never be valid.
+    /// Always false: the same bytes will never be valid.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         false
@@ -45,13 +46,13 @@ pub const ITEM_HEADER_BYTES: usize = 16;
 /// The value length of an item without a value.
 const NO_VALUE: u32 = u32::MAX;
 
-/// The index of the entry that a version is of.
+/// The entry index contained in a version.
 #[must_use]
 pub fn index_of_version(version: u64) -> u64 {
     version >> 16
 }
 
-/// The version of what the request at a position of an entry writes.
+/// The version written by the request at `position` in entry `index`.
 #[must_use]
 pub fn version_at(index: u64, position: u32) -> u64 {
     index << 16 | u64::from(position & 0xffff)

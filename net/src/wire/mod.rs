@@ -5,7 +5,7 @@
 //! | frame | head | tail | view | written by |
 //! |---|---|---|---|---|
 //! | `Hello`, `Welcome`, `Refused` | archive | | [`view_hello`], [`view_welcome`], [`view_refused`] | `append_frame` |
-//! | `Introduction` | archive, 9 bytes | | [`view_introduction`] | `append_frame` |
+//! | `Introduction` | archive, 17 bytes | | [`view_introduction`] | `append_frame` |
 //! | `Request` | archive | | [`view_request`] | [`RequestRef::append_frame`] |
 //! | `Reply` | archive | | [`view_reply`] | [`ReplyRef::append_frame`], [`append_done`] |
 //! | `Raft` | archive, 45 bytes | | [`view_peer_message`] | [`PeerMessage::append_frame`] |

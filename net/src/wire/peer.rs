@@ -21,11 +21,11 @@ pub struct PeerMessage {
     pub group: u32,
     /// The term the message carries; see the variants of [`PeerBody`].
     pub term: u64,
-    /// What it says.
+    /// The message body.
     pub body: PeerBody,
 }
 
-/// The kinds of peer messages (Raft figure 2; thesis 6.4 and 9.6). `group` and `term` stand in [`PeerMessage`].
+/// The kinds of peer messages (Raft figure 2; thesis 6.4 and 9.6). `group` and `term` are in [`PeerMessage`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum PeerBody {
@@ -84,22 +84,22 @@ pub enum PeerBody {
     },
     /// The leader wants the receiver to campaign at once (thesis 3.10).
     TimeoutNow,
-    /// How far must I have applied to answer reads of now? A question of a follower (thesis 6.4).
+    /// A follower asks which index it must apply before it serves its current reads (thesis 6.4).
     ReadIndex {
-        /// The run of the asking node's process.
+        /// Identifies this run of the requester's process.
         incarnation: u64,
-        /// Number of the question in that run.
+        /// The request's number within that run.
         question: u64,
     },
     /// Answer to `ReadIndex`.
     ReadIndexResponse {
-        /// As in the question.
+        /// Copied from the request.
         incarnation: u64,
-        /// As in the question.
+        /// Copied from the request.
         question: u64,
-        /// So far.
+        /// The index that the follower must apply first.
         index: u64,
-        /// Whether `index` is one: a quorum confirmed that the sender leads. Otherwise it does not know.
+        /// Whether a quorum confirmed that the sender leads. Only then is `index` valid.
         confirmed: bool,
     },
 }
@@ -115,7 +115,7 @@ impl PeerMessage {
         archive::append(out, self, 0);
     }
 
-    /// Appends a whole `Raft` frame: a message without entries. Returns its bytes.
+    /// Appends a whole `Raft` frame: a message without entries. Returns its size.
     #[inline]
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::Raft, 0);
@@ -137,7 +137,7 @@ pub fn begin_append<'a>(out: &'a mut Vec<u8>, message: &PeerMessage) -> FrameWri
 /// Reads the head of a `Raft` or `Append` frame.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 #[inline]
 pub fn view_peer_message(bytes: &[u8]) -> Result<PeerMessage, WireError> {
     const NAME: &str = "peer message";
@@ -163,7 +163,7 @@ pub const DIGEST_BYTES: usize = size_of::<ArchivedDigest>();
 const _: () = assert!(DIGEST_BYTES == 20);
 
 impl Digest {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::Digest, 0);
         archive::append(frame.bytes(), self, 0);
@@ -174,7 +174,7 @@ impl Digest {
 /// Reads the head of a `Digest` frame.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 pub fn view_digest(bytes: &[u8]) -> Result<Digest, WireError> {
     const NAME: &str = "digest";
     if bytes.len() != DIGEST_BYTES {
@@ -194,7 +194,7 @@ pub struct SnapshotPiece {
     pub last_term: u64,
     /// Index of that entry.
     pub last_index: u64,
-    /// Where the chunk stands in the file.
+    /// The chunk's offset in the file.
     pub offset: u64,
     /// Bytes of the whole file.
     pub file_bytes: u64,
@@ -216,7 +216,7 @@ pub fn begin_snapshot_piece<'a>(out: &'a mut Vec<u8>, piece: &SnapshotPiece) -> 
 /// Reads the head of a `Snapshot` frame.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 pub fn view_snapshot_piece(bytes: &[u8]) -> Result<SnapshotPiece, WireError> {
     const NAME: &str = "snapshot piece";
     if bytes.len() != SNAPSHOT_PIECE_BYTES {
@@ -225,7 +225,7 @@ pub fn view_snapshot_piece(bytes: &[u8]) -> Result<SnapshotPiece, WireError> {
     archive::to_native(archive::access::<ArchivedSnapshotPiece>(bytes, NAME)?, NAME)
 }
 
-/// How far the receiver of a snapshot is.
+/// The progress of a snapshot's receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct SnapshotAnswer {
     /// The group.
@@ -234,7 +234,8 @@ pub struct SnapshotAnswer {
     pub term: u64,
     /// Index of the last entry the snapshot covers.
     pub last_index: u64,
-    /// The next chunk it wants begins here; the file's length: it has all of it; `u64::MAX`: it cannot take it now.
+    /// Offset of the next chunk wanted. The file length means complete; `u64::MAX` means it cannot accept the snapshot
+    /// now.
     pub next_offset: u64,
 }
 
@@ -243,7 +244,7 @@ pub const SNAPSHOT_ANSWER_BYTES: usize = size_of::<ArchivedSnapshotAnswer>();
 const _: () = assert!(SNAPSHOT_ANSWER_BYTES == 28);
 
 impl SnapshotAnswer {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::SnapshotAnswer, 0);
         archive::append(frame.bytes(), self, 0);
@@ -254,7 +255,7 @@ impl SnapshotAnswer {
 /// Reads the head of a `SnapshotAnswer` frame.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 pub fn view_snapshot_answer(bytes: &[u8]) -> Result<SnapshotAnswer, WireError> {
     const NAME: &str = "snapshot answer";
     if bytes.len() != SNAPSHOT_ANSWER_BYTES {

@@ -1,11 +1,11 @@
-//! Replies: what a group answers.
+//! Replies to client requests.
 //!
 //! Data path 9/9: encoded from borrowed parts straight into the connection's outgoing buffer.
 //!
 //! Invariants: a reply to a request that was applied or read carries its position and term, so that clients can order
-//! what they saw; `Done` has one result per operation, in their order.
+//! what they saw; `Done` has one result per operation, in request order.
 //!
-//! It does not decide what an answer means for a retry: that is the client's.
+//! The client decides which replies to retry.
 
 use super::archive::{self, AsString, AsVec, WireError};
 use crate::frame::{self, FrameKind};
@@ -16,7 +16,7 @@ use rkyv::{
     with::Map,
 };
 
-/// Where in the replicated history a request stands.
+/// A request's position in the replicated log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Archive, Serialize, Deserialize)]
 #[rkyv(derive(Clone, Copy, Debug))]
 pub struct Position {
@@ -24,7 +24,7 @@ pub struct Position {
     pub group: u32,
     /// Index of the entry; for reads the index they saw; 0 when nothing was applied or read.
     pub index: u64,
-    /// Which request of the entry, from 0.
+    /// The request's index within the entry, from 0.
     pub position: u32,
 }
 
@@ -32,19 +32,19 @@ pub struct Position {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedOperationResult)]
 pub enum OperationResultRef<'a> {
-    /// Of a put.
+    /// The result of a put.
     Put {
         /// The key had a value before.
         replaced: bool,
     },
-    /// Of a get.
+    /// The result of a get.
     Value(#[rkyv(with = Map<AsVec>)] Option<&'a [u8]>),
-    /// Of a delete.
+    /// The result of a delete.
     Deleted {
         /// The key had a value before.
         existed: bool,
     },
-    /// Of a compare-and-set.
+    /// The result of a compare-and-set.
     Compared {
         /// The value was as expected and is now the new one.
         swapped: bool,
@@ -52,33 +52,33 @@ pub enum OperationResultRef<'a> {
         #[rkyv(with = Map<AsVec>)]
         current: Option<&'a [u8]>,
     },
-    /// Of an open-session.
+    /// The result of opening a session.
     Session {
         /// The id of the session, not 0.
         client: u64,
     },
-    /// Of any operation of a request none of whose operations took effect, because a comparison in it failed.
+    /// The operation had no effect because a comparison in the same request failed.
     NotApplied,
-    /// Of a compare-version, or a check.
+    /// The result of a compare-version or a check.
     ComparedVersion {
         /// The version was as expected; after a compare-version the key is set or removed.
         swapped: bool,
         /// The key's version now; 0: it has no value.
         version: u64,
     },
-    /// Of a range.
+    /// The result of a range.
     Items {
         /// The keys in their order, see [`super::items`].
         #[rkyv(with = AsVec)]
         items: &'a [u8],
-        /// The range goes on behind the last of them.
+        /// The range continues after the last item.
         more: bool,
     },
-    /// Of a command: its reply as RESP3 writes it, see [`crate::redis::Value`]. It may be an error.
+    /// A command's RESP3 reply, see [`crate::redis::Value`]. It may be an error.
     Reply(#[rkyv(with = AsVec)] &'a [u8]),
 }
 
-/// What became of a request, borrowed: the form that is encoded.
+/// The outcome of a request, in the borrowed form used for encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedOutcome, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
 pub enum OutcomeRef<'a> {
@@ -100,17 +100,17 @@ pub enum OutcomeRef<'a> {
     NotLeader {
         /// The group.
         group: u32,
-        /// Who does, as far as known.
+        /// The leader, if known.
         leader: Option<u64>,
     },
     /// Not applied: a bound is reached.
     Overloaded {
-        /// A good time to wait before asking again.
+        /// Suggested delay before a retry.
         retry_after_us: u64,
     },
     /// Not applied now: the session is unknown or expired. Whether an earlier try was applied is unknown.
     SessionExpired,
-    /// Not applied: the request can never be.
+    /// Not applied: the request is invalid.
     BadRequest {
         /// What is wrong with it.
         #[rkyv(with = AsString)]
@@ -120,7 +120,7 @@ pub enum OutcomeRef<'a> {
     OutcomeUnknown,
     /// Not applied: the node cannot serve now (starting, stopping, full).
     Unavailable {
-        /// Why.
+        /// The reason.
         #[rkyv(with = AsString)]
         message: &'a str,
     },
@@ -128,8 +128,7 @@ pub enum OutcomeRef<'a> {
     TooStale,
 }
 
-/// What [`OutcomeRef::Unavailable`] says of a write for which the leader's disk has no room: clients tell it from other
-/// reasons by this very text.
+/// The message of [`OutcomeRef::Unavailable`] when the leader's disk is full. Clients match this exact text.
 pub const DISK_FULL: &str =
     "the disk of the leader is full, or it may open no more files: writes resume by themselves when there is room";
 
@@ -137,13 +136,13 @@ pub const DISK_FULL: &str =
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedReply, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
 pub struct ReplyRef<'a> {
-    /// Where it stands.
+    /// The request's position in the log.
     pub position: Position,
-    /// What became of it.
+    /// The request's outcome.
     #[rkyv(omit_bounds)]
     pub outcome: OutcomeRef<'a>,
-    /// The term of the entry at this position; for reads that of the replica that answers. 0: nothing was applied or read,
-    /// or the replica does not know any more (a repeated request whose first entry has left the log).
+    /// The term of the entry at this position; for reads, the term of the answering replica. It is 0 if nothing was
+    /// applied or read, or if a retried request's original entry is no longer in the log.
     pub term: u64,
 }
 
@@ -158,7 +157,7 @@ impl ReplyRef<'_> {
         archive::append(out, self, items);
     }
 
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     #[inline]
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::Reply, correlation);
@@ -245,7 +244,7 @@ impl From<OperationResultRef<'_>> for OperationResult {
     }
 }
 
-/// What became of a request, owned.
+/// The outcome of a request, owned.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive)]
 #[cfg_attr(test, derive(Serialize))]
 #[rkyv(derive(Debug))]
@@ -312,7 +311,7 @@ impl Reply {
         self.with_ref(|reply| reply.append_to(out));
     }
 
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         self.with_ref(|reply| reply.append_frame(out, correlation))
     }
@@ -321,7 +320,7 @@ impl Reply {
 /// Reads a reply in place.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 #[inline]
 pub fn view_reply(bytes: &[u8]) -> Result<&ArchivedReply, WireError> {
     archive::access(bytes, "reply")
@@ -360,7 +359,7 @@ impl ArchivedOperationResult {
 }
 
 impl ArchivedReply {
-    /// Everything copied out of the archive.
+    /// Copies the archive into an owned reply.
     #[must_use]
     pub fn to_owned_reply(&self) -> Reply {
         let outcome = match &self.outcome {

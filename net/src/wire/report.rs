@@ -1,18 +1,16 @@
-//! What nodes tell each other once a second: how they are, and what the groups they lead look like.
+//! Reports that nodes exchange once a second over the links of shard 0: their status and that of the groups they lead.
 //!
-//! It travels on the links of shard 0.
+//! Invariants: a frame holds at most [`REPORT_GROUPS_MAX`] groups, and further groups go in further frames; a group is
+//! reported only by its leader in that term.
 //!
-//! Invariants: a frame holds at most [`REPORT_GROUPS_MAX`] groups, further ones follow in frames of their own; what is
-//! said of a group is said by the node that leads it in that term.
-//!
-//! It is soft state: nothing breaks when frames are lost, and whoever reads it checks what it builds on.
+//! Reports are soft state: losing frames breaks nothing, and a receiver verifies anything that it relies on.
 
 use super::archive::{self, WireError};
 use crate::frame::{self, FrameKind};
 use crate::limits::{ADDRESS_BYTES_MAX, TOPOLOGY_BYTES_MAX};
 use rkyv::{Archive, Deserialize, Serialize};
 
-/// Groups in one frame at most.
+/// Maximum number of groups in one frame.
 pub const REPORT_GROUPS_MAX: usize = 1_024;
 
 /// One group, as its leader sees it.
@@ -26,7 +24,7 @@ pub struct ReportedGroup {
     pub epoch: u64,
     /// Members with a vote, by the last configuration of the log.
     pub voters: Vec<u64>,
-    /// Those that have one until a change is over.
+    /// Voters of the old configuration, during a membership change.
     pub outgoing: Vec<u64>,
     /// Members without a vote.
     pub learners: Vec<u64>,
@@ -40,7 +38,7 @@ pub struct ReportedGroup {
     pub committed_index: u64,
 }
 
-/// How a node is.
+/// The status of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct Report {
     /// The node.
@@ -51,20 +49,20 @@ pub struct Report {
     pub release: String,
     /// Requests per second in all its shards.
     pub requests_per_second: u64,
-    /// Of those that could lead a group the ones with the highest number do.
+    /// Among the nodes that could lead a group, those with the highest priority do.
     pub leader_priority: u32,
     /// Groups it leads, or a part of them.
     pub groups: Vec<ReportedGroup>,
-    /// The text of that topology, for who may not know it; empty for others.
+    /// The topology's text, if the receiver may not know it; otherwise empty.
     pub topology: String,
-    /// Where its HTTP is; empty: nowhere.
+    /// The node's HTTP address; empty if it has none.
     pub http_address: String,
-    /// Where its gRPC is; empty: nowhere.
+    /// The node's gRPC address; empty if it has none.
     pub grpc_address: String,
 }
 
 impl Report {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::Report, 0);
         archive::append(frame.bytes(), self, usize::MAX);
@@ -75,7 +73,7 @@ impl Report {
 /// Reads the head of a `Report` frame.
 ///
 /// # Errors
-/// When the bytes are not one, it has too many groups, or its topology is longer than any.
+/// The bytes are malformed, there are too many groups, or the topology or an address is too long.
 pub fn view_report(bytes: &[u8]) -> Result<Report, WireError> {
     const NAME: &str = "report";
     let report = archive::access::<ArchivedReport>(bytes, NAME)?;
@@ -89,7 +87,7 @@ pub fn view_report(bytes: &[u8]) -> Result<Report, WireError> {
     archive::to_native(report, NAME)
 }
 
-/// The wish that the receiver hand a group it leads to another of its voters.
+/// Asks the receiver to transfer the leadership of a group to another voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct TransferWish {
     /// The group.
@@ -103,7 +101,7 @@ pub const TRANSFER_WISH_BYTES: usize = size_of::<ArchivedTransferWish>();
 const _: () = assert!(TRANSFER_WISH_BYTES == 12);
 
 impl TransferWish {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
         let mut frame = frame::begin(out, FrameKind::TransferWish, 0);
         archive::append(frame.bytes(), self, 0);
@@ -114,7 +112,7 @@ impl TransferWish {
 /// Reads the head of a `TransferWish` frame.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 pub fn view_transfer_wish(bytes: &[u8]) -> Result<TransferWish, WireError> {
     const NAME: &str = "transfer wish";
     if bytes.len() != TRANSFER_WISH_BYTES {

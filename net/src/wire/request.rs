@@ -21,7 +21,7 @@ use rkyv::{
 };
 use std::mem::offset_of;
 
-/// How fresh what a read returns must be.
+/// How fresh the result of a read must be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[rkyv(derive(Clone, Copy, Debug, PartialEq, Eq))]
 #[repr(u8)]
@@ -29,17 +29,17 @@ pub enum Consistency {
     /// At least as new as everything acknowledged before the read was sent.
     #[default]
     Linearizable = 0,
-    /// What the asked replica has applied, however old it is, or as old as [`ArchivedRequest::max_staleness_ms`] allows.
+    /// The receiving replica's applied state. Only [`ArchivedRequest::max_staleness_ms`] limits its age.
     Stale = 1,
-    /// As `Linearizable`, and the leader may answer without asking anybody while it holds a lease. It relies on clocks
-    /// whose rates differ by less than the cluster is configured for.
+    /// Linearizable, but a leader with a lease answers without contacting a quorum. Requires that clock drift stays
+    /// below the configured limit.
     Lease = 2,
-    /// As `Linearizable`, and any replica answers: it asks the leader how far it must have applied.
+    /// Linearizable follower read: any replica answers, after asking the leader which index it must have applied.
     Follower = 3,
 }
 
 impl Consistency {
-    /// Every one.
+    /// All consistency levels.
     pub const ALL: [Self; 4] = [Self::Linearizable, Self::Lease, Self::Follower, Self::Stale];
 
     /// Its name on command lines.
@@ -127,10 +127,10 @@ pub enum OperationRef<'a> {
         /// The first key that may be part of the answer.
         #[rkyv(with = AsVec)]
         start: &'a [u8],
-        /// The first key behind; empty: there is no end.
+        /// Exclusive end; empty means unbounded.
         #[rkyv(with = AsVec)]
         end: &'a [u8],
-        /// Most keys in the answer; 0: as many as an answer may have.
+        /// Maximum keys in the reply; 0 means the protocol's limit.
         limit: u32,
         /// Without the values.
         keys_only: bool,
@@ -151,7 +151,7 @@ pub enum OperationRef<'a> {
         /// The version it must have; 0: it must be absent.
         version: u64,
     },
-    /// Tells a group the time, by which keys expire. Only its leader writes that.
+    /// Advances the group's time, by which keys expire. Only the leader writes this operation.
     Clock {
         /// Milliseconds since the beginning of 1970.
         unix_ms: u64,
@@ -159,7 +159,7 @@ pub enum OperationRef<'a> {
 }
 
 impl<'a> OperationRef<'a> {
-    /// The key, unless the operation has none; of a command with several the first.
+    /// The operation's key, if it has one. For a command with several keys, the first.
     #[inline]
     #[must_use]
     pub fn key(&self) -> Option<&'a [u8]> {
@@ -183,7 +183,7 @@ impl<'a> OperationRef<'a> {
         key.into_iter().chain(commands::keys(text))
     }
 
-    /// The group it names, unless its key tells.
+    /// The explicit group of an operation that has no key.
     #[must_use]
     #[inline]
     pub fn group(&self) -> Option<u32> {
@@ -194,7 +194,7 @@ impl<'a> OperationRef<'a> {
         }
     }
 
-    /// Bytes of keys and values: what the archive grows with.
+    /// Total size of keys and values: the variable part of the archive.
     #[must_use]
     #[inline]
     pub fn payload_bytes(&self) -> usize {
@@ -217,14 +217,14 @@ impl<'a> OperationRef<'a> {
 pub struct RequestRef<'a> {
     /// The session, 0 = none.
     pub client: u64,
-    /// Number of the request in its session, from 1. Of a stale read, which has none: how many milliseconds old what it
-    /// returns may be, 0 = any.
+    /// The request's number in its session, from 1. A stale read has no session and puts its maximum staleness here, in
+    /// milliseconds; 0 means no limit.
     pub sequence: u64,
     /// All sequences below are answered; the group may forget their replies.
     pub acknowledged: u64,
     /// For requests that only read.
     pub consistency: Consistency,
-    /// What to do, all or nothing.
+    /// The operations, applied atomically.
     #[rkyv(with = AsVec, omit_bounds)]
     pub operations: &'a [OperationRef<'a>],
 }
@@ -238,7 +238,7 @@ impl RequestRef<'_> {
         archive::append(out, self, self.operations.len());
     }
 
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     #[inline]
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::Request, correlation);
@@ -275,11 +275,11 @@ pub enum Operation {
     Clock { unix_ms: u64 },
 }
 
-// The log holds lists of them: a larger one would make all that was written before unreadable.
+// The log holds arrays of operations, so a size change would make existing logs unreadable.
 const _: () = assert!(size_of::<ArchivedOperation>() == 26);
 
 impl Operation {
-    /// The command of these words about keys, such as `SET`, `lock`, `me`, `NX`, `PX`, `30000`.
+    /// Builds a key command from its words, such as `SET`, `lock`, `me`, `NX`, `PX`, `30000`.
     #[must_use]
     pub fn command(words: &[&[u8]]) -> Self {
         Self::Command { group: None, text: reply::command(words) }
@@ -367,7 +367,7 @@ impl Request {
         self.with_ref(|request| request.append_to(out));
     }
 
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         self.with_ref(|request| request.append_frame(out, correlation))
     }
@@ -376,7 +376,7 @@ impl Request {
 /// Reads a request in place.
 ///
 /// # Errors
-/// When the bytes are not one.
+/// The bytes are malformed.
 #[inline]
 pub fn view_request(bytes: &[u8]) -> Result<&ArchivedRequest, WireError> {
     archive::access(bytes, "request")
@@ -430,7 +430,7 @@ impl ArchivedOperation {
 }
 
 impl ArchivedRequest {
-    /// How old what a stale read returns may be; `None`: as old as it is.
+    /// The maximum staleness of a stale read; `None` means no limit.
     #[must_use]
     pub fn max_staleness_ms(&self) -> Option<u64> {
         let bounded = self.client.to_native() == 0 && self.consistency == ArchivedConsistency::Stale;
@@ -443,15 +443,15 @@ impl ArchivedRequest {
         self.operations.iter().map(ArchivedOperation::as_operation_ref)
     }
 
-    /// Whether it is made of commands. Versions to check may stand before them, and nothing else beside them.
+    /// Whether the request consists of commands, optionally preceded by version checks.
     #[inline]
     #[must_use]
     pub fn has_commands(&self) -> bool {
         matches!(self.operations.last(), Some(ArchivedOperation::Command { .. }))
     }
 
-    /// Whether only nodes that speak this version of the protocol understand it, and not those of the release before: it has a new
-    /// command, or sets a collection.
+    /// Whether the request needs the current protocol version, because it has a new command or sets a collection. Nodes
+    /// of the previous release would not understand it.
     #[must_use]
     pub fn is_new(&self) -> bool {
         let is_collection = |value: &[u8]| collection::Kind::of(value).is_some();
@@ -464,7 +464,7 @@ impl ArchivedRequest {
         })
     }
 
-    /// The time that a leader tells, if this is such a request.
+    /// The time in a leader's `Clock` request; `None` for other requests.
     #[inline]
     #[must_use]
     pub fn clock(&self) -> Option<u64> {
@@ -475,11 +475,11 @@ impl ArchivedRequest {
     }
 }
 
-/// Gives a written request frame the numbers of a session, and its head the checksum that goes with them. The header's
-/// checksum is left to [`frame::set_correlation`], which every send needs anyway.
+/// Writes session numbers into an encoded request frame and updates the head checksum. The header checksum is left to
+/// [`frame::set_correlation`], which every send calls anyway.
 ///
 /// # Panics
-/// When `frame` is not a request frame.
+/// If `frame` is not a request frame.
 #[inline]
 pub fn set_session(frame: &mut [u8], client: u64, sequence: u64, acknowledged: u64) {
     let root = frame.len() - size_of::<ArchivedRequest>();

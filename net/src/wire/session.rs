@@ -14,14 +14,13 @@ use rkyv::{Archive, Deserialize, Serialize};
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
 pub const PROTOCOL_VERSION: u16 = 6;
 
-/// Version of the release before. Its nodes are spoken to in this version, so that a cluster takes a new release one node
-/// at a time.
+/// The previous release's version. It is used with nodes of that release, so that rolling upgrades work.
 pub const PROTOCOL_VERSION_BEFORE: u16 = 5;
 
-/// What clients speak: the last version that changed anything for them. Nodes take it and all that came after.
+/// The version that clients offer: the last one that changed anything for them. Nodes accept it and all later ones.
 pub const CLIENT_PROTOCOL_VERSION: u16 = 3;
 
-/// What the dialing side is.
+/// The role of the dialing side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum Role {
@@ -34,11 +33,11 @@ pub enum Role {
 /// First frame of the dialing side.
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct Hello {
-    /// The cluster it means; all zero (clients only) = any.
+    /// The expected cluster; all zero (clients only) = any.
     pub cluster: [u8; 16],
     /// The version that the sender wants to speak on this connection.
     pub protocol: u16,
-    /// What it is.
+    /// The sender's role.
     pub role: Role,
     /// Its node (peers), 0 for clients.
     pub node: u64,
@@ -52,14 +51,14 @@ pub struct Hello {
     pub config_digest: u64,
 }
 
-/// What a peer says right behind its `Hello`.
+/// The frame that a peer sends right after its `Hello`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct Introduction {
-    /// Names the data directory of the node: made at random when the directory was made. Not 0.
+    /// A random id, chosen when the node's data directory was created. Never 0.
     pub instance: u64,
-    /// It is one of the nodes a cluster is made of, and has taken no part yet.
+    /// The sender is a founder that has not yet taken part in the cluster.
     pub newcomer: bool,
-    /// The instance it knows the other node by; 0: none yet.
+    /// The receiver's instance as the sender remembers it; 0 if unknown.
     pub expects: u64,
 }
 
@@ -72,7 +71,7 @@ pub struct NodeInfo {
     pub addresses: Vec<String>,
 }
 
-/// Where everything is.
+/// The layout of the cluster: nodes, shards, groups and leaders.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct Topology {
     /// Grows with every change of the nodes: of two topologies the one with the higher number is the newer.
@@ -96,7 +95,7 @@ pub struct Welcome {
     pub node: u64,
     /// The shard of this address.
     pub shard: u16,
-    /// Where everything is.
+    /// The topology as the sender knows it.
     pub topology: Topology,
 }
 
@@ -104,13 +103,13 @@ pub struct Welcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum RefusalCode {
-    /// Another protocol version.
+    /// The protocol version is not supported.
     Protocol = 1,
-    /// Another cluster.
+    /// The cluster id does not match.
     Cluster = 2,
-    /// Another node than was dialed.
+    /// This is not the node that was dialed.
     Node = 3,
-    /// Another shard than was dialed, or a peer's other shard.
+    /// This is not the shard that was dialed, or the peer dialed from a different shard number.
     Shard = 4,
     /// A peer with another cluster-wide configuration.
     Config = 5,
@@ -118,31 +117,31 @@ pub enum RefusalCode {
     NotMember = 6,
     /// No more connections are accepted.
     TooManyConnections = 7,
-    /// The first frame was no `Hello`.
+    /// The first frame was not a `Hello`.
     NotHello = 8,
     /// The node is stopping.
     Stopping = 9,
-    /// A peer that was removed from the cluster; its id never returns.
+    /// The peer was removed from the cluster; its id is never reused.
     Removed = 10,
-    /// A client that shows no certificate of a user, where only users may connect. (12 is kept.)
+    /// Only users may connect, and the client presented no user's credentials. (12 is reserved.)
     Credentials = 11,
-    /// A peer that lives in another data directory than the node of that id did before; from version 4 on.
+    /// The peer's data directory differs from the one known for its node id. Since version 4.
     OtherDirectory = 13,
 }
 
 /// First and last frame of the accepting side when it does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub struct Refused {
-    /// Why, for programs.
+    /// Machine-readable reason.
     pub code: RefusalCode,
-    /// Why, for people: both values and what to do.
+    /// Human-readable reason, with both values and the remedy.
     pub message: String,
 }
 
 macro_rules! session_message {
     ($message:ty, $archived:ty, $kind:expr, $name:literal, $view:ident, $items:expr, $is_bounded:expr) => {
         impl $message {
-            /// Appends a whole frame. Returns its bytes.
+            /// Appends a whole frame. Returns its size.
             pub fn append_frame(&self, out: &mut Vec<u8>) -> usize {
                 let mut frame = frame::begin(out, $kind, 0);
                 archive::append(frame.bytes(), self, $items);
@@ -153,7 +152,7 @@ macro_rules! session_message {
         #[doc = concat!("Reads the head of a `", $name, "` frame.")]
         ///
         /// # Errors
-        /// When the bytes are not one, or are out of its bounds.
+        /// The bytes are malformed or exceed a limit.
         pub fn $view(bytes: &[u8]) -> Result<$message, WireError> {
             let archived = archive::access::<$archived>(bytes, $name)?;
             archive::check_bounds($is_bounded(archived), bytes, $name)?;
@@ -183,7 +182,7 @@ session_message!(
     |refused: &ArchivedRefused| { refused.message.len() <= TEXT_BYTES_MAX }
 );
 
-/// One list may be pointed to many times by few bytes: what is copied out is bounded first.
+/// Checks sizes before copying, because a small archive can point to the same list many times.
 fn is_bounded(welcome: &ArchivedWelcome) -> bool {
     let ArchivedTopology { nodes, leaders, .. } = &welcome.topology;
     let addresses_bounded = |node: &ArchivedNodeInfo| {

@@ -1,28 +1,31 @@
-//! Watches: a client asks for the changes of a group from an index on, and gets them as the replica applies them.
+//! Watches: a client requests a group's changes from an index on, and receives them as the replica applies them.
 //!
-//! Invariants: a watch is named by the correlation of its `Watch` frame, on its connection alone; of its `Changes` each
-//! begins where the one before ended, so `next` is where to go on elsewhere; the last frame of a watch is `Ended`,
-//! unless the connection ends first; lists and texts are bounded before anything is copied out of a frame.
-//! It does not decide what a client does about the end of a watch.
+//! Invariants:
+//! - The correlation id of the `Watch` frame identifies the watch within its connection.
+//! - Each `Changes` begins where the previous one ended, so a client can resume at `next` on another replica.
+//! - The last frame of a watch is `Ended`, unless the connection closes first.
+//! - Lists and texts are checked against their limits before they are copied out of a frame.
+//!
+//! The client decides how to react when a watch ends.
 
 use super::archive::{self, AsString, AsVec, WireError};
 use crate::frame::{self, FrameKind};
 use crate::limits::{KEY_BYTES_MAX, TEXT_BYTES_MAX};
 use rkyv::{Archive, Deserialize, Serialize};
 
-/// What a client wants to hear.
+/// A request to watch a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
 pub struct WatchRequest {
     /// The group.
     pub group: u32,
-    /// The first entry whose changes are told; 0: the next one that is applied.
+    /// The first entry whose changes are sent; 0 means the next entry applied.
     pub from: u64,
-    /// What the keys begin with.
+    /// The key prefix to watch.
     pub prefix: Vec<u8>,
 }
 
 impl WatchRequest {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::Watch, correlation);
         archive::append(frame.bytes(), self, 0);
@@ -35,22 +38,22 @@ impl WatchRequest {
 #[rkyv(derive(Clone, Copy, Debug))]
 #[repr(u8)]
 pub enum WatchEnd {
-    /// What was asked for is forgotten: `index` is the first entry that can be told. What the keys have now is to be read,
-    /// and watched from behind.
+    /// The requested changes are gone; `index` is the first entry still available. The client should read the keys
+    /// again and watch from there.
     Compacted = 1,
-    /// The client took too long to take what it was told, and what follows is forgotten.
+    /// The client read too slowly, and the next changes are no longer available.
     TooSlow = 2,
     /// This shard has no replica of the group.
     NotHere = 3,
-    /// This shard has as many watches as it may.
+    /// This shard has reached its limit of watches.
     Overloaded = 4,
-    /// The replica does not know yet how far it is, or goes away.
+    /// The replica does not yet know how current it is, or is going away.
     Unavailable = 5,
     /// The request can never be answered.
     BadRequest = 6,
 }
 
-/// What a watch tells, borrowed: the form that is encoded.
+/// A watch event, in the borrowed form used for encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedWatchEvent)]
 pub enum WatchEventRef<'a> {
@@ -58,7 +61,7 @@ pub enum WatchEventRef<'a> {
     Changes {
         /// The group.
         group: u32,
-        /// Everything of entries before this one is told; of this one what stands here, if anything.
+        /// All changes before this index have been sent. The frame may also hold some changes of this entry.
         next: u64,
         /// The changes, see [`super::items`].
         #[rkyv(with = AsVec)]
@@ -68,18 +71,18 @@ pub enum WatchEventRef<'a> {
     Ended {
         /// The group.
         group: u32,
-        /// Why, for programs.
+        /// Machine-readable reason.
         end: WatchEnd,
         /// See [`WatchEnd::Compacted`]; else 0.
         index: u64,
-        /// Why, for people.
+        /// Human-readable reason.
         #[rkyv(with = AsString)]
         message: &'a str,
     },
 }
 
 impl WatchEventRef<'_> {
-    /// Appends a whole frame. Returns its bytes.
+    /// Appends a whole frame. Returns its size.
     pub fn append_frame(&self, out: &mut Vec<u8>, correlation: u32) -> usize {
         let mut frame = frame::begin(out, FrameKind::WatchEvent, correlation);
         archive::append(frame.bytes(), self, 0);
@@ -87,7 +90,7 @@ impl WatchEventRef<'_> {
     }
 }
 
-/// What a watch tells, owned.
+/// A watch event, owned.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive, Deserialize)]
 #[cfg_attr(test, derive(Serialize))]
 #[allow(missing_docs, reason = "the same fields as `WatchEventRef`")]
@@ -111,20 +114,20 @@ impl WatchEvent {
     }
 }
 
-/// Reads what a client wants to hear.
+/// Reads the head of a `Watch` frame.
 ///
 /// # Errors
-/// When the bytes are not that, or the prefix is longer than a key.
+/// The bytes are malformed, or the prefix exceeds the key size limit.
 pub fn view_watch_request(bytes: &[u8]) -> Result<WatchRequest, WireError> {
     let archived: &ArchivedWatchRequest = archive::access(bytes, "watch")?;
     archive::check_bounds(archived.prefix.len() <= KEY_BYTES_MAX, bytes, "watch")?;
     archive::to_native::<WatchRequest>(archived, "watch")
 }
 
-/// Reads what a watch tells.
+/// Reads the head of a `WatchEvent` frame.
 ///
 /// # Errors
-/// When the bytes are not that, or the message is too long.
+/// The bytes are malformed, or the message is too long.
 pub fn view_watch_event(bytes: &[u8]) -> Result<WatchEvent, WireError> {
     let archived: &ArchivedWatchEvent = archive::access(bytes, "watch event")?;
     let is_bounded = match archived {
@@ -135,7 +138,7 @@ pub fn view_watch_event(bytes: &[u8]) -> Result<WatchEvent, WireError> {
     archive::to_native::<WatchEvent>(archived, "watch event")
 }
 
-/// Appends the frame by which a client ends the watch of this correlation. Returns its bytes.
+/// Appends the frame that cancels the watch with this correlation id. Returns its size.
 pub fn append_unwatch(out: &mut Vec<u8>, correlation: u32) -> usize {
     frame::begin(out, FrameKind::Unwatch, correlation).finish()
 }

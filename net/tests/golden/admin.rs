@@ -1,4 +1,4 @@
-//! Golden bytes of what an operator asks and is answered.
+//! Golden bytes of admin requests and replies.
 
 use ringraft_net::frame;
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, EntryTimes};

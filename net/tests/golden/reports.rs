@@ -1,4 +1,4 @@
-//! Golden bytes of what nodes tell each other of themselves, and of what they wish.
+//! Golden bytes of node reports and leadership transfer requests.
 
 use ringraft_net::frame;
 use ringraft_net::wire::{self, Report, ReportedGroup, TransferWish};

@@ -1,41 +1,39 @@
-//! Completions: what became of submissions, until the caller takes them.
+//! Completions: the queue that holds the results of submissions until the caller takes them.
 //!
-//! Values read stand one behind the other in one buffer that is used again, so that a get needs no allocation of its own.
+//! Values are stored back to back in one reused buffer, so a get needs no allocation.
 //!
-//! Invariant: completions come out in the order they went in, each once.
-//!
-//! It decides nothing.
+//! Invariant: each completion is returned once, in FIFO order.
 
 use crate::ClientError;
 use ringraft_net::wire::{ArchivedOperationResult, OperationResult, OperationResultRef, Position};
 use std::collections::VecDeque;
 
-/// The end of one submission. Borrowed from the core until the next call to it.
+/// The result of one submission. Borrowed from the core until the next call to the core.
 #[derive(Debug)]
 pub struct Completion<'a> {
     /// The tag of the submission.
     pub tag: u64,
-    /// Where the request stands in the history of its group; all zero when it has no result.
+    /// The request's position in its group's log; all zero if it has no result.
     pub position: Position,
     /// The term there, see [`ReplyRef::term`](ringraft_net::wire::ReplyRef::term).
     pub term: u64,
-    /// What it gave.
+    /// The results, or the error.
     pub result: Result<Results<'a>, ClientError>,
 }
 
 /// Results of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Results<'a> {
-    /// Of a request of one operation.
+    /// The result of a single operation.
     One(OperationResultRef<'a>),
-    /// Of a request of several, in their order.
+    /// The results of several operations, in request order.
     Many(Vec<OperationResult>),
-    /// Of a status request: JSON text.
+    /// The JSON reply to a status request.
     Status(String),
 }
 
 impl Results<'_> {
-    /// Copies them out.
+    /// Copies the results into owned values.
     #[must_use]
     pub fn into_owned(self) -> Vec<OperationResult> {
         match self {
@@ -46,7 +44,7 @@ impl Results<'_> {
     }
 }
 
-/// A result whose bytes stand in the buffer.
+/// A result whose bytes are stored in the shared buffer.
 #[derive(Debug)]
 enum StoredResult {
     Put { replaced: bool },
@@ -77,7 +75,7 @@ pub(super) struct CompletionQueue {
     bytes: Vec<u8>,
 }
 
-/// A buffer larger than this is given back when it is empty.
+/// A buffer larger than this is freed once it is empty.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
 impl CompletionQueue {

@@ -1,14 +1,12 @@
-//! Connection: what the client knows of one socket it does not own.
+//! The client's state for one connection. The driver owns the socket.
 //!
 //! ```text
 //!   Connect ──▶ Connecting ── connected ──▶ Greeting ── Welcome ──▶ Ready
 //!                   └── disconnected, timeout, Refused, damage ─────┴──▶ free
 //! ```
 //!
-//! Invariants: a place in the table is used again under another id, so that late events of an old socket are ignored;
-//! `sent` holds exactly the requests whose frames were appended to `outgoing` and that are not answered.
-//!
-//! It decides nothing.
+//! Invariants: a reused table slot gets a new id, so that late events of the old socket are ignored; `sent` holds
+//! exactly the unanswered requests whose frames were appended to `outgoing`.
 
 use super::{
     protocol::{ClientProtocol, Destination},
@@ -17,7 +15,7 @@ use super::{
 use crate::Address;
 use ringraft_net::buffer::{ReceiveBuffer, SendBuffer};
 
-/// How far a connection is.
+/// The lifecycle state of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ConnectionState {
     Free,
@@ -37,7 +35,7 @@ pub(super) struct PooledConnection {
     pub(super) incoming: ReceiveBuffer,
     pub(super) outgoing: SendBuffer,
     pub(super) sent: SlotList,
-    /// When it was asked for, or when bytes last came.
+    /// When the connection was requested, or when it last received bytes.
     pub(super) last_activity_us: u64,
     /// On the list of connections with bytes to write.
     pub(super) writable: bool,
@@ -59,7 +57,7 @@ impl PooledConnection {
         }
     }
 
-    /// Uses a free place again.
+    /// Reuses a free table slot for a new connection.
     pub(super) fn reuse(&mut self, address: Address, endpoint: u32, to: Destination, now_us: u64) {
         self.state = ConnectionState::Connecting;
         self.generation = self.generation.wrapping_add(1);

@@ -1,10 +1,10 @@
-//! Dispatch: from a waiting request to bytes of a connection, and from a broken connection back to waiting.
+//! Dispatch: writes waiting requests to connections, and requeues them when a connection breaks.
 //!
-//! Invariants: a request waits on exactly one list (of its group, or of the client while the cluster is unknown) until it
-//! can be sent; whatever may unblock a list pumps it: a connection that becomes ready, a session that opens, a window
-//! that moves, a leader that is learnt, the end of a pause.
+//! Invariants: until it can be sent, a request waits on exactly one list (its group's, or the client's while the
+//! cluster is unknown). Every event that may unblock a list pumps it: a connection becomes ready, a session opens, a
+//! session window advances, a leader becomes known, or a backoff ends.
 //!
-//! It does not look at answers.
+//! Replies are handled in `incoming.rs`.
 
 use super::{
     Action, ConnectionId, Core,
@@ -23,11 +23,11 @@ use ringraft_net::{
     wire::{self, Consistency, OperationRef, RequestRef},
 };
 
-/// Redirects in a row that are followed at once; then with pauses.
+/// Number of consecutive redirects that are followed without backoff.
 pub(super) const REDIRECTS_AT_ONCE: u32 = 4;
-/// Attempts in vain to reach a node until the client asks whether it still is a node of the cluster.
+/// After this many failed attempts to reach a node, the client checks that it is still a member.
 const ATTEMPTS_UNTIL_LOOK: u32 = 8;
-/// Connections at once: their places fit 16 bits.
+/// Maximum number of connections: a table index must fit in 16 bits.
 const CONNECTIONS_MAX: usize = 1 << 16;
 
 /// Whether a write has what it needs to be sent.
@@ -38,7 +38,7 @@ enum Prepared {
 }
 
 impl Core {
-    /// Session numbers for a new write if it can be sent before all that wait.
+    /// Assigns session numbers to a new write, unless other writes are waiting or the group is backing off.
     #[inline]
     pub(super) fn numbers_at_once(&mut self, group: u32, now_us: u64) -> Option<Numbers> {
         let state = &mut self.routing.groups[group as usize];
@@ -48,7 +48,7 @@ impl Core {
         state.session.assign(self.options.session_window_max)
     }
 
-    /// A new request: sends it, or puts it where it waits.
+    /// Sends a new request, or queues it.
     #[inline]
     pub(super) fn first_try(&mut self, index: u32, known: bool, now_us: u64) {
         if !known {
@@ -82,7 +82,7 @@ impl Core {
         now_us >= state.paused_until_us && list(state).is_empty()
     }
 
-    /// Puts a request that is on no list on the one where it waits.
+    /// Puts a request on its wait list. It must not be on any list yet.
     pub(super) fn wait(&mut self, index: u32, front: bool) {
         let slot = self.slab.get_mut(index);
         slot.place = SlotLocation::Waiting;
@@ -119,7 +119,7 @@ impl Core {
         self.slab.remove(list, index);
     }
 
-    /// Sends what waits for a group, as far as it can be sent.
+    /// Sends as many of a group's waiting requests as possible.
     pub(super) fn pump(&mut self, group: u32, now_us: u64) {
         let state = &self.routing.groups[group as usize];
         if now_us < state.paused_until_us {
@@ -144,7 +144,7 @@ impl Core {
         }
     }
 
-    /// Whatever the first can not be sent to, nor can those behind it, once each node had its turn.
+    /// Tries each node in turn. If no node can take the first read, none can take the reads after it.
     fn pump_replica_reads(&mut self, group: u32, now_us: u64) {
         let mut turns = self.routing.nodes.len();
         while turns > 0
@@ -168,7 +168,7 @@ impl Core {
     pub(super) fn pump_statuses(&mut self, now_us: u64) {
         let mut next = self.statuses.front();
         while let Some(index) = next {
-            // Each is for a shard of its own: one that cannot be reached keeps none from the others.
+            // Each request targets its own shard, so an unreachable shard must not block the others.
             next = self.slab.after(index);
             self.send_waiting(index, now_us);
         }
@@ -182,7 +182,7 @@ impl Core {
         true
     }
 
-    /// Sends a request that is on no list; `false`: it is on none still.
+    /// Sends a request that is on no list. Returns `false`, without queueing it, if it cannot be sent.
     #[inline]
     fn send(&mut self, index: u32, now_us: u64) -> bool {
         let Some(place) = self.choose(index, now_us) else { return false };
@@ -216,7 +216,7 @@ impl Core {
         }
     }
 
-    /// A ready connection to send a request on, or steps towards one.
+    /// Picks a ready connection for a request. If there is none, starts connecting.
     #[inline]
     fn choose(&mut self, index: u32, now_us: u64) -> Option<u32> {
         let slot = self.slab.get(index);
@@ -228,7 +228,7 @@ impl Core {
             RequestKind::StaleRead | RequestKind::ReplicaRead => {
                 self.stale_turn += 1;
                 let shard = self.routing.groups[slot.group as usize].shard;
-                // Whoever could not answer is not asked again.
+                // Prefer the near node only on the first attempt.
                 let near = self.options.near.filter(|_| slot.sent_us == 0);
                 let near = near.and_then(|node| self.routing.place_of(node));
                 let turn = near.unwrap_or(self.stale_turn % self.routing.nodes.len());
@@ -352,7 +352,7 @@ impl Core {
         }
     }
 
-    /// Nothing is sent to a group for a while, longer each time, and for `at_least_us` whatever pause runs already.
+    /// Backs off from a group, longer each time. Waits at least `at_least_us`, even if a backoff is already running.
     pub(super) fn pause(&mut self, group: u32, at_least_us: u64, now_us: u64) {
         let state = &mut self.routing.groups[group as usize];
         if now_us < state.paused_until_us {
@@ -366,7 +366,7 @@ impl Core {
         self.note_timer(until);
     }
 
-    /// The place asked (an endpoint) does not lead the group, and says who does.
+    /// Handles a reply that endpoint `asked` does not lead the group. `leader` is its hint.
     pub(super) fn redirect(&mut self, group: u32, asked: u32, leader: Option<u64>, now_us: u64) {
         self.statistics.redirects += 1;
         if leader.is_some_and(|node| self.routing.place_of(node).is_none()) {
@@ -392,7 +392,7 @@ impl Core {
         }
     }
 
-    /// Not the one that was asked, and not one that lately could not be reached.
+    /// False for the endpoint that was just asked, and for one that was recently unreachable.
     fn is_worth_asking(&self, place: usize, group: u32, asked: u32) -> bool {
         let endpoint = self.routing.endpoint_of(place, self.routing.groups[group as usize].shard);
         let state = &self.routing.endpoints[endpoint as usize];
@@ -401,7 +401,7 @@ impl Core {
         endpoint != asked && reachable
     }
 
-    /// Sends whatever waits anywhere, as far as it can be sent.
+    /// Sends as many waiting requests as possible, for all groups.
     pub(super) fn pump_all(&mut self, now_us: u64) {
         for group in 0..self.routing.groups.len() {
             if !self.routing.groups[group].is_quiet() {
@@ -432,7 +432,7 @@ impl Core {
         }
     }
 
-    /// The same, with the reason, which [`Core::problem`] shows then.
+    /// Like `disconnected`, with a reason that [`Core::problem`] then reports.
     pub fn broke(&mut self, connection: ConnectionId, reason: &io::Error, now_us: u64) {
         if let Some(place) = self.place_of(connection) {
             self.problem = Some(format!("{}: {reason}", self.connections[place as usize].address));
@@ -440,7 +440,7 @@ impl Core {
         }
     }
 
-    /// The core gives a connection up.
+    /// Closes a connection on the core's own initiative.
     pub(super) fn give_up(&mut self, place: u32, problem: &str, now_us: u64) {
         self.problem = Some(format!("{}: {problem}", self.connections[place as usize].address));
         self.actions.push_back(Action::Close { connection: self.id_of(place) });
@@ -461,7 +461,7 @@ impl Core {
         }
     }
 
-    /// A connection is no more: what was sent on it and not answered is recovered.
+    /// Frees a connection and recovers its in-flight requests.
     pub(super) fn free(&mut self, place: u32) {
         self.statistics.breaks += u64::from(self.connections[place as usize].state == ConnectionState::Ready);
         while let Some(index) = self.connections[place as usize].sent.back() {
@@ -472,7 +472,7 @@ impl Core {
         self.free_connections.push(place);
     }
 
-    /// A request whose connection broke: again, or its outcome is unknown.
+    /// Retries a request whose connection broke, or fails it with an unknown outcome.
     fn recover(&mut self, index: u32, place: u32) {
         let sent_total = self.connections[place as usize].outgoing.sent_total();
         let slot = self.slab.get_mut(index);

@@ -1,9 +1,9 @@
-//! Incoming: from bytes of a connection to completions and changes of course.
+//! Incoming: turns received bytes into completions, retries and redirects.
 //!
-//! Invariants: an answer counts only for the try it belongs to, on the connection that try was sent on; bytes that are
-//! no frame, or a frame nobody may send here, end the connection and nothing else.
+//! Invariants: a reply counts only for the attempt it belongs to, and only on that attempt's connection; a malformed or
+//! unexpected frame closes that connection and has no other effect.
 //!
-//! It sends nothing itself: `dispatch` does.
+//! Sending is done in `dispatch`.
 
 use super::{
     ConnectionId, Core,
@@ -16,7 +16,7 @@ use crate::{Address, ClientError};
 use ringraft_net::wire::{self, ArchivedOutcome, ArchivedReply, Outcome};
 
 impl Core {
-    /// Bytes came on a connection.
+    /// Handles bytes received on a connection.
     pub fn receive(&mut self, connection: ConnectionId, bytes: &[u8], now_us: u64) {
         let Some(place) = self.place_of(connection) else { return };
         let state = &mut self.connections[place as usize];
@@ -29,7 +29,7 @@ impl Core {
             self.process(place, buffer.filled(), now_us).map(|consumed| buffer.consume(consumed))
         };
         if self.place_of(connection).is_none() {
-            // It was closed by what it brought.
+            // Processing these bytes closed the connection.
             return;
         }
         self.connections[place as usize].incoming = buffer;
@@ -38,7 +38,7 @@ impl Core {
         }
     }
 
-    /// Handles all whole frames; how many bytes they were.
+    /// Handles all complete frames. Returns the number of bytes consumed.
     fn process(&mut self, place: u32, bytes: &[u8], now_us: u64) -> Result<usize, String> {
         let mut consumed = 0;
         loop {
@@ -177,7 +177,7 @@ impl Core {
         Ok(())
     }
 
-    /// An answer other than `Done`: again elsewhere, again later, or the end.
+    /// Handles a reply other than `Done`: retries on another node, retries later, or fails the request.
     fn refused(&mut self, index: u32, place: u32, reply: &ArchivedReply, now_us: u64) {
         let slot = self.slab.get(index);
         let (kind, group, sequence) = (slot.kind, slot.group, slot.sequence);
@@ -186,14 +186,14 @@ impl Core {
         match reply.to_owned_reply().outcome {
             Outcome::Done(_) => {}
             Outcome::NotLeader { .. } | Outcome::Unavailable { .. } if kind == RequestKind::ReplicaRead => {
-                // That replica cannot tell how old it is: the leader can.
+                // That replica cannot tell how stale it is, so ask the leader.
                 self.slab.get_mut(index).kind = RequestKind::Read;
                 self.again(index);
             }
             Outcome::NotLeader { .. } | Outcome::Unavailable { .. } | Outcome::OutcomeUnknown
                 if kind == RequestKind::StaleRead =>
             {
-                // That replica has nothing to tell, which says nothing of the leader: another one, and at last the leader.
+                // This refusal says nothing about the leader. Try the other replicas first, then the leader.
                 let slot = self.slab.get_mut(index);
                 slot.refusals += 1;
                 if slot.refusals as usize >= self.routing.nodes.len() {
@@ -231,7 +231,7 @@ impl Core {
                 self.again(index);
                 self.pause(group, 0, now_us);
             }
-            // Rights may have been taken between two tries: this one says nothing of the one before.
+            // Permissions may have been revoked between attempts, so an earlier one may have been applied.
             Outcome::BadRequest { .. } if maybe_applied => self.fail(index, ClientError::OutcomeUnknown),
             Outcome::BadRequest { message } => self.fail(index, ClientError::BadRequest { message }),
             Outcome::SessionExpired => self.session_expired(index, group, maybe_applied),
@@ -249,7 +249,8 @@ impl Core {
         self.pump(group, now_us);
     }
 
-    /// The disk of the leader is full; whether that is the answer to a write, which surely was not applied.
+    /// Records that the leader's disk is full. Returns whether to fail the request: it is a write that was certainly
+    /// not applied and has been retried long enough.
     fn has_no_room(&mut self, index: u32, now_us: u64) -> bool {
         let slot = self.slab.get_mut(index);
         if slot.disk_full_since_us == 0 {
@@ -260,7 +261,8 @@ impl Core {
             && now_us - slot.disk_full_since_us >= self.times.disk_full_us
     }
 
-    /// This client may not write here: writes that wait for a session hear so, and those of an earlier one go on.
+    /// The client may not write to this group. Fails the writes that wait for a session; writes of an earlier session
+    /// continue.
     fn no_session(&mut self, index: u32, group: u32, message: &str) {
         let mut next = self.routing.groups[group as usize].writes.front();
         while let Some(write) = next {
@@ -284,20 +286,20 @@ impl Core {
         if maybe_applied {
             self.fail(index, ClientError::SessionExpired);
         } else {
-            // This try was refused and no earlier one was sent: a new session may number it anew.
+            // This attempt was refused and no earlier one can have been applied, so a new session may renumber it.
             self.slab.get_mut(index).sequence = 0;
             self.again(index);
         }
     }
 
-    /// The group lives on another shard than this client thought.
+    /// Handles `Moved`: the group is on a different shard than the client assumed.
     fn moved(&mut self, group: u32, node: u64, shard: u16, address: &str, now_us: u64) {
         self.statistics.redirects += 1;
         if self.routing.place_of(node).is_none() {
             self.look_again(now_us);
         }
         if shard >= self.routing.shards || self.routing.groups[group as usize].shard == shard {
-            // It says nothing new: the two sides disagree, which time may heal.
+            // The reply names no usable new shard. Back off until client and node agree again.
             return self.pause(group, 0, now_us);
         }
         let state = &mut self.routing.groups[group as usize];

@@ -23,7 +23,7 @@ pub struct ClusterInfo {
     pub addresses: BTreeMap<(u64, u16), String>,
     /// Who leads each group, as far as known.
     pub leaders: Vec<Option<u64>>,
-    /// The latest thing that went wrong with a connection.
+    /// The latest connection error.
     pub problem: Option<String>,
     /// The client's counters.
     pub statistics: CoreStatistics,

@@ -63,7 +63,7 @@ use std::{collections::VecDeque, time::Duration};
 pub struct ConnectionId(u32);
 
 impl ConnectionId {
-    /// A small number, unique among the connections that are open: for tables of the driver.
+    /// A small index for the driver's tables, unique among open connections.
     #[must_use]
     pub fn place(self) -> usize {
         (self.0 & 0xffff) as usize
@@ -77,7 +77,7 @@ pub enum Action {
     Connect {
         /// Its name from now on.
         connection: ConnectionId,
-        /// Where to.
+        /// The server's address.
         address: Address,
     },
     /// Close the socket; nothing is reported for it any more.
@@ -92,13 +92,13 @@ pub enum Action {
 pub struct Submission<'a> {
     /// Comes back with the completion.
     pub tag: u64,
-    /// What to do, all or nothing; all keys in one group.
+    /// The operations, applied atomically. All keys must be in one group.
     pub operations: &'a [OperationRef<'a>],
     /// For requests that only read.
     pub consistency: Consistency,
-    /// How old what a stale read returns may be; 0: as old as it is.
+    /// Maximum age of the result of a stale read; 0 means no limit.
     pub max_staleness_ms: u32,
-    /// When it ends at the latest; `None`: after the client's `request_timeout`.
+    /// The deadline; `None` uses the client's `request_timeout`.
     pub deadline_us: Option<u64>,
 }
 
@@ -117,7 +117,7 @@ pub struct CoreStatistics {
     pub sends: u64,
     /// Requests put back to be sent again.
     pub retries: u64,
-    /// Answers that named another place to ask.
+    /// Replies that redirected the client.
     pub redirects: u64,
     /// Connections asked for.
     pub connects: u64,
@@ -140,7 +140,7 @@ struct Times {
     backoff_max_us: u64,
 }
 
-/// The connection that looks for the cluster, or whether its nodes have changed.
+/// State of the connection that discovers the cluster or refreshes its topology.
 #[derive(Debug, Default)]
 struct Bootstrap {
     connection: Option<u32>,
@@ -148,7 +148,7 @@ struct Bootstrap {
     attempts: u32,
     retry_at_us: u64,
     wanted: bool,
-    /// When a node last showed a topology that makes sense.
+    /// When a node last sent a valid topology.
     refreshed_at_us: u64,
 }
 
@@ -159,7 +159,7 @@ pub struct Core {
     times: Times,
     routing: Routing,
     slab: Slab,
-    /// Submissions in the slab; the rest are the client's own.
+    /// Number of caller submissions in the slab. The other requests there are internal.
     submitted: usize,
     unrouted: SlotList,
     statuses: SlotList,
@@ -177,12 +177,12 @@ pub struct Core {
     statistics: CoreStatistics,
 }
 
-/// Slots of the slab: submissions, and one opening of a session per group.
+/// Slab size: room for all submissions plus one open-session request per group.
 const SLAB_CAPACITY: usize = 1 << 16;
 const _: () = assert!(IN_FLIGHT_MAX + slots::SLOTS as usize <= SLAB_CAPACITY);
 
 impl Core {
-    /// A client that has not begun: the first submission or [`Core::start`] makes it connect.
+    /// Creates an idle client. It connects on the first submission or on [`Core::start`].
     ///
     /// # Errors
     /// [`OptionsError`].
@@ -247,13 +247,13 @@ impl Core {
         &self.routing.nodes
     }
 
-    /// Where each shard of each node listens, as far as it can be connected to; none while unknown.
+    /// The address of each shard of each node, without invalid ones. Empty while the cluster is unknown.
     pub fn addresses(&self) -> impl Iterator<Item = ((u64, u16), &Address)> {
         let endpoints = self.routing.endpoints.iter();
         endpoints.filter_map(|endpoint| Some(((endpoint.node, endpoint.shard), endpoint.address.as_ref()?)))
     }
 
-    /// Number of the topology, 0 while unknown.
+    /// The topology's epoch, 0 while unknown.
     #[must_use]
     pub fn epoch(&self) -> u64 {
         self.routing.epoch
@@ -265,20 +265,20 @@ impl Core {
         self.routing.cluster
     }
 
-    /// Who leads a group, as far as this client knows.
+    /// The leader of a group, if this client knows it.
     #[must_use]
     pub fn leader(&self, group: u32) -> Option<u64> {
         let place = self.routing.groups.get(group as usize)?.leader?;
         self.routing.nodes.get(place).copied()
     }
 
-    /// The latest thing that went wrong with a connection, for people.
+    /// The latest connection error, as readable text.
     #[must_use]
     pub fn problem(&self) -> Option<&str> {
         self.problem.as_deref()
     }
 
-    /// Set when the first node that answered does not want this client: nothing can succeed until that changes.
+    /// Set if the first node that answered refused this client. No request can succeed until that changes.
     #[must_use]
     pub fn refusal(&self) -> Option<&ClientError> {
         self.refusal.as_ref().filter(|_| !self.routing.is_known())
@@ -397,14 +397,14 @@ impl Core {
         self.release(index);
     }
 
-    /// A slot that is on no list is free again.
+    /// Frees a slot. It must be on no list.
     #[inline]
     fn release(&mut self, index: u32) {
         self.submitted -= usize::from(self.slab.get(index).kind != RequestKind::OpenSession);
         self.slab.release(index);
     }
 
-    /// The request ends without a result. It must be on no list; unless it is `Abandoned`, its slot is free after.
+    /// Fails a request, which must be on no list. Frees its slot unless the request is `Abandoned`.
     fn fail(&mut self, index: u32, error: ClientError) {
         let slot = self.slab.get(index);
         let (tag, kind, group) = (slot.tag, slot.kind, slot.group);
@@ -461,7 +461,7 @@ impl Core {
         self.timer_us = self.timer_us.min(at_us);
     }
 
-    /// The place of a connection that still exists under this id.
+    /// The table index of a connection, if the id is still current.
     #[inline]
     fn place_of(&self, id: ConnectionId) -> Option<u32> {
         let connection = self.connections.get(id.place())?;

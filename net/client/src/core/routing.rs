@@ -1,9 +1,9 @@
-//! Routing: what the client knows of the cluster: nodes, shards, groups, leaders.
+//! Routing: the client's view of the cluster's nodes, shards, groups and leaders.
 //!
-//! Invariants: endpoint of (node place, shard) = `node place * shards + shard`; a group has a leader that was told or none,
-//! and then the nodes are asked in turn.
+//! Invariants: the endpoint index is `node index * shards + shard`; a group's leader is either one that a node reported
+//! or unknown, in which case the nodes are tried in turn.
 //!
-//! It holds no connections' state, only their places in the table.
+//! Connections appear here only as indexes into the connection table.
 
 use super::{
     session::ClientSession,
@@ -18,14 +18,14 @@ use std::collections::BTreeMap;
 pub(super) struct Endpoint {
     pub(super) node: u64,
     pub(super) shard: u16,
-    /// `None`: the topology names nothing that can be connected to.
+    /// `None` if the topology has no valid address for this shard.
     pub(super) address: Option<Address>,
-    /// Places in the table of connections.
+    /// Indexes into the connection table.
     pub(super) connections: Vec<u32>,
-    /// The next one to use.
+    /// Round-robin cursor into `connections`.
     pub(super) turn: usize,
     pub(super) attempts: u32,
-    /// Not dialed again before.
+    /// Earliest time to dial again.
     pub(super) retry_at_us: u64,
 }
 
@@ -33,12 +33,12 @@ pub(super) struct Endpoint {
 #[derive(Debug)]
 pub(super) struct GroupRoute {
     pub(super) shard: u16,
-    /// Place of the node that leads, as far as known.
+    /// Index of the leader's node, if known.
     pub(super) leader: Option<usize>,
-    /// Place of the node to ask while none is known.
+    /// Index of the node to try while the leader is unknown.
     pub(super) guess: usize,
     pub(super) attempts: u32,
-    /// Nothing is sent before.
+    /// Nothing is sent to the group before this time.
     pub(super) paused_until_us: u64,
     pub(super) session: ClientSession,
     /// The request that opens the session, while it waits.
@@ -50,7 +50,7 @@ pub(super) struct GroupRoute {
 }
 
 impl GroupRoute {
-    /// Nothing of it waits.
+    /// Whether the group has no waiting requests.
     #[inline]
     pub(super) fn is_quiet(&self) -> bool {
         self.reads.is_empty() && self.replica_reads.is_empty() && self.writes.is_empty() && self.opening.is_empty()
@@ -61,7 +61,7 @@ impl GroupRoute {
 #[derive(Debug, Default)]
 pub(super) struct Routing {
     pub(super) cluster: Option<[u8; 16]>,
-    /// Of the topology; never goes back.
+    /// The topology's epoch; never decreases.
     pub(super) epoch: u64,
     pub(super) shards: u16,
     pub(super) nodes: Vec<u64>,
@@ -76,7 +76,7 @@ impl Routing {
         !self.groups.is_empty()
     }
 
-    /// Takes over what a node told first. `false`: it makes no sense.
+    /// Adopts the first topology received. Returns `false` if it is invalid.
     pub(super) fn learn(&mut self, cluster: [u8; 16], topology: &Topology) -> bool {
         let Topology { groups, shards, nodes, leaders, .. } = topology;
         if !is_sensible(topology) {
@@ -104,13 +104,13 @@ impl Routing {
         self.endpoints = endpoints.collect();
     }
 
-    /// Whether a topology can be of the same cluster, later.
+    /// Whether `topology` could be a later version of this cluster's topology.
     pub(super) fn can_follow(&self, topology: &Topology) -> bool {
         is_sensible(topology) && topology.shards == self.shards && topology.groups as usize == self.groups.len()
     }
 
-    /// Takes over the nodes of a newer topology ([`Routing::can_follow`]). For each endpoint of before: which one it is
-    /// now, if the same shard is at the same address still. Connections are listed nowhere after.
+    /// Adopts the nodes of a newer topology ([`Routing::can_follow`]). Returns the new index of each old endpoint whose
+    /// shard still has the same address. Afterwards no endpoint lists any connection.
     pub(super) fn follow(&mut self, topology: &Topology) -> Vec<Option<u32>> {
         let (old_nodes, old_endpoints) = (std::mem::take(&mut self.nodes), std::mem::take(&mut self.endpoints));
         self.learn_nodes(topology);
@@ -132,7 +132,7 @@ impl Routing {
         moves
     }
 
-    /// What another node tells of leaders fills gaps.
+    /// Fills in unknown leaders from another node's list.
     pub(super) fn learn_leaders(&mut self, leaders: &[Option<u64>]) {
         for (group, leader) in leaders.iter().enumerate().take(self.groups.len()) {
             let place = leader.and_then(|node| self.place_of(node));
@@ -156,14 +156,14 @@ impl Routing {
         (shard < self.shards).then(|| self.endpoint_of(place, shard))
     }
 
-    /// Whom to ask for a group.
+    /// The endpoint to send a group's requests to.
     #[inline]
     pub(super) fn target(&self, group: u32) -> u32 {
         let state = &self.groups[group as usize];
         self.endpoint_of(state.leader.unwrap_or(state.guess), state.shard)
     }
 
-    /// Whoever was asked last for the group is not the one; ask the next unless somebody is known.
+    /// Records that endpoint `asked` does not lead the group. Moves on to the next node unless another leader is known.
     pub(super) fn forget_leader(&mut self, group: u32, asked: u32) {
         let nodes = self.nodes.len();
         let asked = asked as usize / usize::from(self.shards);
@@ -187,7 +187,7 @@ fn is_sensible(topology: &Topology) -> bool {
 }
 
 impl Endpoint {
-    /// What must stay the same for its connections to be of use.
+    /// The endpoint's identity. Its connections are usable only while this stays the same.
     fn place(&self) -> (u64, u16, Option<&Address>) {
         (self.node, self.shard, self.address.as_ref())
     }
@@ -222,5 +222,5 @@ impl GroupRoute {
     }
 }
 
-/// No endpoint: of a connection made before the cluster was known.
+/// The endpoint of a connection that was opened before the cluster was known.
 pub(super) const NO_ENDPOINT: u32 = NONE;

@@ -1,4 +1,4 @@
-//! Session of one group: numbers for writes, so that a repeated one takes effect once.
+//! Session of one group: assigns sequence numbers to writes, so that a retried write takes effect once.
 //!
 //! ```text
 //!   acknowledged = base            next
@@ -7,19 +7,19 @@
 //!        [ - ][ x ][ - ][ x ][ x ]        - unanswered, x answered
 //! ```
 //!
-//! Invariants: a sequence is given once per session; `base` is the lowest unanswered one, or `next` when all are answered;
-//! there are never more than `window_max` sequences between them.
+//! Invariants: a sequence is assigned once per session; `base` is the lowest unanswered one, or `next` when all are
+//! answered; there are never more than `window_max` sequences between them.
 //!
 //! It sends nothing.
 
 use std::collections::VecDeque;
 
-/// How far a session is.
+/// The lifecycle state of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SessionState {
-    /// There is none; the next write opens one.
+    /// No session exists; the next write opens one.
     Closed,
-    /// Its opening is under way.
+    /// The request to open a session is pending.
     Opening,
     /// Open.
     Open {
@@ -28,7 +28,7 @@ pub(super) enum SessionState {
     },
 }
 
-/// Numbers of one write.
+/// The session numbers of one write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Numbers {
     pub(super) client: u64,
@@ -44,7 +44,7 @@ pub(super) struct ClientSession {
     /// Counts the sessions of this group.
     pub(super) generation: u32,
     base: u64,
-    /// For each sequence from `base` on: answered.
+    /// Whether each sequence from `base` on has been answered.
     answered: VecDeque<bool>,
 }
 
@@ -53,7 +53,7 @@ impl ClientSession {
         Self { state: SessionState::Closed, generation: 0, base: 1, answered: VecDeque::new() }
     }
 
-    /// The group gave a session.
+    /// Records that the group opened a session.
     pub(super) fn opened(&mut self, client: u64) {
         self.state = SessionState::Open { client };
         self.generation = self.generation.wrapping_add(1);
@@ -73,7 +73,7 @@ impl ClientSession {
         Some(Numbers { client, sequence, acknowledged: self.base, generation: self.generation })
     }
 
-    /// Whether a sequence given by session `generation` is of the session that is open now.
+    /// Whether session `generation` is the currently open session.
     pub(super) fn is_current(&self, generation: u32) -> bool {
         matches!(self.state, SessionState::Open { .. }) && generation == self.generation
     }

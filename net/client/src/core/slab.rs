@@ -1,30 +1,28 @@
-//! Slab: the client's requests, found by number, threaded on lists.
+//! Slab: stores the client's requests by index and links them into lists.
 //!
-//! A request is named in frames by its correlation: 16 bits of generation above 16 bits of index. The generation changes
-//! with every send, so an answer to an earlier try is not taken for one to this try.
+//! Frames identify a request by its correlation id: the generation in the high 16 bits, the index in the low 16 bits.
+//! The generation changes with every send, so a reply to an earlier attempt never matches the current one.
 //!
-//! Invariants: a request is on at most one list; a free slot keeps its frame buffer for the next request; there are never
-//! more than `capacity` slots.
-//!
-//! It knows no protocol.
+//! Invariants: a request is on at most one list; a free slot keeps its frame buffer for the next request; there are
+//! never more than `capacity` slots.
 
-/// No request: ends lists.
+/// The null index, which terminates lists.
 pub(super) const NONE: u32 = u32::MAX;
 /// A buffer larger than this is not kept for the next request.
 const KEPT_BUFFER_BYTES_MAX: usize = 16 << 10;
 
-/// What a request is to the client.
+/// The class of a request, which decides its routing and retries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RequestKind {
-    /// Only gets.
+    /// A read served by the leader.
     Read,
-    /// Only gets, any replica, however old; becomes a `Read` when as many as there are nodes could not answer.
+    /// A read from any replica, of any age. Becomes a `Read` after as many refusals as there are nodes.
     StaleRead,
-    /// Only gets, any replica that can tell how old it is; becomes a `Read` when the one that was asked cannot.
+    /// A read from any replica that knows how stale it is. Becomes a `Read` after one refusal.
     ReplicaRead,
-    /// Anything that changes something.
+    /// A request that modifies data.
     Write,
-    /// The client's own: opens a session.
+    /// An internal request that opens a session.
     OpenSession,
     /// State of a shard.
     Status,
@@ -38,7 +36,7 @@ pub(super) enum SlotLocation {
     Unrouted,
     /// On a list of its group.
     Waiting,
-    /// Sent on this connection (by place in the table) and unanswered.
+    /// In flight on the connection with this table index.
     Sent {
         connection: u32,
     },
@@ -51,7 +49,7 @@ pub(super) enum SlotLocation {
 /// One request.
 #[derive(Debug)]
 pub(super) struct Slot {
-    /// The whole frame, for another try.
+    /// The whole frame, kept for retries.
     pub(super) frame: Vec<u8>,
     pub(super) tag: u64,
     pub(super) deadline_us: u64,
@@ -59,9 +57,9 @@ pub(super) struct Slot {
     pub(super) sent_us: u64,
     /// Where its frame begins in the connection's stream.
     pub(super) stream_offset: u64,
-    /// In its session, 0 = none yet.
+    /// Sequence number in the session; 0 if not yet assigned.
     pub(super) sequence: u64,
-    /// Which session of the group gave it.
+    /// Generation of the session that assigned the sequence.
     pub(super) session_generation: u32,
     pub(super) group: u32,
     /// The shard asked, for `Status`.
@@ -69,17 +67,17 @@ pub(super) struct Slot {
     pub(super) generation: u16,
     pub(super) kind: RequestKind,
     pub(super) place: SlotLocation,
-    /// An earlier try was sent and never answered for sure.
+    /// An earlier attempt was sent and got no definite reply.
     pub(super) maybe_applied: bool,
     /// Replicas that could not answer it.
     pub(super) refusals: u32,
-    /// Since when its leader says that its disk is full; 0: it does not.
+    /// When the leader first reported a full disk; 0 if it does not report one.
     pub(super) disk_full_since_us: u64,
     previous: u32,
     next: u32,
 }
 
-/// Requests in an order.
+/// A doubly linked list of requests.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SlotList {
     head: u32,
@@ -127,7 +125,7 @@ impl Slab {
         self.slots.len() - self.free.len()
     }
 
-    /// How many there have ever been at once.
+    /// The peak number of simultaneous requests.
     pub(super) fn len(&self) -> usize {
         self.slots.len()
     }
@@ -155,7 +153,7 @@ impl Slab {
         Some(index)
     }
 
-    /// The request is gone.
+    /// Frees a request's slot.
     #[inline]
     pub(super) fn release(&mut self, index: u32) {
         let slot = &mut self.slots[index as usize];
@@ -179,14 +177,14 @@ impl Slab {
         &mut self.slots[index as usize]
     }
 
-    /// What stands behind a request on its list.
+    /// The next request on the same list.
     #[inline]
     pub(super) fn after(&self, index: u32) -> Option<u32> {
         let next = self.slots[index as usize].next;
         (next != NONE).then_some(next)
     }
 
-    /// A new number for the next send.
+    /// A new correlation id for the next send.
     #[inline]
     pub(super) fn next_correlation(&mut self, index: u32) -> u32 {
         let slot = &mut self.slots[index as usize];
@@ -194,7 +192,7 @@ impl Slab {
         u32::from(slot.generation) << 16 | index
     }
 
-    /// The request a number names, if it is the latest number of it.
+    /// The request with this correlation id, if the id belongs to its latest attempt.
     #[inline]
     pub(super) fn find(&self, correlation: u32) -> Option<u32> {
         let index = correlation & 0xffff;

@@ -1,12 +1,12 @@
-//! Timers: deadlines, pauses and patience, all in one pass.
+//! Timers: checks all deadlines, backoffs and timeouts in one pass.
 //!
-//! One number, `timer_us`, is a lower bound of the next moment at which anything is due; every step that sets a deadline
-//! lowers it. A tick before it does nothing; a tick after it looks at everything once and computes it anew. Deadlines are
-//! long against answers, so that happens about once per timeout, not once per request.
+//! `timer_us` is a lower bound on the next time anything is due; setting a deadline lowers it. An earlier tick does
+//! nothing. A later tick scans everything and recomputes the bound. Timeouts are much longer than response times, so a
+//! scan happens about once per timeout, not once per request.
 //!
-//! Invariant: nothing that is due at a tick is left for the next, except what the tick itself set in motion.
+//! Invariant: a tick handles everything that is due, except work that the tick itself created.
 //!
-//! It has no clock.
+//! The caller supplies the time.
 
 use super::{
     Core,
@@ -19,7 +19,7 @@ use crate::ClientError;
 const TICK_US_MIN: u64 = 1_000;
 
 impl Core {
-    /// Time has passed.
+    /// Handles all timers that are due at `now_us`.
     pub fn tick(&mut self, now_us: u64) {
         if now_us < self.timer_us {
             return;
@@ -73,7 +73,8 @@ impl Core {
             let outcome_unknown = slot.kind == RequestKind::Write && (slot.maybe_applied || sent);
             let has_no_room = slot.disk_full_since_us > 0 && !outcome_unknown;
             if let SlotLocation::Sent { connection } = place {
-                // Its slot stays taken until its answer comes or its connection goes: no other request gets its answer.
+                // Keep the slot until the reply arrives or the connection closes, so that no other request gets the
+                // reply.
                 self.slab.get_mut(index).place = SlotLocation::Abandoned { connection };
             } else {
                 self.unlist(index);

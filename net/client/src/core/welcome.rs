@@ -1,21 +1,21 @@
-//! Welcome: how the client finds its cluster, and follows it when nodes come and go.
+//! Welcome: how the client discovers its cluster and tracks nodes that join and leave.
 //!
-//! Every node that welcomes a connection shows the topology it knows. One with a higher epoch than the client's takes its
-//! place: new nodes can be asked, connections to nodes that are gone are closed. What makes the client look again, by a
-//! connection of its own to any node:
+//! Every `Welcome` carries the node's topology. The client adopts a topology with a higher epoch: it starts to use new
+//! nodes and closes connections to removed ones. These events trigger a refresh, over a dedicated connection to any
+//! node:
 //!
 //! ```text
 //!   nothing known yet ─────────────────────────┐
 //!   the caller asks for an unknown node ───────┤
 //!   NotLeader or Moved names an unknown node ──┼──▶ wanted ── pause over ──▶ Hello ──▶ Welcome ── newer ──▶ replace
 //!   a node could not be reached several times ─┤       ▲                                  └─ same or older: longer pause
-//!   a caller that only listens asks to look ───┘       └── no answer: the next node
+//!   a watching caller requests a refresh ──────┘       └── no answer: the next node
 //! ```
 //!
-//! Invariants: the epoch never goes back; groups and shards never change; a request in flight to a node that is gone is
-//! treated as on a broken connection; however often it is wanted, there is one look at a time, with growing pauses.
+//! Invariants: the epoch never decreases; groups and shards never change; a request in flight to a removed node is
+//! treated as if its connection broke; only one refresh runs at a time, with increasing backoff.
 //!
-//! It does not look again by itself: while nothing goes wrong, nothing is asked.
+//! The core never refreshes without one of these triggers.
 
 use super::{
     Action, Core,
@@ -32,15 +32,15 @@ use ringraft_net::{
 };
 
 impl Core {
-    /// Looks for the cluster, unless it is known or looked for already.
+    /// Starts discovery, unless the cluster is known or discovery is already running.
     pub(super) fn bootstrap(&mut self, now_us: u64) {
         if !self.routing.is_known() {
             self.look_again(now_us);
         }
     }
 
-    /// Asks some node for the topology, unless one told it within the last `fresh_us`: for a caller that hears of other
-    /// nodes in no other way, because it sends no requests.
+    /// Refreshes the topology, unless one was received within the last `fresh_us`. For callers that send no requests
+    /// and so would not otherwise learn of new nodes.
     pub fn look(&mut self, fresh_us: u64, now_us: u64) {
         if !self.routing.is_known() || now_us.saturating_sub(self.bootstrap.refreshed_at_us) >= fresh_us {
             self.look_again(now_us);
@@ -62,7 +62,7 @@ impl Core {
         self.bootstrap.connection = self.open(address, NO_ENDPOINT, to, now_us);
     }
 
-    /// Whom to ask next: first those that are connected, then in turn all that are known and all that were given.
+    /// The next node to query. Prefers connected nodes, then rotates through all known and seed addresses.
     fn someone(&mut self) -> Address {
         let turn = self.bootstrap.next_endpoint;
         self.bootstrap.next_endpoint += 1;
@@ -81,7 +81,7 @@ impl Core {
         all[turn % all.len()].clone()
     }
 
-    /// The look did not bring anything new: the next one is later.
+    /// Backs off after a refresh that found nothing new.
     pub(super) fn lose_bootstrap(&mut self, now_us: u64) {
         self.bootstrap.connection = None;
         let ceiling = ceiling_us(self.times.backoff_min_us, self.times.backoff_max_us, self.bootstrap.attempts);
@@ -113,7 +113,7 @@ impl Core {
                 self.lose_bootstrap(now_us);
             }
         }
-        // What it showed may have another address for its node: then it is one of a look too.
+        // The new topology may give this node another address. Then treat the connection as a discovery connection.
         let homeless = self.connections[place as usize].endpoint == NO_ENDPOINT;
         if !homeless || self.keep(place, welcome) {
             let connection = &mut self.connections[place as usize];
@@ -127,7 +127,7 @@ impl Core {
         Ok(())
     }
 
-    /// Takes over what a welcome shows as far as it is new; whether its nodes were.
+    /// Adopts new information from a `Welcome`. Returns whether it had a new topology.
     fn learn(&mut self, welcome: &Welcome, place: u32) -> Result<bool, String> {
         let topology = &welcome.topology;
         if self.routing.is_known() && topology.epoch <= self.routing.epoch {
@@ -148,7 +148,7 @@ impl Core {
         Ok(true)
     }
 
-    /// Other nodes: connections to those that are gone end, but for `kept`, whose own end is up to its caller.
+    /// Switches to a newer topology and closes connections to removed nodes, except `kept`, which the caller handles.
     fn follow(&mut self, topology: &Topology, kept: u32) {
         self.statistics.topologies += 1;
         let moves = self.routing.follow(topology);
@@ -173,7 +173,7 @@ impl Core {
         self.fail_statuses_of_strangers();
     }
 
-    /// The connection of a look becomes one of the node's if it lacks one; else it is closed.
+    /// Keeps a discovery connection if its endpoint needs another connection; otherwise closes it.
     fn keep(&mut self, place: u32, welcome: &Welcome) -> bool {
         let missing = self
             .routing
@@ -203,7 +203,7 @@ impl Core {
         self.statuses = kept;
     }
 
-    /// The cluster is known: requests that waited for that get their group.
+    /// Routes the requests that were waiting for the cluster to become known.
     fn route_all(&mut self, now_us: u64) {
         while let Some(index) = self.unrouted.front() {
             self.unlist(index);

@@ -1,6 +1,6 @@
-//! The client's calls that are commands of the Redis protocol: counters, keys that expire, and several at once.
+//! Client calls built on Redis commands: counters, expiring keys and command batches.
 //!
-//! Invariant: in a session each is done once, however often it is sent.
+//! Invariant: in a session each call takes effect once, however often it is sent.
 
 use super::operations::unexpected;
 use super::{Answer, Client, ClientError};
@@ -11,19 +11,19 @@ use ringraft_net::{
 use std::time::Duration;
 
 impl Client {
-    /// Carries out a command about keys of one group, such as `["INCR", "visits"]`. `tools/REDIS.md` lists them.
+    /// Executes a command on keys of one group, such as `["INCR", "visits"]`. `tools/REDIS.md` lists the commands.
     ///
     /// # Errors
-    /// [`ClientError`]. That the command itself failed is a [`Value::Error`].
+    /// [`ClientError`]. A failure of the command itself is returned as a [`Value::Error`].
     pub async fn command(&self, words: &[&[u8]]) -> Result<Answer<Value>, ClientError> {
         let answer = self.one(Operation::command(words)).await?;
         Ok(Answer { value: reply(&answer.value)?, position: answer.position, term: answer.term })
     }
 
-    /// Adds to the number that a key has; an absent key has 0. Answers the sum.
+    /// Adds `by` to a key's integer value and returns the sum. An absent key counts as 0.
     ///
     /// # Errors
-    /// [`ClientError`]; `BadRequest` if the value is no number, or the sum is too large.
+    /// [`ClientError`]; `BadRequest` if the value is not a number or the sum overflows.
     pub async fn increment(&self, key: impl AsRef<[u8]>, by: i64) -> Result<Answer<i64>, ClientError> {
         let answer = self.command(&[b"INCRBY", key.as_ref(), by.to_string().as_bytes()]).await?;
         match answer.value {
@@ -32,8 +32,8 @@ impl Client {
         }
     }
 
-    /// Sets a key that is absent again after `time`, if it is absent now; whether it was. So it is a lock that its holder
-    /// cannot keep for ever. The position of the answer is higher than that of every holder before.
+    /// Sets a key that expires after `time`, only if the key is absent. Returns whether it was set. This works as a
+    /// lock with a timeout: the reply's position is higher than that of every earlier holder.
     ///
     /// # Errors
     /// [`ClientError`]; `BadRequest` if `time` is below a millisecond.
@@ -54,8 +54,8 @@ impl Client {
         Ok(Answer { value, position: answer.position, term: answer.term })
     }
 
-    /// Carries out commands together if all keys have the versions that `checks` say (0: the key is absent). `None`: one has
-    /// another, and nothing was done. A command that fails keeps its error, and the others are done.
+    /// Executes commands together if all keys have the versions in `checks` (0 means absent). Otherwise executes
+    /// nothing and returns `None`. A failed command returns its error and does not stop the others.
     ///
     /// # Errors
     /// [`ClientError`]; `BadRequest` if the keys are not in one group.

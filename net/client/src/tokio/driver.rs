@@ -20,7 +20,7 @@ use super::{CallOutcome, CallReply, DriverCommand, QUEUE_MAX, READ_BYTES};
 use crate::core::{Action, ConnectionId, Core, Results, Submission, micros};
 use crate::{Address, ClientError};
 
-/// Reads from one socket, and requests taken, before the others have their turn.
+/// Maximum reads from one socket, or requests dequeued, before other work gets a turn.
 const TURN_MAX: usize = 16;
 
 /// A connection of the driver.
@@ -125,7 +125,7 @@ impl Driver {
         }
     }
 
-    /// Tells a handle when the cluster is known, if not too many wait for that.
+    /// Notifies a handle once the cluster is known. Refuses if too many are already waiting.
     fn wait_until_ready(&mut self, reply: oneshot::Sender<Result<(), ClientError>>) {
         self.ready_waiters.retain(|waiter| !waiter.is_closed());
         if self.ready_waiters.len() < QUEUE_MAX {
@@ -139,7 +139,7 @@ impl Driver {
     fn poll_dialed(&mut self, context: &mut Context<'_>) {
         while let Poll::Ready(Some((id, result))) = self.dialed.poll_recv(context) {
             if self.core.outgoing(id).is_none() {
-                // The core gave it up while it was dialed.
+                // The core abandoned this connection during the dial.
                 continue;
             }
             let now_us = self.now_us();
@@ -171,7 +171,7 @@ impl Driver {
             }
         }
         if !broken.is_empty() {
-            // Their requests may have gone to other connections.
+            // Requests of the broken connections may have moved to other connections.
             context.waker().wake_by_ref();
         }
         for (id, error) in broken {
@@ -198,11 +198,11 @@ impl Driver {
     fn dial(&self, id: ConnectionId, address: Address) {
         let (dialed, connect_timeout, tls) = (self.dialed_sender.clone(), self.connect_timeout, self.tls.clone());
         ::tokio::spawn(async move {
-            // The core gives it up by then: its socket must not outlive that.
+            // The core abandons the connection after this timeout; the socket must not outlive it.
             let result = timeout(connect_timeout, NodeStream::to(&address, &tls))
                 .await
                 .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            // A driver that has ended does not want to know.
+            // The driver may have ended.
             let _ = dialed.send((id, result)).await;
         });
     }
@@ -257,14 +257,14 @@ impl Future for Driver {
         driver.complete();
         driver.act();
         if driver.poll_timer(context) {
-            // What the tick set in motion is looked at in the next turn.
+            // Poll again to handle the work that the tick created.
             context.waker().wake_by_ref();
         }
         Poll::Pending
     }
 }
 
-/// Reads what is there; the end of the stream is an error.
+/// Reads the available bytes. End of stream is an error.
 fn poll_read(
     stream: &mut OpenSocket,
     core: &mut Core,
@@ -273,7 +273,7 @@ fn poll_read(
     now_us: u64,
 ) -> io::Result<()> {
     for _ in 0..TURN_MAX {
-        // Unlike `try_read`, this knows after a read that did not fill the buffer that nothing is left.
+        // Unlike `try_read`, `poll_read` infers from a short read that the socket is drained.
         let mut read = ReadBuf::new(buffer);
         let Poll::Ready(done) = Pin::new(&mut stream.stream).poll_read(context, &mut read) else { return Ok(()) };
         done?;

@@ -37,20 +37,20 @@ use self::driver::Driver;
 use crate::address::unresolved;
 use crate::{ClientError, ClusterInfo, Core, Options, OptionsError};
 
-/// Requests between handles and driver at most.
+/// Capacity of the channel from the handles to the driver.
 const QUEUE_MAX: usize = 1_024;
 /// Bytes read from a socket at once.
 const READ_BYTES: usize = 64 << 10;
 
-/// A result and where it stands in the history of its group.
+/// A result and its position in the group's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer<T> {
     /// The result.
     pub value: T,
     /// Its place.
     pub position: Position,
-    /// The term there: of the entry of a write, of the replica that answered a read. 0: not known any more, which only the
-    /// answer to a write that had to be repeated can say.
+    /// The term of a write's entry, or of the replica that served a read. It is 0 if no longer known, which can only
+    /// happen for a retried write.
     pub term: u64,
 }
 
@@ -122,8 +122,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has shown the cluster, for
-    /// `request_timeout` at most. `options.endpoints` are tried too.
+    /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has sent the topology,
+    /// for `request_timeout` at most. `options.endpoints` are tried too.
     ///
     /// # Errors
     /// [`ConnectError`].
@@ -145,7 +145,7 @@ impl Client {
         }
     }
 
-    /// Starts the driver on the current runtime and waits for nobody.
+    /// Starts the driver on the current runtime without waiting for the cluster.
     ///
     /// # Errors
     /// [`OptionsError`].
@@ -158,7 +158,7 @@ impl Client {
         Ok(Self { commands, request_timeout, connect_timeout, tls })
     }
 
-    /// Does several operations on keys of one group, all or nothing.
+    /// Executes several operations on keys of one group atomically.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -170,7 +170,7 @@ impl Client {
         self.request_within(operations, consistency, None).await
     }
 
-    /// As [`Client::request`], with a time of its own.
+    /// Like [`Client::request`], with a custom timeout.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -198,7 +198,7 @@ impl Client {
         Self::end(answer).await
     }
 
-    /// Begins a request, so that several can be under way.
+    /// Submits a request without waiting for the reply, so that several can be in flight.
     async fn begin(
         &self,
         operations: Vec<Operation>,
@@ -246,13 +246,13 @@ impl Client {
         answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })
     }
 
-    /// How long a call that begins now may still take, whenever that is asked.
+    /// Returns a function that gives the remaining time of a call that starts now.
     fn time_left(&self) -> impl Fn() -> Duration + use<> {
         let until = Instant::now() + self.request_timeout;
         move || until.saturating_duration_since(Instant::now())
     }
 
-    /// As [`Client::info`], when the cluster is known.
+    /// Like [`Client::info`], but waits until the cluster is known.
     async fn known_info(&self) -> Result<ClusterInfo, ClientError> {
         let (reply, answer) = oneshot::channel();
         self.send(DriverCommand::Ready { reply }).await?;
@@ -262,8 +262,8 @@ impl Client {
         self.info().await
     }
 
-    /// Makes the client look whether the nodes have changed, unless one told it within the last `fresh`; what it finds,
-    /// [`Client::info`] tells later.
+    /// Starts a topology refresh, unless a topology was received within the last `fresh`. The result appears later in
+    /// [`Client::info`].
     async fn look(&self, fresh: Duration) -> Result<(), ClientError> {
         self.send(DriverCommand::Look { fresh }).await
     }

@@ -6,7 +6,7 @@ use super::{Answer, Client, ClientError};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
 impl Client {
-    /// Sets a key; whether it had a value.
+    /// Sets a key. Returns whether it had a value.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -28,7 +28,7 @@ impl Client {
         self.get_with(key, Consistency::Linearizable, 0).await
     }
 
-    /// Reads a key from any replica, as it has it.
+    /// Reads a key from any replica. The value may be stale.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -36,7 +36,7 @@ impl Client {
         self.get_with(key, Consistency::Stale, 0).await
     }
 
-    /// Reads a key as fresh as is asked for; `max_staleness_ms` bounds the age of a stale read, 0 does not.
+    /// Reads a key with the given consistency. `max_staleness_ms` bounds the age of a stale read; 0 means no limit.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -54,7 +54,7 @@ impl Client {
         }
     }
 
-    /// Removes a key; whether it had a value.
+    /// Removes a key. Returns whether it had a value.
     ///
     /// # Errors
     /// [`ClientError`].

@@ -10,10 +10,10 @@ use ringraft_net::slots;
 use ringraft_net::wire::items::{self, ItemsError};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
-/// Groups asked at once by one listing.
+/// Maximum number of groups that one listing queries concurrently.
 const ASKED_MAX: usize = 64;
 
-/// What became of a compare-version.
+/// The result of a compare-version operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VersionCompared {
     /// The version was as expected: the key is set or removed.
@@ -23,9 +23,9 @@ pub struct VersionCompared {
 }
 
 impl Client {
-    /// Lists keys of all groups in their order, one page of them; [`RangePage::next`] is where the next page begins.
+    /// Lists one page of keys from all groups, in key order. [`RangePage::next`] is where the next page begins.
     ///
-    /// Each group is read at a moment of its own: writes that are under way may be seen in one and not in another.
+    /// Each group is read at a different moment, so concurrent writes may be visible in one group and not in another.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -41,9 +41,10 @@ impl Client {
         self.range(&RangeQuery::prefix(prefix).limit(limit)).await
     }
 
-    /// As [`Client::range`], as fresh as is asked for; `max_staleness_ms` bounds the age of a stale read, 0 does not.
+    /// Like [`Client::range`], with the given consistency. `max_staleness_ms` bounds the age of a stale read; 0 means
+    /// no limit.
     ///
-    /// The page as a whole takes the client's `request_timeout` at most, however often its groups have to be asked.
+    /// The client's `request_timeout` applies to the whole page, however many requests it needs.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -76,8 +77,8 @@ impl Client {
         }
     }
 
-    /// Reads a key with its version, as fresh as is asked for; `max_staleness_ms` bounds the age of a stale read, 0 does
-    /// not.
+    /// Reads a key and its version with the given consistency. `max_staleness_ms` bounds the age of a stale read; 0
+    /// means no limit.
     ///
     /// # Errors
     /// [`ClientError`].

@@ -1,6 +1,6 @@
-//! A client's connection on tokio: plain, or TLS.
+//! A client's connection on tokio: plaintext or TLS.
 //!
-//! Invariant: it stands when its handshake is done, so that whoever cannot show who he is never gets one.
+//! Invariant: a TLS stream is returned only after its handshake, so the node has been authenticated.
 
 use std::{
     io,
@@ -24,17 +24,17 @@ use ringraft_net::{
 /// A connection to a node.
 #[derive(Debug)]
 pub(super) enum NodeStream {
-    /// What is said can be read on its way.
+    /// Unencrypted.
     Plain(TcpStream),
-    /// It cannot.
+    /// Encrypted with TLS.
     Secured(Box<TlsStream<TcpStream>>),
 }
 
 impl NodeStream {
-    /// Connects to the first of the addresses that answers.
+    /// Connects to the first address that answers.
     ///
     /// # Errors
-    /// What the system says, or that the other side is not of the cluster.
+    /// An I/O error, or the remote side does not belong to the cluster.
     pub(super) async fn connect(address: impl ToSocketAddrs, tls: &Tls) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         socket::configure(&stream.as_fd(), &SocketOptions::default())?;
@@ -48,7 +48,7 @@ impl NodeStream {
         })
     }
 
-    /// Connects to a shard as the client's core knows it.
+    /// Connects to a shard address given by the client core.
     pub(super) async fn to(address: &Address, tls: &Tls) -> io::Result<Self> {
         match address {
             Address::Socket(address) => Self::connect(address, tls).await,

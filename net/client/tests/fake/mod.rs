@@ -1,6 +1,6 @@
-//! A fake cluster for tests of the client: nodes without consensus, one shared state, a script of mishaps.
+//! A fake cluster for client tests: nodes without consensus, one shared state, and a script of faults.
 //!
-//! Invariant: what it applies and answers follows the exactly-once rules of sessions as a correct cluster would.
+//! Invariant: it follows the exactly-once rules of sessions, like a correct cluster.
 
 #![allow(dead_code, reason = "each test file uses a part of it")]
 
@@ -27,7 +27,7 @@ pub(crate) enum Verdict {
     Answer(Outcome),
     /// Applies it and does not answer.
     ApplySilently,
-    /// Neither.
+    /// Neither applies it nor answers.
     Ignore,
     /// Does not apply it; the connection breaks.
     Break,
@@ -42,7 +42,7 @@ struct Session {
     acknowledged: u64,
 }
 
-/// A request as it came.
+/// A request as received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Received {
     pub(crate) node: u64,
@@ -54,24 +54,24 @@ pub(crate) struct Received {
 pub(crate) struct Cluster {
     pub(crate) id: [u8; 16],
     pub(crate) topology: Topology,
-    /// What nodes tell that have not heard of the newest topology.
+    /// The outdated topologies that some nodes still report.
     pub(crate) behind: BTreeMap<u64, Topology>,
     pub(crate) leaders: Vec<u64>,
     pub(crate) store: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Which write the key has; kept for every key that was ever set.
+    /// The version of every key that was ever set.
     pub(crate) versions: BTreeMap<Vec<u8>, u64>,
     /// How often each put value was applied.
     pub(crate) applied: BTreeMap<Vec<u8>, u32>,
     pub(crate) received: Vec<Received>,
-    /// For the next requests other than `OpenSession`; empty: apply.
+    /// How to handle the next requests, except `OpenSession`. If empty, requests are applied.
     pub(crate) script: VecDeque<Verdict>,
     /// Answers status requests with replies, and requests with statuses.
     pub(crate) confused: bool,
     /// Nodes that have replicas to watch; `None`: all.
     pub(crate) watched_at: Option<BTreeSet<u64>>,
-    /// What a watch is told: where it stands then, and the changes.
+    /// The reply to a watch: its `next` index and the encoded changes.
     pub(crate) watch_answer: (u64, Vec<u8>),
-    /// Tells leaders in `Welcome`.
+    /// Whether `Welcome` lists the leaders.
     pub(crate) reports_leaders: bool,
     sessions: BTreeMap<(u32, u64), Session>,
     index: u64,
@@ -247,7 +247,7 @@ impl Cluster {
         self.store.insert(key.to_vec(), value.to_vec()).is_some()
     }
 
-    /// Counts, and takes locks.
+    /// Executes the commands for counters and locks.
     fn carry_out(&mut self, text: &[u8]) -> OperationResult {
         let words: Vec<&[u8]> = strings(text).expect("a command").collect();
         let current = self.store.get(words[1]).cloned();
@@ -332,7 +332,7 @@ pub(crate) struct Accepting {
 }
 
 impl Accepting {
-    /// Takes bytes of the client; appends answers. `false`: the connection breaks, after what was answered.
+    /// Processes client bytes and appends the replies. Returns `false` if the connection breaks after those replies.
     pub(crate) fn receive(
         &mut self,
         cluster: &mut Cluster,

@@ -22,7 +22,7 @@ pub(crate) async fn serve(groups: u32) -> (Shared, Vec<SocketAddr>) {
     serve_slowly(groups, Duration::ZERO).await
 }
 
-/// As [`serve`]; every answer takes so long at least.
+/// Like [`serve`], but delays every answer by at least `pause`.
 pub(crate) async fn serve_slowly(groups: u32, pause: Duration) -> (Shared, Vec<SocketAddr>) {
     let listeners = listeners(3).await;
     let addresses = addresses(&listeners);

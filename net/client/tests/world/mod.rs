@@ -20,7 +20,7 @@ pub(crate) struct Socket {
     pub(crate) node: u64,
     pub(crate) shard: u16,
     pub(crate) accepting: Accepting,
-    /// Bytes a silent node has not looked at.
+    /// Bytes that a silent node has not yet processed.
     pub(crate) held: Vec<u8>,
 }
 
@@ -65,7 +65,7 @@ impl World {
         }
     }
 
-    /// Another topology, of these nodes; the others stop.
+    /// Switches to a topology with these nodes and stops the others.
     pub(crate) fn change_nodes(&mut self, nodes: &[u64]) {
         let topology = &mut self.cluster.topology;
         let shards = topology.shards;
@@ -79,7 +79,7 @@ impl World {
         }
     }
 
-    /// Nodes there are connections to.
+    /// The nodes that the client is connected to.
     pub(crate) fn connected(&self) -> BTreeSet<u64> {
         self.sockets.values().map(|socket| socket.node).collect()
     }
@@ -95,7 +95,7 @@ impl World {
         self.core.submit(&Submission::new(tag, &[operation]), self.now_us).unwrap();
     }
 
-    /// Everything that can happen without time passing.
+    /// Runs everything that can happen without advancing time.
     pub(crate) fn settle(&mut self) {
         loop {
             let mut quiet = true;
@@ -159,7 +159,7 @@ impl World {
         }
     }
 
-    /// Silent nodes look at everything they have not looked at.
+    /// Resumes the silent nodes, which then process their buffered bytes.
     pub(crate) fn wake(&mut self) {
         self.silent.clear();
         let ids: Vec<_> = self.sockets.keys().copied().collect();
@@ -177,7 +177,7 @@ impl World {
         }
     }
 
-    /// Lets time pass until the requests have ended, at most so long.
+    /// Advances time until `ended` requests have completed, by at most `microseconds`.
     pub(crate) fn run(&mut self, microseconds: u64, ended: usize) {
         let until = self.now_us + microseconds;
         self.settle();

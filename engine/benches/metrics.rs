@@ -1,7 +1,7 @@
-//! What counting costs: values in a histogram, as the data path records them.
+//! The cost of recording values in a histogram, as the data path does.
 //!
-//! A leader records three values for each entry (proposal wait, requests, commit) and every node three for each flush batch
-//! (bytes, records, time); all else that is counted is one addition.
+//! A leader records three values for each entry (proposal wait, requests, commit) and every node three for each flush
+//! batch (bytes, records, time); every other metric costs one addition.
 
 use std::hint::black_box;
 

@@ -1,4 +1,4 @@
-//! What applying costs: view, session, store and hash of 128-byte puts, and reads; what taking and loading snapshots does.
+//! The cost of applying 128-byte puts (view, session, store and hash), of reads, and of taking and loading snapshots.
 //!
 //! Figures are per iteration of one request in an entry of 64; keys are visited in a scattered order, so that a large
 //! store shows its cache misses.
@@ -122,7 +122,7 @@ fn applies(criterion: &mut Criterion) {
     apply_to(criterion, "put 128 B with session, 1 M keys in order, entry of 64", listed, client, 1_000_000, false);
 }
 
-/// Puts all keys in order; how long the longest slice took.
+/// Builds the sorted key index and returns the duration of the longest slice.
 fn order(machine: &mut StateMachine) -> Duration {
     let mut longest = Duration::ZERO;
     loop {
@@ -135,7 +135,7 @@ fn order(machine: &mut StateMachine) -> Duration {
     }
 }
 
-/// Puts of keys that are new, in scattered order, with and without an order to be kept.
+/// Puts of new keys in scattered order, with and without a sorted key index to maintain.
 fn new_keys(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH)).sample_size(10);
@@ -224,7 +224,7 @@ fn parts(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Puts with a snapshot running: the slices between the entries are not measured, what puts keep aside for them is.
+/// Puts while a snapshot runs. Saving pre-images is measured; the slices between the entries are not.
 fn apply_during_snapshots(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("state_machine");
     group.throughput(Throughput::Elements(BATCH));

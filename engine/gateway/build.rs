@@ -1,6 +1,6 @@
-//! Build script: Rust from the `.proto` files, without `protoc`.
+//! Build script: generates Rust from the `.proto` files, without `protoc`.
 //!
-//! Invariant: besides these files nothing decides what comes out.
+//! Invariant: the output depends only on these files.
 
 use std::error::Error;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=proto");
     let descriptors = protox::compile(FILES, ["proto"])?;
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    // Reflection tells these to whoever asks.
+    // The reflection service serves these descriptors.
     fs::write(out.join("descriptors.bin"), descriptors.encode_to_vec())?;
     let services = tonic_prost_build::configure().build_transport(false);
     services.codec_path("crate::grpc::codec::MessageCodec").compile_fds(descriptors)?;

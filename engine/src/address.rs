@@ -1,6 +1,6 @@
-//! Where a node is reached: a host and a port, one port for each shard.
+//! The address of a node: a host and a base port. Each shard has its own port.
 //!
-//! It looks no name up; whoever connects does.
+//! Host names are not resolved here, but by the code that connects.
 
 use std::net::IpAddr;
 
@@ -20,16 +20,16 @@ impl Address {
         format!("{}:{}", self.host, u32::from(self.port) + u32::from(shard))
     }
 
-    /// Whether only this machine can connect there, as far as the text says.
+    /// Whether this is a loopback address or `localhost`. Other names are not resolved.
     pub fn is_loopback(&self) -> bool {
         let host = self.host.trim_start_matches('[').trim_end_matches(']');
         host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.to_canonical().is_loopback())
     }
 
-    /// The address a text names.
+    /// Parses an address.
     ///
     /// # Errors
-    /// When it is not `host:port`.
+    /// The text is not `host:port`.
     pub(crate) fn read(text: &str) -> Result<Self, String> {
         let problem = || format!("`{text}` is not host:port");
         let (host, port) = text.trim().rsplit_once(':').ok_or_else(problem)?;

@@ -1,16 +1,16 @@
-//! Replaces a small file as a whole.
+//! Replaces a small file atomically, with blocking I/O.
 //!
-//! It blocks.
-//! Invariant: the file is the old one or the new one, whenever the power goes; when this returns, it is the new one.
+//! Invariant: after a power failure the file has either its old or its new content. After a successful call it has the
+//! new content.
 
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Writes `name` in `directory`, by way of `name.new`.
+/// Writes `name` in `directory` through the temporary file `name.new`.
 ///
 /// # Errors
-/// What the operating system says; the file before is still there.
+/// An I/O error. The old file is still in place, unless only the final sync of the directory failed.
 pub(crate) fn replace(directory: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let temporary = directory.join(format!("{name}.new"));
     let mut file = File::create(&temporary)?;

@@ -20,17 +20,17 @@
 pub const OK: i32 = 0;
 /// Wrong usage or configuration.
 pub const USAGE: i32 = 64;
-/// Damage that may have been acknowledged.
+/// Data that may have been acknowledged is damaged.
 pub const DATA_CORRUPT: i32 = 65;
-/// The data of another cluster or node, or of none.
+/// The data directory belongs to another cluster or node, or has no identity.
 pub const IDENTITY_MISMATCH: i32 = 66;
 /// A failed write or flush.
 pub const WAL_POISONED: i32 = 70;
-/// A shard that does not turn.
+/// A shard makes no progress.
 pub const SHARD_STALLED: i32 = 71;
 /// A state that differs from the leader's.
 pub const STATE_DIVERGED: i32 = 72;
-/// Something of the environment is missing.
+/// The environment lacks something that the node needs.
 pub const CANNOT_START: i32 = 73;
 /// The data directory is in use.
 pub const LOCKED: i32 = 74;
@@ -52,7 +52,7 @@ pub const TABLE: [(i32, &str, &str); 10] = [
     (REMOVED, "REMOVED", "the node was removed from the cluster"),
 ];
 
-/// What an exit code of a node means, if it is one of them.
+/// Describes an exit code of a node; `None` if the code is unknown.
 #[must_use]
 pub fn meaning(code: i32) -> Option<&'static str> {
     TABLE.iter().find(|(known, _, _)| *known == code).map(|(_, _, text)| *text)

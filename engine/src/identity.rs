@@ -1,18 +1,20 @@
-//! Whose data a directory holds: made once at `--init`, compared at every start, locked while the node runs.
+//! The identity of a data directory: created once at `--init`, checked at every start, locked while the node runs.
 //!
-//! Invariants: a node starts only over a directory that says it is this node's, of this cluster, with the same values of
-//! all settings the nodes share; an empty directory is never taken for a node's without `--init`, since a lost disk
-//! looks like that and a node that forgot its vote and log must not come back under its id; the file is durable before
-//! anything else is written; a node is *being made* until its logs are durable, and whoever starts it meanwhile goes on
-//! making it.
-//! It does not read the log.
+//! Invariants:
+//! - A node starts only if the directory's node id, cluster and shared settings match its configuration.
+//! - An empty directory is never used without `--init`. A lost disk looks the same, and a node that forgot its vote and
+//!   its log must not come back under its id.
+//! - The identity file is durable before the log is written.
+//! - A node is *being made* until its logs are durable. Any start during that time resumes the creation.
+//!
+//! This module does not read the log.
 //!
 //! ```text
-//!  data_dir/identity.json   who this is          made in a temporary file: write, fsync, rename, fsync of the directory
+//!  data_dir/identity.json   the identity         made in a temporary file: write, fsync, rename, fsync of the directory
 //!  data_dir/topology.json   the newest topology known here, written by `topology/file.rs`
-//!  data_dir/LOCK            held while running   (an advisory lock, gone with the process)
-//!  data_dir/RECOVERED       what the node had is in a backup for another cluster: it never starts again
-//!  wal_dir/identity.json    the same again, when the log is elsewhere: two directories cannot be mixed up
+//!  data_dir/LOCK            held while running   (an advisory lock, released when the process ends)
+//!  data_dir/RECOVERED       the data was exported for another cluster: the node never starts again
+//!  wal_dir/identity.json    a copy, if the log is elsewhere, so that two directories cannot be mixed up
 //! ```
 
 use std::collections::BTreeMap;
@@ -33,13 +35,13 @@ use crate::topology::{NODE_ID_MAX, Topology, file};
 const FILE: &str = crate::config::IDENTITY_FILE;
 const TEMPORARY_FILE: &str = "identity.json.new";
 const LOCK: &str = "LOCK";
-/// There while a backup is being restored: what is beside it is no node yet.
+/// This file exists while a backup is being restored. The directory does not hold a usable node yet.
 pub(crate) const RESTORING: &str = "RESTORING";
 
-/// There once the node has given what it holds to another cluster.
+/// This file exists once the node's data has been exported for another cluster.
 const RECOVERED: &str = "RECOVERED";
 
-/// What a creation that was interrupted may leave.
+/// Files that an interrupted creation may leave behind.
 const OWN_FILES: [&str; 9] = [
     RESTORING,
     FILE,
@@ -55,26 +57,26 @@ const OWN_FILES: [&str; 9] = [
 /// Version of the file and of the directory's layout.
 const FORMAT: u32 = 2;
 
-/// What the file says. Values are kept one by one, so that a mismatch can name both sides.
+/// The content of the file. Values are stored individually, so that a mismatch error can show both sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct IdentityFile {
     format: u32,
     node: u64,
-    /// A random number that tells this directory from any other that was made for the same id.
+    /// A random number that distinguishes this directory from any other created for the same id.
     instance: u64,
-    /// Whether the node joined a cluster that was there; else it is one of those the cluster was made of.
-    /// A node that joined begins with an empty replica of group 0, and learns the rest from it.
+    /// Whether the node joined an existing cluster; otherwise it is a founder.
+    /// A node that joined starts with an empty replica of group 0, and learns the rest from it.
     joined: bool,
-    /// Its logs are not all there yet: it never served and never voted. Left out of the file once they are.
+    /// The node's logs are not all created yet, so it has never served or voted. Omitted from the file when false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     being_made: bool,
-    /// It is a founder that has not met the others: it never voted. Left out of the file once it has.
+    /// The node is a founder that the others have not admitted yet, so it has never voted. Omitted when false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     newcomer: bool,
     /// See [`ValidNodeConfig::shared_values`].
     shared: BTreeMap<String, String>,
-    /// Over all of the above: tells damage from difference.
+    /// Digest of the fields above. It distinguishes a damaged file from a mismatch.
     digest: String,
 }
 
@@ -95,12 +97,12 @@ impl IdentityFile {
         self
     }
 
-    /// The same with an instance of its own.
+    /// Returns this identity with a new random instance.
     fn instantiated(self) -> Self {
         Self::with(self.node, self.shared, self.joined, random_instance())
     }
 
-    /// Whether both are of one creation, which makes a new instance whenever it is tried again.
+    /// Whether both come from the same creation. The instance is ignored, because each retry draws a new one.
     fn is_same_creation(&self, other: &Self) -> bool {
         (self.format, self.node, self.joined, &self.shared) == (other.format, other.node, other.joined, &other.shared)
     }
@@ -120,7 +122,7 @@ impl IdentityFile {
     }
 }
 
-/// A directory that is this node's, locked until this is dropped.
+/// This node's data directory, locked until this value is dropped.
 #[derive(Debug)]
 pub struct NodeIdentity {
     stored: IdentityFile,
@@ -128,8 +130,8 @@ pub struct NodeIdentity {
 }
 
 impl NodeIdentity {
-    /// Opens the data directory. If it is empty and the configuration says `init`, the node is created in it. A creation that
-    /// was interrupted goes on, with `init` or without.
+    /// Opens the data directory. If it is empty and `init` is set, creates the node in it. An interrupted creation
+    /// resumes with or without `init`.
     ///
     /// # Errors
     /// [`IdentityError`]; nothing was changed unless it is `Io`.
@@ -150,7 +152,7 @@ impl NodeIdentity {
         }
     }
 
-    /// Creates the data directory of a founder that gets what a backup holds.
+    /// Creates the data directory of a founder that is restored from a backup.
     ///
     /// # Errors
     /// [`IdentityError`]
@@ -158,8 +160,8 @@ impl NodeIdentity {
         Self::create(config, IdentityFile::of(config), None)
     }
 
-    /// Opens the data directory of a node that is not to run again, whatever its configuration was; `None`: there is none.
-    /// Nothing is changed, so that the disk may be one that cannot be written to.
+    /// Opens the data directory of a node that will not run again, without checking its configuration. Returns `None`
+    /// if it holds no node. Writes nothing, so the disk may be read-only.
     ///
     /// # Errors
     /// [`IdentityError`]
@@ -220,7 +222,7 @@ impl NodeIdentity {
             return Err(IdentityError::Locked { path: data_directory.to_owned() }); // made since, by another process
         }
         let stored = stored.instantiated();
-        // The data directory last: with its file there, the node exists.
+        // Write the data directory's identity last: once that file exists, the node exists.
         let wal_directory = config.wal_directory();
         create_directory(&wal_directory)?;
         if config.wal_dir.is_some() {
@@ -243,14 +245,14 @@ impl NodeIdentity {
         self.stored.being_made
     }
 
-    /// Whether the node is one of those the cluster is made of and has not met the others yet: it takes no part before
+    /// Whether the node is a founder that the others have not admitted yet. It does not participate before
     /// [`finish_introduction`].
     #[must_use]
     pub fn is_newcomer(&self) -> bool {
         self.stored.newcomer
     }
 
-    /// Whether the node joined a cluster that was there.
+    /// Whether the node joined an existing cluster.
     #[must_use]
     pub fn joined(&self) -> bool {
         self.stored.joined
@@ -262,13 +264,13 @@ impl NodeIdentity {
         self.stored.node
     }
 
-    /// Tells this data directory from any other that was made for the same id; never 0.
+    /// Distinguishes this data directory from any other created for the same id; never 0.
     #[must_use]
     pub fn instance(&self) -> u64 {
         self.stored.instance
     }
 
-    /// The settings all nodes of the cluster share, and the nodes it was made of.
+    /// The settings that all nodes of the cluster share, and the ids of its founders.
     #[must_use]
     pub fn shared(&self) -> Vec<(String, String)> {
         self.stored.shared.iter().map(|(key, value)| (key.clone(), value.clone())).collect()
@@ -290,7 +292,7 @@ pub(crate) fn is_of_one_node(data_directory: &Path, wal_directory: &Path) -> Res
     Ok(data.is_some() && data == log)
 }
 
-/// What is in `data_directory` goes to another cluster: from now on no node starts over it.
+/// Marks the data in `data_directory` as exported to another cluster. No node can start from it afterwards.
 ///
 /// # Errors
 /// [`IdentityError`]; nothing has changed then.
@@ -300,18 +302,18 @@ pub(crate) fn give_away(data_directory: &Path) -> Result<(), IdentityError> {
     written.map_err(io_error("write", &data_directory.join(RECOVERED)))
 }
 
-/// All logs of the node in `data_directory` are durable: from now on a missing one is a loss.
+/// Records that all logs of the node are durable. From now on a missing log means data loss.
 ///
 /// # Errors
-/// [`IdentityError`]; the node is still being made then.
+/// [`IdentityError`]; the creation then remains unfinished.
 pub fn finish_creation(data_directory: &Path) -> Result<(), IdentityError> {
     change(data_directory, |stored| IdentityFile { being_made: false, ..stored })
 }
 
-/// Enough of the other founders know this data directory: from now on the node takes part.
+/// Records that enough other founders know this data directory. From now on the node participates.
 ///
 /// # Errors
-/// [`IdentityError`]; the node takes no part then.
+/// [`IdentityError`]; the node then does not participate.
 pub fn finish_introduction(data_directory: &Path) -> Result<(), IdentityError> {
     change(data_directory, |stored| IdentityFile { newcomer: false, ..stored })
 }
@@ -322,15 +324,15 @@ fn change(data_directory: &Path, change: impl FnOnce(IdentityFile) -> IdentityFi
     write(data_directory, &change(stored).signed())
 }
 
-/// A number from the operating system's randomness: it decides nothing, it only differs.
+/// A random number seeded by the operating system. It only needs to be unique.
 fn random_instance() -> u64 {
     RandomState::new().build_hasher().finish().max(1)
 }
 
-/// The first setting that differs: its key, what the first says, what the second says. Which nodes a cluster was made of
-/// is not the matter of a node that joined.
+/// The first setting that differs: (key, stored value, expected value). The list of founders is not compared for a node
+/// that joined.
 fn difference(stored: &IdentityFile, expected: &IdentityFile) -> Option<(String, String, String)> {
-    // The cluster first: of another cluster, everything else differs too.
+    // Compare the cluster id first: if it differs, it explains all other differences.
     let keys = ["cluster_id"].into_iter().chain(stored.shared.keys().chain(expected.shared.keys()).map(String::as_str));
     for key in keys.filter(|key| *key != "nodes" || !stored.joined) {
         let (here, configured) = (stored.shared.get(key), expected.shared.get(key));
@@ -342,7 +344,7 @@ fn difference(stored: &IdentityFile, expected: &IdentityFile) -> Option<(String,
     None
 }
 
-/// Whether the data is a node's, and still its own.
+/// Refuses a directory whose restore is incomplete, or whose data was exported to another cluster.
 fn may_start(data_directory: &Path) -> Result<(), IdentityError> {
     let path = || data_directory.to_owned();
     if data_directory.join(RESTORING).exists() {
@@ -359,7 +361,7 @@ fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Iden
     move |error| IdentityError::Io { action, path, error }
 }
 
-/// What the directory says it is; `None` when there is no directory or no file.
+/// Reads a directory's identity; `None` if the directory or the file does not exist.
 fn read(directory: &Path) -> Result<Option<IdentityFile>, IdentityError> {
     let path = directory.join(FILE);
     let text = match std::fs::read_to_string(&path) {
@@ -400,8 +402,8 @@ fn compare(directory: &Path, stored: &IdentityFile, expected: &IdentityFile) -> 
     Ok(())
 }
 
-/// Checks that a node can be created there. A log directory with this very identity and nothing else is what a creation
-/// that was interrupted leaves.
+/// Checks that a node can be created in the directory. A log directory that holds only this same identity is accepted:
+/// an interrupted creation left it.
 fn check_empty(directory: &Path, interrupted: Option<&IdentityFile>) -> Result<(), IdentityError> {
     let stored = read(directory)?;
     let of_another = |node: u64| IdentityError::AlreadyInitialised { path: directory.to_owned(), node };

@@ -1,7 +1,7 @@
-//! The bounds the state machine works with.
+//! The bounds of the state machine.
 //!
-//! Invariant: they decide what applying a log yields, so every replica of a cluster has the same ones: they are part of
-//! the cluster digest (`config`), which the handshake compares.
+//! Invariant: they affect the result of applying a log, so all replicas must use the same ones. They are part of the
+//! cluster digest (`config`), which the handshake compares.
 //! Bounds of queues, caches and connections are not here: they may differ between nodes.
 
 use ringraft_net::limits as wire_limits;
@@ -19,7 +19,7 @@ pub struct Limits {
     pub operations_max: u32,
     /// Bytes of values in one answer.
     pub answer_bytes_max: u32,
-    /// Sessions of one group; beyond it the one that was unused for the longest part of the log goes.
+    /// Sessions per group. Beyond this, the least recently used one (in log order) is evicted.
     pub sessions_max: u32,
     /// Answers kept in one session: from the lowest unacknowledged to the highest sequence.
     pub session_window_max: u32,
@@ -27,7 +27,7 @@ pub struct Limits {
     pub sessions_bytes_max: u64,
 }
 
-/// What frame, archive and keys of a reply may take beside the values in it.
+/// Room in a reply for the frame, the archive and the keys, in addition to the values.
 const REPLY_OVERHEAD_BYTES: u32 = 1 << 18;
 
 impl Default for Limits {
@@ -46,7 +46,7 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The same bounds as `ringraft_net` checks requests and client frames with.
+    /// These bounds in the form that `ringraft_net` uses to check requests and client frames.
     #[must_use]
     pub fn client(&self) -> wire_limits::Limits {
         wire_limits::Limits {
@@ -57,7 +57,7 @@ impl Limits {
         }
     }
 
-    /// All of them as one number, the same in every release: a snapshot is of use only where they are the same.
+    /// Digest of all bounds, stable across releases. A snapshot can be loaded only where this digest matches.
     #[must_use]
     pub fn digest(&self) -> u64 {
         let Self {

@@ -1,29 +1,29 @@
 //! The request that opens a session, as a leader writes it to the log.
 //!
-//! In a secured cluster the leader adds a random number, the salt, from which the session's id is made: nobody can guess it.
-//! It stands where other requests have their session: no leader takes such a request from a client, also not one of the
-//! release before.
-//! Invariant: the log holds nothing of such a request that its client chose but the group.
+//! In a secured cluster the leader adds a random salt. The session id is derived from it, so it cannot be guessed. The
+//! salt uses the field that holds the session in other requests. No leader accepts a salted request from a client, not
+//! even a leader of the previous release.
+//! Invariant: the group is the only part of the logged request that the client chose.
 
 use ringraft_net::wire::{ArchivedRequest, Consistency, OperationRef, RequestRef};
 
-/// Ids of sessions with this bit are hashes; places in the log have it never.
+/// This bit marks session ids that are hashes. Log positions never have it.
 pub(crate) const SECRET: u64 = 1 << 63;
 
-/// Whether anybody can guess this id of a session.
+/// Whether this session id is predictable.
 #[inline]
 pub(crate) fn can_be_guessed(client: u64) -> bool {
     client != 0 && client & SECRET == 0
 }
 
-/// Appends its archive; salt 0: none.
+/// Appends the archive of a request that opens a session. A salt of 0 means no salt.
 pub(crate) fn append_open_session(group: u32, salt: u64, out: &mut Vec<u8>) {
     let operations = &[OperationRef::OpenSession { group }];
     let consistency = Consistency::Linearizable;
     RequestRef { client: salt, sequence: 0, acknowledged: 0, consistency, operations }.append_to(out);
 }
 
-/// The salt, if this is such a request with one.
+/// The salt, if the request opens a session and has one.
 #[inline]
 pub(crate) fn session_salt(request: &ArchivedRequest) -> Option<u64> {
     let (salt, sequence) = (request.client.to_native(), request.sequence.to_native());

@@ -1,30 +1,30 @@
-//! The payload of an entry: the archived bytes of its requests, each behind its length.
+//! The payload of an entry: the archived bytes of its requests, each prefixed with its length.
 //!
 //! Data path 4/9 and 8/9.
-//! Invariants: reading never panics, whatever the bytes are; the requests together fill the payload exactly; what the
-//! writer produced the reader yields unchanged.
-//! It does not look into a request, and it keeps no checksum: the WAL record around it has one.
+//! Invariants: reading never panics, whatever the bytes are. The requests fill the payload exactly. The reader yields
+//! exactly the bytes that were written.
+//! Requests are opaque here. There is no checksum, because the enclosing WAL record has one.
 //!
 //! ```text
 //!  0        4                 4+n      8+n
 //!  | n: u32 | archive, n bytes | m: u32 | archive, m bytes | ...      little endian, no alignment, no padding
 //! ```
-//! The highest bit of a length is set if the release before does not understand the request. To that release the length is
-//! wrong, so it stops instead of going on with another state.
+//! The highest bit of a length is set if the previous release does not understand the request. That release sees an
+//! invalid length, so it stops instead of diverging.
 
 /// Bytes before each request: its length as little-endian u32.
 pub const REQUEST_PREFIX_BYTES: usize = 4;
 
-/// Requests in one entry at most: a position and one more must fit in 16 bits of a client id (see `session.rs`).
+/// Maximum requests per entry. A position plus one must fit in 16 bits of a client id (see `session.rs`).
 pub const ENTRY_REQUESTS_MAX: usize = 32_768;
 
-/// Set in the length of a request that the release before does not understand.
+/// Set in the length of a request that the previous release does not understand.
 const NEW_FORM: u32 = 1 << 31;
 
 /// Why a payload is not a sequence of requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PayloadError {
-    /// Fewer than four bytes are left where a length should stand.
+    /// Fewer than four bytes are left where a length is expected.
     #[error("{left} stray bytes at offset {offset} where a request's length should stand")]
     ShortLength {
         /// Where in the payload.
@@ -35,17 +35,17 @@ pub enum PayloadError {
     /// A request is longer than what is left.
     #[error("the request at offset {offset} claims {length} bytes but {left} are left")]
     ShortRequest {
-        /// Where in the payload, behind the length.
+        /// Offset in the payload, after the length.
         offset: usize,
         /// The claimed length.
         length: u32,
         /// Bytes left there.
         left: usize,
     },
-    /// A request of no bytes.
+    /// An empty request.
     #[error("the request at offset {offset} is empty")]
     EmptyRequest {
-        /// Where in the payload, behind the length.
+        /// Offset in the payload, after the length.
         offset: usize,
     },
     /// More requests than an entry may hold.
@@ -53,10 +53,10 @@ pub enum PayloadError {
     TooManyRequests,
 }
 
-/// What must be written before a request's archive. `is_new`: the release before does not understand it.
+/// The length prefix for a request's archive. `is_new` means that the previous release does not understand the request.
 ///
 /// # Panics
-/// When the archive is empty, or has 2 GiB or more: frames are bounded far below.
+/// If the archive is empty, or has 2 GiB or more. The frame limit is far lower.
 #[must_use]
 pub fn request_prefix(archive_bytes: usize, is_new: bool) -> [u8; REQUEST_PREFIX_BYTES] {
     assert!(archive_bytes > 0, "a request is never empty");

@@ -1,8 +1,8 @@
 //! Allocations and copies on the leader's path of a put, counted and bounded.
 //!
-//! What is counted is everything between a client's bytes in the receive buffer and the reply's bytes in the send
-//! buffer: admission, proposal, WAL batch, core, frames to both followers, completion of the flush, responses, apply.
-//! Not counted is what the hosts add per flush and system call (the executor's own tasks and sources).
+//! The count covers everything between a client's bytes in the receive buffer and the reply's bytes in the send buffer:
+//! admission, proposal, WAL batch, core, frames to both followers, completion of the flush, responses, apply. It
+//! excludes what the hosts add per flush and system call (the executor's own tasks and sources).
 
 mod cluster;
 
@@ -14,7 +14,7 @@ use ringraft_raft::NodeId;
 const KEYS: usize = 512;
 const VALUE_BYTES: usize = 128;
 
-/// What the leader did for some puts.
+/// The leader's costs for a number of puts.
 #[derive(Clone, Copy, Debug, Default)]
 struct Counted {
     puts: u64,
@@ -126,7 +126,7 @@ impl Meter {
 fn a_put_allocates_nothing_and_is_copied_once_per_destination() {
     for batch in [1, 64] {
         let mut meter = Meter::new(batch);
-        // Long enough for every buffer and table to have its size.
+        // Warm up until every buffer and table has reached its final size.
         (0..600).for_each(|_| meter.round());
         let record_bytes =
             |meter: &Meter| meter.cluster.nodes[meter.leader as usize - 1].shard.status().wal.record_bytes;

@@ -1,6 +1,6 @@
-//! Frames nobody vouches for, to a production shard: it answers, breaks the connection or stops, and never panics.
+//! Sends untrusted frames to a production shard. It replies, closes the connection or stops, but never panics.
 //!
-//! The same, for hours and with coverage: `engine/fuzz`.
+//! `engine/fuzz` does the same for hours, guided by coverage.
 #![allow(clippy::unwrap_used)] // a test may panic
 
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ fn turn(shard: &mut Shard<MemDisk>, tick: bool) {
     shard.turn();
 }
 
-/// A frame whose checksums are right: a good body with some bytes changed, of any kind.
+/// A frame of any kind with valid checksums, made from a valid body with some bytes changed.
 fn frame_of(kind: FrameKind, body: &[u8], edits: &[(prop::sample::Index, u8)], tail: &[u8]) -> Vec<u8> {
     let mut head = body.to_vec();
     for (at, byte) in edits.iter().filter(|_| !body.is_empty()) {

@@ -1,4 +1,5 @@
-//! A node whose disk had not kept what it called flushed: who notices, what it keeps in mind, and that it gets all again.
+//! A node's disk loses data that it reported as flushed. The loss is detected and remembered, and the node receives the
+//! entries again.
 
 mod cluster;
 
@@ -41,7 +42,7 @@ fn a_lost_end_of_the_log_is_noticed_by_both_sides_and_made_good() {
     }
     assert_eq!(cluster.status(loser, group).state_hash, cluster.status(leader, group).state_hash);
 
-    // For whom it does not vote outlives its process.
+    // The vote restriction survives a restart.
     cluster.crash(loser);
     cluster.restart(loser);
     let withheld = cluster.nodes[loser as usize - 1].shard.votes_withheld_until(group).expect("a replica");

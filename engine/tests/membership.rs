@@ -1,4 +1,4 @@
-//! Members of a group that change in a cluster of in-memory disks: growing, shrinking, replacing, interrupted anywhere.
+//! Membership changes in a cluster of in-memory disks: growing, shrinking, replacing, interrupted anywhere.
 
 mod cluster;
 
@@ -153,7 +153,7 @@ fn a_dead_member_is_replaced() {
     cluster.crash(2);
     write(&mut cluster, 60..70);
     check(&mut cluster, 0..70);
-    // It comes back, hears that it is out, and gives its replica up.
+    // Node 3 restarts, learns that it was removed, and drops its replica.
     cluster.restart(3);
     cluster.restart(2);
     cluster.settle_members(group());
@@ -216,7 +216,7 @@ fn a_change_is_carried_on_after_a_crash_of_its_leader_at_any_step() {
         write(&mut cluster, 0..20);
         let leader = cluster.leader(group());
         cluster.retarget(group(), &[3, 4, 5], &[]);
-        // Half a turn at a time: the leader may go in the middle of anything.
+        // Advance in small steps, so that the leader can crash at any stage.
         for step in 0..crash_at {
             (0..5).for_each(|place| cluster.nodes[place].flushing = step % 2 == 0 || place % 2 == 0);
             cluster.tick(1);
@@ -447,7 +447,7 @@ fn a_stale_member_cannot_win_with_a_replica_that_came_back_empty() {
         if !restart {
             cluster.nodes[0].shard.create_replica(group()).expect("a replica");
         }
-        // With node 1 it would be a majority of the three that it knows.
+        // Nodes 1 and 2 would be a majority of the old three voters.
         cluster.cut.clear();
         isolate(&mut cluster, &[1, 2]);
         cluster.tick(200);

@@ -132,7 +132,7 @@ impl Schedule {
         });
     }
 
-    /// The faults end: the group comes to its target, and nothing was lost.
+    /// Ends the faults, and checks that the group reaches its target and has lost nothing.
     fn finish(mut self) -> usize {
         self.cluster.cut.clear();
         for node in 1..=NODES {

@@ -1,4 +1,4 @@
-//! What shards count while they work, against what was done.
+//! Checks the metrics of shards against the work that they did.
 
 mod cluster;
 
@@ -68,7 +68,7 @@ fn a_commit_takes_as_long_as_the_disks_do() {
     assert!(cluster.answers.replies.contains_key(&correlation));
     let after = sample(&cluster, leader).latencies;
     assert_eq!(after.commit.count() - before.commit.count(), 1);
-    // The turn behind the first tick proposes it, that behind the third sees it durable.
+    // The turn after the first tick proposes the write; the turn after the third sees it durable.
     assert_eq!(after.proposal_wait.sum() - before.proposal_wait.sum(), tick_us);
     assert_eq!(after.commit.sum() - before.commit.sum(), 2 * tick_us);
     assert!(after.flush.sum() - before.flush.sum() >= 2 * tick_us && after.flush.maximum() == 2 * tick_us);

@@ -1,4 +1,4 @@
-//! Many groups that nobody uses: what they say to each other, and that they wake when they must.
+//! Many idle groups: the messages that they exchange, and that they wake when needed.
 
 mod cluster;
 
@@ -28,7 +28,7 @@ fn led(cluster: &Cluster, node: u64) -> Vec<u32> {
     views.filter(|view| view.role == Role::Leader).map(|view| view.group).collect()
 }
 
-/// What a node says to a peer in the turn that ends now, by kind.
+/// The messages that a node sent to a peer in this turn, by frame kind.
 fn said(cluster: &mut Cluster, node: u64, to: u64) -> BTreeMap<u8, Vec<Vec<u32>>> {
     let shard = &mut cluster.nodes[node as usize - 1].shard;
     let mut found: BTreeMap<u8, Vec<Vec<u32>>> = BTreeMap::new();

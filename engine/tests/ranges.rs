@@ -1,4 +1,5 @@
-//! Ranges and versions through whole shards: every kind of read, while the order of the keys is being built, and refusals.
+//! Ranges and versions through whole shards: every kind of read, while the sorted key index is being built, and
+//! refusals.
 
 mod cluster;
 
@@ -75,7 +76,7 @@ fn the_first_range_waits_until_the_keys_are_in_order_and_nothing_else_does() {
     cluster.nodes[place].shard.turn();
     assert!(cluster.nodes[place].shard.wants_turn(), "a slice is done, more are to come");
     assert!(!cluster.answers.replies.contains_key(&correlation));
-    // A write meanwhile is seen: the answer is as of when it is given.
+    // A concurrent write is visible: the reply shows the state at the time it is produced.
     assert!(matches!(cluster.ask(leader, &put(&key(9_000), "new")), Some(Outcome::Done(_))));
     let answer = cluster.answers.replies.remove(&correlation).map(|reply| reply.outcome);
     let (keys, more) = listed(answer);

@@ -33,7 +33,7 @@ fn isolate(cluster: &mut Cluster, node: u64) {
     cluster.cut = (1..=3).filter(|other| *other != node).flat_map(|other| [(node, other), (other, node)]).collect();
 }
 
-/// What the node answers without hearing from anybody.
+/// The node's reply while it is cut off from all others.
 fn alone(cluster: &mut Cluster, node: u64, request: &Request) -> Option<Outcome> {
     let cut = std::mem::take(&mut cluster.cut);
     isolate(cluster, node);
@@ -55,7 +55,7 @@ fn counters(cluster: &Cluster, node: u64) -> (u64, u64) {
     (counters.lease_reads, counters.follower_reads)
 }
 
-/// Ticks until another than `old` leads and "a" is "new" there; `check` looks at every tick.
+/// Ticks until a node other than `old` leads and has set "a" to "new". Calls `check` after every tick.
 fn replace(cluster: &mut Cluster, group: u32, old: u64, mut check: impl FnMut(&mut Cluster)) -> u64 {
     for _ in 0..100 {
         cluster.tick(1);
@@ -111,7 +111,7 @@ fn a_paused_leader_answers_nothing_old_when_it_goes_on() {
     cluster.nodes[leader as usize - 1].paused = true;
     let next = replace(&mut cluster, group, leader, |_| {});
     let place = leader as usize - 1;
-    // The request is the first thing it sees: no tick, no message of the new leader.
+    // The old leader sees the request before any tick or any message from the new leader.
     cluster.nodes[place].paused = false;
     assert!(leads(&cluster, leader, group), "it does not know better");
     assert_eq!(alone(&mut cluster, leader, &lease()), None);
@@ -125,7 +125,7 @@ fn a_paused_leader_answers_nothing_old_when_it_goes_on() {
 fn a_clock_that_is_slow_by_the_drift_is_no_danger() {
     for slow in 0..3 {
         let (mut cluster, group, leader, _) = written();
-        // The leader's clock goes as much slower as is allowed; the others' are right.
+        // The leader's clock is as slow as the drift bound allows; the other clocks are exact.
         let slow_us = TICK_US * u64::from(100 - LEASE_DRIFT_PERCENT) / 100;
         cluster.nodes[leader as usize - 1].tick_us = slow_us;
         cluster.tick(4 + slow);
@@ -142,7 +142,7 @@ fn a_clock_that_is_slow_by_the_drift_is_no_danger() {
 fn a_transfer_ends_the_lease() {
     let (mut cluster, group, leader, [to, _]) = written();
     assert_eq!(alone(&mut cluster, leader, &lease()), value("old"));
-    // The target is told, but what it does about it is not heard.
+    // The leader's messages are dropped, but it cannot know that the target missed `TimeoutNow`.
     cluster.cut = (1..=3).filter(|other| *other != leader).map(|other| (leader, other)).collect();
     cluster.administrate(leader, &AdminRequest::Transfer { group, to });
     cluster.settle();
@@ -159,7 +159,8 @@ fn a_transfer_ends_the_lease() {
 fn a_restarted_voter_votes_for_nobody_while_it_may_have_promised() {
     for offset in 0..20 {
         let (mut cluster, group, leader, [voter, rival]) = written();
-        // The rival hears nobody but the voter, which knows better; then the voter forgets that it heard the leader.
+        // The rival reaches only the voter, which refuses it. Then the voter restarts and forgets the leader's
+        // heartbeats.
         cluster.cut = vec![(leader, rival), (rival, leader)];
         cluster.tick(20 + offset);
         assert!(leads(&cluster, leader, group));
@@ -207,7 +208,7 @@ fn reads_of_a_turn_share_a_read_index_request_and_later_ones_gather() {
 #[test]
 fn a_follower_waits_until_it_has_applied_what_the_leader_names() {
     let (mut cluster, _, leader, [node, _]) = written();
-    // Its disk stands still: it acknowledges nothing, and is not told that the others have committed.
+    // The follower's disk stalls: it acknowledges nothing, and is not told that the others have committed.
     cluster.nodes[node as usize - 1].flushing = false;
     assert!(matches!(cluster.ask(leader, &put("a", "new")), Some(Outcome::Done(_))));
     let asked = cluster.send(node, &follower());
@@ -219,7 +220,7 @@ fn a_follower_waits_until_it_has_applied_what_the_leader_names() {
     assert_eq!(cluster.answers.replies.remove(&asked).map(|reply| reply.outcome), value("new"));
 }
 
-/// Seed 9000980: reads that nobody would ever answer filled a follower, which then told everybody to ask it again later.
+/// Seed 9000980: reads that could never complete filled a follower's queue, so it told every client to retry later.
 #[test]
 fn a_follower_that_applies_nothing_gives_its_reads_up_and_still_names_the_leader() {
     let waiting_max = 3;
@@ -311,7 +312,7 @@ fn a_deposed_leader_confirms_nothing_to_its_last_follower() {
     let leader = cluster.leader(group);
     assert!(matches!(cluster.ask(leader, &put("a", "old")), Some(Outcome::Done(_))));
     cluster.tick(4);
-    // Two on one side, three on the other, which elect one of theirs.
+    // Partition two nodes from the other three, which elect a new leader.
     let loyal = leader % 5 + 1;
     let side = |node: u64| node == leader || node == loyal;
     let pairs = (1..=5).flat_map(|from| (1..=5).map(move |to| (from, to)));

@@ -1,4 +1,4 @@
-//! Clients that do not take their replies: they hold up themselves, are not closed, and miss nothing.
+//! Clients that do not read their replies delay only themselves, stay connected and miss nothing.
 
 mod cluster;
 
@@ -8,11 +8,11 @@ use ringraft_net::frame;
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{Operation, OperationResult, Outcome, Request, view_reply};
 
-/// Unsent replies of a connection in these clusters.
+/// The limit on a connection's unsent reply bytes in these clusters.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 const VALUE_BYTES: usize = 100 << 10;
 
-/// "a" has a long value; the leader of its group.
+/// A cluster in which "a" has a long value, and the leader of its group.
 fn written() -> (Cluster, u64) {
     let mut cluster = Cluster::new(3);
     let leader = cluster.leader(group_of("a"));
@@ -23,7 +23,7 @@ fn written() -> (Cluster, u64) {
     (cluster, leader)
 }
 
-/// What waits to be sent on the connection with most of it is as much as may, and one reply.
+/// Asserts that the fullest connection has reached the limit and exceeds it by at most one reply.
 fn assert_is_full(cluster: &mut Cluster, leader: u64) {
     let held = cluster.nodes[leader as usize - 1].shard.held().reply_bytes;
     assert!((REPLY_BYTES_MAX..REPLY_BYTES_MAX + VALUE_BYTES + 4_096).contains(&held), "{held}");

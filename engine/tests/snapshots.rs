@@ -1,4 +1,5 @@
-//! Snapshots in a cluster of in-memory disks: taken while writes go on, the log bounded, followers and restarts from them.
+//! Snapshots in a cluster of in-memory disks: they are taken during writes, bound the log, and serve lagging followers
+//! and restarts.
 
 mod cluster;
 
@@ -95,7 +96,7 @@ fn a_follower_that_was_away_for_too_long_gets_a_snapshot() {
     cluster.tick(60);
     same_state(&mut cluster, 3);
     assert!(cluster.status(away, group).first_index > 300, "its log begins behind the snapshot");
-    // It is as good as the others: it survives a restart, and the loss of another node.
+    // The follower is a full replica again: it survives a restart and the loss of another node.
     cluster.crash(away);
     cluster.restart(away);
     cluster.tick(40);

@@ -12,10 +12,10 @@ use ringraft_net::wire::AdminRequest;
 
 const STEP_US: u64 = 50;
 const STEPS_A_TICK: u64 = 200;
-/// Every follower has an entry by then, long before ticks would bring it.
+/// Every follower receives an entry within this time, long before a tick would trigger it.
 const SOON_US: u64 = 5_000;
 
-/// Three nodes where requests gather; the node that leads both groups.
+/// Three nodes that batch requests, and the node that leads both groups.
 fn led_by_one() -> (Cluster, u64) {
     let mut cluster =
         Cluster::of((1..=3).map(|node| with(settings(node, 3), |settings| settings.live.commit_delay_max_us = 3_000)));

@@ -224,7 +224,7 @@ fn a_full_disk_stops_no_node_and_elections_wait_for_room() {
         assert!(number < 1_000, "24 MiB are full some time");
     }
     for _ in 0..40 {
-        // Elections by the dozen: `settle` asserts that none of them is fatal.
+        // Force many elections. `settle` asserts that none causes a fatal error.
         cluster.crash(leader);
         cluster.tick(100);
         cluster.restart(leader);

@@ -1,4 +1,4 @@
-//! Leadership is handed over: by a node that stops, one whose disk is full or stands still, and when an operator asks.
+//! Leadership transfer: when a node stops, when its disk is full or stalled, and when an operator requests it.
 
 mod cluster;
 
@@ -18,7 +18,7 @@ fn written() -> (Cluster, u32, u64) {
     (cluster, group, leader)
 }
 
-/// Asks for a transfer; the answer if it came without a tick.
+/// Requests a transfer. Returns the reply if it arrives without a tick.
 fn transfer(cluster: &mut Cluster, node: u64, group: u32, to: u64) -> Option<AdminReply> {
     let correlation = cluster.administrate(node, &AdminRequest::Transfer { group, to });
     cluster.settle();
@@ -103,7 +103,7 @@ fn what_cannot_be_done_is_refused_and_changes_nothing() {
     cluster.nodes[leader as usize - 1].shard.peer_disconnected(NodeId(to));
     assert_eq!(refusal(transfer(&mut cluster, leader, group, to)), AdminRefusal::Unreachable);
     cluster.nodes[leader as usize - 1].shard.peer_connected(NodeId(to), PROTOCOL_VERSION);
-    // What goes to the target is lost: it leads on, and what was asked meanwhile is done.
+    // Messages to the target are lost. The leader stays and executes the requests that arrived meanwhile.
     cluster.cut = vec![(leader, to)];
     let first = cluster.administrate(leader, &AdminRequest::Transfer { group, to });
     cluster.settle();
@@ -121,7 +121,7 @@ fn what_cannot_be_done_is_refused_and_changes_nothing() {
 fn an_operator_learns_of_another_leader_than_the_one_asked_for() {
     let (mut cluster, group, leader) = written();
     let (to, other) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    // The target is never told, and while the leader is not heard the third node wins an election.
+    // The leader's messages are lost, so the target never learns of the transfer and the third node wins an election.
     cluster.cut = vec![(leader, to), (leader, other)];
     let asked = cluster.administrate(leader, &AdminRequest::Transfer { group, to });
     cluster.settle();

@@ -1,4 +1,5 @@
-//! Watches through whole shards: at every replica the same changes, once and in order; what is forgotten is said.
+//! Watches through whole shards: every replica delivers the same changes, once and in order, and reports when they are
+//! no longer kept.
 
 mod cluster;
 
@@ -14,7 +15,7 @@ fn request(group: u32, from: u64, prefix: &str) -> WatchRequest {
     WatchRequest { group, from, prefix: prefix.into() }
 }
 
-/// All changes that a watch was told; where it is to go on.
+/// All changes that a watch received, and the index at which it would resume.
 fn changes(cluster: &Cluster, watch: u32) -> (Vec<Change>, u64) {
     let (mut all, mut last) = (Vec::new(), 0);
     for event in cluster.answers.watch_events.get(&watch).into_iter().flatten() {
@@ -92,7 +93,7 @@ fn every_replica_tells_the_same_changes_in_order() {
         assert_eq!(all.len(), told.len() + 1, "the other prefix too");
         assert!(all.iter().filter(|change| change.0.starts_with("{k}")).eq(&told));
     }
-    // From the middle on, and from what is not there yet.
+    // Start one watch in the middle of the history, and one at a future index.
     let middle = cluster.watch(2, &request(group, index_of_version(told[1].2), "{k}"));
     assert_eq!(changes(&cluster, middle).0, told[1..]);
     let later = cluster.watch(3, &request(group, next + 2, ""));
@@ -137,7 +138,7 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
     assert!((300..700).contains(&told.len()), "{} changes of 800", told.len());
     let again = cluster.watch(leader, &request(group, next, ""));
     assert!(matches!(end(&cluster, again), Some((WatchEnd::Compacted, first)) if first > next));
-    // The other one needed little room, and has everything.
+    // The other watch needed little buffer space and received everything.
     cluster.tick(4);
     assert_eq!(changes(&cluster, elsewhere).0.len(), 1 + 10 + 100);
     assert!(cluster.answers.replies.len() >= 800, "the writes were answered");

@@ -1,11 +1,11 @@
-//! The audit log: who did or wanted to do something that an operator may have to look up later.
+//! The audit log: records who made administrative changes and who was refused.
 //!
 //! ```json
 //! {"time":"2026-02-28T10:30:00Z","node":1,"from":"10.0.0.9","user":"ada","action":"remove node 3"}
 //! {"time":"2026-02-28T10:30:02Z","node":1,"from":"10.0.0.7","user":"shop","action":"request","refused":"user shop may not ..."}
 //! ```
-//! Invariants: a line tells no value, and of keys only what was refused; whoever is refused again and again gets one line a
-//! second, which says how often.
+//! Invariants: lines never contain values, and contain keys only for refusals; repeated refusals of a user produce one
+//! line per second, with a count.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -19,26 +19,26 @@ use crate::caller::Caller;
 use crate::document::Document;
 use crate::time::rfc3339;
 
-/// So much of a token's hash tells it from others.
+/// Number of hash digits shown to identify a token.
 const SHOWN_DIGITS: usize = 8;
 const SECOND_US: u64 = 1_000_000;
-/// So many changes of the users are told one by one.
+/// Maximum number of user and role changes that are listed individually.
 const CHANGES_MAX: usize = 20;
-/// Those who were refused lately; beyond that the ones of the last second only.
+/// Maximum tracked refusals. At the limit, only those of the last second are kept.
 const REFUSED_MAX: usize = 1_024;
 
-/// What was done, or refused.
+/// An action that was performed or refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditEvent {
-    /// The address of who asked.
+    /// The caller's address.
     pub from: Option<IpAddr>,
-    /// Who that was, as far as known.
+    /// The caller's identity, as far as known.
     pub user: String,
-    /// What it was.
+    /// A description of the action.
     pub action: String,
-    /// Why it was not done; `None`: it was passed on.
+    /// The reason for a refusal; `None` if the request was let through.
     pub refused: Option<String>,
-    /// So many more times the same user was refused the same since the line before.
+    /// Number of refusals of the same user and kind that were suppressed since the previous line.
     pub more: u64,
 }
 
@@ -58,10 +58,10 @@ struct AuditLine<'a> {
 }
 
 impl AuditEvent {
-    /// Its line, without an end.
+    /// Formats the log line, without a newline.
     ///
     /// # Panics
-    /// Never: it has texts and numbers.
+    /// Never: the event has only strings and numbers.
     #[must_use]
     pub fn line(&self, at: SystemTime, node: u64) -> String {
         let Self { from, user, action, refused, more } = self;
@@ -71,8 +71,8 @@ impl AuditEvent {
     }
 }
 
-/// Who somebody is: his name, or what his certificate says, or the beginning of the hash of his token. Tokens of nobody are all
-/// the same, however many somebody tries.
+/// The caller's identity for the log: the user name, the certificate name, or a prefix of the token hash. All unknown
+/// tokens share one identity, however many are tried.
 #[must_use]
 pub fn identity(caller: &Caller, names: &[String]) -> String {
     if let Some(user) = caller.name().filter(|user| !user.is_empty()) {
@@ -89,7 +89,7 @@ pub fn identity(caller: &Caller, names: &[String]) -> String {
     }
 }
 
-/// What an operator asks for, in words; `None`: only to see something.
+/// Describes an admin request; `None` if it only reads and needs no audit line.
 #[must_use]
 pub fn change(request: &AdminRequest) -> Option<String> {
     Some(match request {
@@ -107,7 +107,7 @@ pub fn change(request: &AdminRequest) -> Option<String> {
     })
 }
 
-/// In words how users and roles differ between two documents, the first differences at least.
+/// Describes how users and roles differ between two documents. A long list is truncated.
 #[must_use]
 pub fn changes(before: &Document, after: &Document) -> String {
     let mut changes = Vec::new();
@@ -139,12 +139,12 @@ fn compare<T: PartialEq + Serialize>(
     }
 }
 
-/// Who was refused what kind of thing lately. Kinds are few, whatever somebody writes into his requests.
+/// Recent refusals by user and kind. The kinds are a small fixed set that request contents cannot extend.
 #[derive(Debug, Default)]
 pub struct Refusals(BTreeMap<(String, &'static str), (u64, u64)>);
 
 impl Refusals {
-    /// Somebody is refused something; `None`: it gets no line of its own, else how many more there were since the line before.
+    /// Records a refusal. Returns `None` to suppress its line, or else the number suppressed since the previous line.
     pub fn note(&mut self, user: &str, kind: &'static str, now_us: u64) -> Option<u64> {
         if self.0.len() >= REFUSED_MAX {
             self.0.retain(|_, (logged_us, _)| now_us < *logged_us + SECOND_US);

@@ -1,7 +1,7 @@
-//! Who asks for something, and what he may do.
+//! A caller and its permissions.
 //!
-//! Data path: one comparison for whoever may do everything.
-//! Invariant: what is not allowed by a rule is denied.
+//! Data path: an unrestricted caller costs one comparison.
+//! Invariant: anything that no rule allows is denied.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,29 +12,29 @@ use ringraft_net::wire::OperationRef;
 
 use crate::document::{ClusterRight, KeyRight, UserLimits};
 
-/// So much of a key is repeated to the one who asked for it.
+/// Maximum bytes of a key quoted in a denial.
 const SHOWN_BYTES: usize = 64;
 
-/// What a role allows.
+/// The permissions of a role.
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
-    /// With the keys that begin so.
+    /// Key rights by prefix.
     pub(crate) keys: Vec<(Box<[u8]>, Vec<KeyRight>)>,
     pub(crate) cluster: Vec<ClusterRight>,
 }
 
-/// What a user may do: whatever any of his roles allows.
+/// A user's permissions: the union of those of the user's roles.
 #[derive(Debug, Default)]
 pub(crate) struct Rights {
     pub(crate) user: String,
     pub(crate) roles: Vec<Arc<Allowed>>,
     pub(crate) limits: UserLimits,
-    /// The node does not know whether they still hold: they count for the cluster, not for keys.
+    /// The rights may be out of date. Cluster rights still apply, but key rights do not.
     pub(crate) are_old: bool,
 }
 
 impl Rights {
-    /// Whether one prefix that allows it has all keys from `start` on and below `end`.
+    /// Whether a single prefix with this right covers all keys in `start..end`.
     fn allow(&self, right: KeyRight, start: &[u8], end: &[u8]) -> bool {
         let has = |prefix: &[u8]| {
             let behind = prefix_end(prefix);
@@ -52,21 +52,21 @@ impl Rights {
     }
 }
 
-/// Who asks.
+/// The sender of a request, with its rights.
 #[derive(Clone, Debug, Default)]
 pub struct Caller(Option<Arc<Rights>>);
 
 impl Caller {
-    /// Whoever may do everything: a node, and anybody while rights are not enforced.
+    /// An unrestricted caller: a node, or anyone while rights are not enforced.
     pub const UNBOUND: Self = Self(None);
 
-    /// Whoever may do nothing.
+    /// A caller without any rights.
     #[must_use]
     pub fn nobody() -> Self {
         Self(Some(Arc::default()))
     }
 
-    /// Whether it is that.
+    /// Whether this is the caller without any rights.
     #[must_use]
     pub fn is_nobody(&self) -> bool {
         self.name() == Some("") // no user has this name
@@ -76,10 +76,10 @@ impl Caller {
         Self(Some(rights))
     }
 
-    /// Whether it may do all of this.
+    /// Checks that the caller may perform all these operations.
     ///
     /// # Errors
-    /// What it may not.
+    /// The first denial.
     #[inline]
     pub fn check<'a>(&self, operations: impl IntoIterator<Item = OperationRef<'a>>) -> Result<(), Denied> {
         match &self.0 {
@@ -89,10 +89,10 @@ impl Caller {
         }
     }
 
-    /// Whether it may hear of the changes of all keys that begin so.
+    /// Checks that the caller may watch all keys with this prefix.
     ///
     /// # Errors
-    /// It may not.
+    /// Permission is denied.
     pub fn check_watch(&self, prefix: &[u8]) -> Result<(), Denied> {
         let Some(rights) = &self.0 else { return Ok(()) };
         if rights.are_old {
@@ -105,10 +105,10 @@ impl Caller {
         }
     }
 
-    /// Whether it may do this with the cluster.
+    /// Checks a cluster permission.
     ///
     /// # Errors
-    /// It may not.
+    /// The caller lacks `right`.
     pub fn check_cluster(&self, right: ClusterRight) -> Result<(), Denied> {
         match &self.0 {
             Some(rights) if !rights.roles.iter().any(|role| role.cluster.contains(&right)) => {
@@ -129,7 +129,7 @@ impl Caller {
         }
     }
 
-    /// His name and limits, if he has any.
+    /// The user's name and limits, if the user has limits.
     #[inline]
     #[must_use]
     pub fn limits(&self) -> Option<(&str, &UserLimits)> {
@@ -142,7 +142,7 @@ impl Caller {
         Self::user(Arc::new(Rights { user: user.to_owned(), limits, ..Rights::default() }))
     }
 
-    /// His name; `None`: it is a node, or rights are not enforced.
+    /// The user's name; `None` for a node, or if rights are not enforced.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.0.as_ref().map(|rights| rights.user.as_str())
@@ -157,7 +157,7 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
         }
         OperationRef::CompareAndSet { .. } => (&[KeyRight::Read, KeyRight::Write], "read and write"),
         OperationRef::Check { key, .. } => {
-            // It tells no more than a conditional write does.
+            // A version check reveals no more than a conditional write does.
             let is_allowed = [KeyRight::Read, KeyRight::Write].iter().any(|right| rights.allow_key(*right, key));
             return if is_allowed { Ok(()) } else { Err(denied(rights, "read or write the key", key)) };
         }
@@ -166,7 +166,7 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
             return Err(Denied::new(String::from("only the leader of a group tells the time")));
         }
         OperationRef::OpenSession { .. } => {
-            // Sessions are for writes, and too many of them push out those of others.
+            // Only writers need sessions, and opening too many evicts those of other clients.
             let writes = rights.keys().any(|(_, rights)| rights.contains(&KeyRight::Write));
             let denied =
                 || Denied::new(format!("user {} may not write any key: no role of the user allows it", rights.user));
@@ -186,7 +186,7 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
     if is_allowed { Ok(()) } else { Err(denied(rights, &format!("{verb} the key"), key)) }
 }
 
-/// A command needs the same rights for each of its keys; one about a whole group needs them for all keys there are.
+/// A command needs the same rights on each of its keys. A group-wide command needs them on all keys.
 fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
     let parsed = commands::parse(text);
     let reads = parsed.as_ref().is_some_and(|(command, _)| command.reads());
@@ -223,7 +223,7 @@ fn shown(key: &[u8]) -> String {
     format!("{}{rest}", key[..key.len().min(SHOWN_BYTES)].escape_ascii())
 }
 
-/// Why somebody may not do something: who he is and what he lacks.
+/// A denial, which names the user and the missing right.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Denied {
     why: String,
@@ -291,7 +291,7 @@ mod tests {
             assert_eq!(may(OperationRef::Put { key, value }), write);
             assert_eq!(may(OperationRef::Delete { key }), write);
             assert_eq!(may(OperationRef::CompareVersion { key, version: 1, value: None }), write);
-            // Its answer tells the value.
+            // The reply of a compare-and-set reveals the value.
             assert_eq!(may(OperationRef::CompareAndSet { key, expected: None, value }), read && write);
         }
         let mixed = [OperationRef::Get { key: b"shop/1" }, OperationRef::Get { key: b"other" }];

@@ -16,42 +16,42 @@ use serde::{Deserialize, Serialize};
 /// The role that exists in every cluster and allows everything.
 pub const ADMIN: &str = "admin";
 
-/// The form of documents that this release writes, and the only one it reads.
+/// The document format that this release writes, and the only one it reads.
 const FORMAT: u32 = 1;
 const USERS_MAX: usize = 1_024;
 const ROLES_MAX: usize = 256;
-/// Prefixes of one role.
+/// Maximum prefixes per role.
 const PREFIXES_MAX: usize = 64;
-/// Roles of one user: each request may have to look at all their prefixes.
+/// Maximum roles per user. Each request may have to scan all their prefixes.
 const USER_ROLES_MAX: usize = 16;
-/// Names in certificates by which one user is known.
+/// Maximum certificate names per user.
 const CERTIFICATES_MAX: usize = 8;
-/// Tokens of one user.
+/// Maximum tokens per user.
 const TOKENS_MAX: usize = 16;
 /// SHA-256, in hexadecimal digits.
 const HASH_DIGITS: usize = 64;
-/// As in a name server.
+/// The maximum length of a DNS name.
 const CERTIFICATE_BYTES_MAX: usize = 253;
-/// With `user-` before it, a name is one label of a DNS name.
+/// A name plus the prefix `user-` must fit in one DNS label.
 const NAME_BYTES_MAX: usize = 58;
 const PREFIX_BYTES_MAX: usize = 4_096;
-/// Names that end so belong to the cluster's own certificates.
+/// Names with this suffix are reserved for the cluster's own certificates.
 const OWN_NAMES_END: &str = ".ringraft.internal";
 
-/// What a role may allow with keys.
+/// A right on keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyRight {
     /// Gets and ranges.
     Read,
-    /// Puts, deletes, and both with a condition. One that compares values needs `Read` too: its answer tells the value.
+    /// Puts and deletes, also conditional ones. Comparing values needs `Read` too, since the reply reveals the value.
     Write,
     /// Watches.
     Watch,
 }
 
 impl KeyRight {
-    /// All there are.
+    /// All key rights.
     pub const ALL: [Self; 3] = [Self::Read, Self::Write, Self::Watch];
 
     /// Its name in the document.
@@ -65,7 +65,7 @@ impl KeyRight {
     }
 }
 
-/// What a role may allow with the cluster itself.
+/// A right on the cluster itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ClusterRight {
@@ -82,7 +82,7 @@ pub enum ClusterRight {
 }
 
 impl ClusterRight {
-    /// All there are.
+    /// All cluster rights.
     pub const ALL: [Self; 5] = [Self::Status, Self::Operate, Self::Nodes, Self::Access, Self::Backup];
 
     /// Its name in the document.
@@ -98,36 +98,36 @@ impl ClusterRight {
     }
 }
 
-/// What a user may use of one shard, and of HTTP and gRPC of one node; `None`: as much as there is.
+/// A user's limits. They apply separately at each shard and each gateway; `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UserLimits {
-    /// Operations in a second.
+    /// Operations per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<u32>,
-    /// Bytes in a second, of requests and of the values that are read.
+    /// Bytes per second, counting requests and the values read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<u64>,
-    /// Connections at once.
+    /// Concurrent connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connections: Option<u32>,
 }
 
 impl UserLimits {
-    /// Whether there is none.
+    /// Whether no limit is set.
     #[must_use]
     pub fn are_none(&self) -> bool {
         *self == Self::default()
     }
 }
 
-/// What is known of a token of a user.
+/// The stored record of a user's token.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KnownToken {
     /// See `ringraft_net::tls::Token::hash`.
     pub hash: String,
-    /// When it ends, in seconds since 1970. To be shown: the token says so itself.
+    /// The expiry time in Unix seconds. For display only: the token carries its own expiry.
     pub ends: u64,
 }
 
@@ -135,12 +135,12 @@ pub struct KnownToken {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct User {
-    /// What he may do is what any of these allows.
+    /// The user has the rights of all these roles.
     pub roles: BTreeSet<String>,
-    /// DNS names of his certificates, beside those that `ringraft tls user` makes for his name.
+    /// DNS names of the user's certificates, in addition to those that `ringraft tls user` creates.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub certificates: BTreeSet<String>,
-    /// His tokens, by their names.
+    /// The user's tokens, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tokens: BTreeMap<String, KnownToken>,
     /// See [`UserLimits`].
@@ -152,10 +152,10 @@ pub struct User {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AccessRole {
-    /// What it allows with the keys that begin so; an empty prefix: with all keys.
+    /// Key rights by prefix. The empty prefix matches all keys.
     #[serde(default)]
     pub keys: BTreeMap<String, BTreeSet<KeyRight>>,
-    /// What it allows with the cluster.
+    /// Rights on the cluster.
     #[serde(default)]
     pub cluster: BTreeSet<ClusterRight>,
 }
@@ -164,11 +164,11 @@ pub struct AccessRole {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Document {
-    /// The form of the text.
+    /// The format version.
     pub format: u32,
     /// Grows by one with each change.
     pub epoch: u64,
-    /// Whether users may do only what their roles allow; if not, whoever may connect may do everything.
+    /// Whether roles are enforced. If not, any client that can connect may do everything.
     pub enforced: bool,
     /// By name.
     pub users: BTreeMap<String, User>,
@@ -177,16 +177,16 @@ pub struct Document {
 }
 
 impl Default for Document {
-    /// Of a cluster in which nobody has made one.
+    /// The document of a cluster that has never stored one.
     fn default() -> Self {
         Self { format: FORMAT, epoch: 0, enforced: false, users: BTreeMap::new(), roles: BTreeMap::new() }
     }
 }
 
-/// Why a text is no document.
+/// Why a text is not a valid document.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DocumentError {
-    /// It is no JSON, or has other members.
+    /// The text is not JSON, or has the wrong members.
     #[error("the users of the cluster cannot be read: {0}")]
     Text(String),
     /// Another release wrote it.
@@ -194,7 +194,7 @@ pub enum DocumentError {
         "the users of the cluster have format {0}, and this release reads format {FORMAT} only: run a newer release"
     )]
     Format(u32),
-    /// Something in it is not allowed.
+    /// The content fails validation.
     #[error("{0}")]
     Content(String),
 }
@@ -207,14 +207,14 @@ fn check_count(what: &str, count: usize, max: usize) -> Result<(), DocumentError
     if count <= max { Ok(()) } else { content(format!("{count} {what}: at most {max} are allowed")) }
 }
 
-/// Whether a user or a role can have this name: it becomes part of the names in certificates.
+/// Whether this is a valid user or role name. Such names become part of certificate names.
 #[must_use]
 pub fn is_name(name: &str) -> bool {
     let is_character = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_character) && !name.ends_with('-')
 }
 
-/// What [`is_name`] wants.
+/// The rule that [`is_name`] checks, for error messages.
 pub const NAME_RULE: &str = "use 1 to 58 lower-case letters, digits and dashes, with no dash at the end";
 
 fn check_name(what: &str, name: &str) -> Result<(), DocumentError> {
@@ -222,7 +222,7 @@ fn check_name(what: &str, name: &str) -> Result<(), DocumentError> {
 }
 
 impl Document {
-    /// Reads a text.
+    /// Parses and validates a document.
     ///
     /// # Errors
     /// [`DocumentError`]
@@ -241,19 +241,19 @@ impl Document {
         Ok(document)
     }
 
-    /// Its text.
+    /// Serializes the document to JSON.
     ///
     /// # Panics
-    /// Never: its members are texts and numbers.
+    /// Never: it has only strings and numbers.
     #[must_use]
     pub fn encode(&self) -> String {
         serde_json::to_string(self).expect("texts and numbers")
     }
 
-    /// Whether everything in it is allowed.
+    /// Validates the document.
     ///
     /// # Errors
-    /// What is not.
+    /// The first violation.
     pub fn check(&self) -> Result<(), DocumentError> {
         check_count("users", self.users.len(), USERS_MAX)?;
         check_count("roles", self.roles.len(), ROLES_MAX)?;

@@ -1,12 +1,14 @@
-//! Who may do what in a cluster: its users, their roles, and what each role allows.
+//! Access control: a cluster's users, their roles, and the rights of each role.
 //!
 //! ```text
 //!   Document (JSON, in group 0) ──▶ Access ── names of a certificate ──▶ Caller ── operation ──▶ allowed, or Denied
 //! ```
-//! Shards and gateways ask the same rules.
-//! Invariants: the certificate of a node may do everything, so nobody is locked out who has one; while users are not known, or
-//! cannot be read, nobody else is let in; whoever is refused hears who he is and what he lacks.
-//! It does no I/O, and nothing here depends on a clock.
+//! Shards and gateways use the same rules.
+//!
+//! Invariants: a node's certificate has all rights, so its holder is never locked out; while the users are unknown or
+//! unreadable, only nodes are admitted; a denial names the user and the missing right.
+//!
+//! This crate does no I/O and reads no clock.
 
 mod audit;
 mod caller;

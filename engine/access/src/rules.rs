@@ -8,7 +8,7 @@ use ringraft_net::tls;
 use crate::caller::{Allowed, Caller, Rights};
 use crate::document::{ADMIN, AccessRole, ClusterRight, Document, KeyRight, User};
 
-/// What is known of who may do what.
+/// The access rules as this node knows them.
 #[derive(Clone, Debug)]
 pub struct Access {
     /// The document; `None`: it is not known whether there is one.
@@ -21,7 +21,7 @@ pub struct Access {
 
 #[derive(Clone, Debug)]
 enum Rule {
-    /// Whoever may connect may do everything: with a certificate, or with one of these tokens.
+    /// Any client that can connect has all rights. A client with a token needs one of these tokens.
     Open { node: String, tokens: BTreeSet<String>, old: Option<Arc<Rights>> },
     /// Only nodes may do anything.
     Closed { node: String, reason: &'static str },
@@ -29,27 +29,27 @@ enum Rule {
     Enforced { node: String, by_name: BTreeMap<String, Arc<Rights>> },
 }
 
-/// Why somebody may do nothing.
+/// Why a client has no access at all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// He shows no certificate of a user.
+    /// The client presented no user's certificate.
     #[error(
         "only users of this cluster may connect: connect with the certificate of one, or create the user with `ringraft access user`"
     )]
     NoUser,
-    /// He shows a token that no user has.
+    /// The client's token belongs to no user.
     #[error("no user of this cluster has this token: it was removed, or belongs to another cluster")]
     NoToken,
-    /// He shows the certificate of a node that was removed.
+    /// The certificate belongs to a removed node.
     #[error("this certificate belongs to a node that was removed from the cluster")]
     Removed,
-    /// This node cannot tell.
+    /// This node does not know the users.
     #[error("{0}")]
     NotKnown(&'static str),
 }
 
 impl Default for Access {
-    /// Of a cluster in which nobody has restricted anything.
+    /// The rules of a cluster without restrictions.
     fn default() -> Self {
         let text = Some(Document::default().encode().into_bytes());
         Self {
@@ -62,7 +62,7 @@ impl Default for Access {
 }
 
 impl Access {
-    /// Nobody knows yet whether the cluster has users.
+    /// The rules while this node does not yet know whether the cluster has users.
     #[must_use]
     pub fn unknown(cluster: [u8; 16]) -> Self {
         let reason = "this node does not know the users of the cluster yet: use another node, or try again later";
@@ -70,7 +70,7 @@ impl Access {
         Self { text: None, epoch: 0, rule, removed: Vec::new() }
     }
 
-    /// What a text says. One that this release cannot read lets nobody in but nodes: it may restrict something.
+    /// Builds the rules from a document. An unreadable document may contain restrictions, so it admits only nodes.
     #[must_use]
     pub fn read(text: &[u8], cluster: [u8; 16]) -> Self {
         let node = tls::name(cluster, None);
@@ -99,8 +99,8 @@ impl Access {
         Self { text: Some(text.to_vec()), epoch, rule, removed: Vec::new() }
     }
 
-    /// The same where it may be out of date: users may see and operate the cluster, and do nothing with keys. A cluster that never
-    /// had any goes on as it is.
+    /// Marks the rules as possibly out of date: users keep their cluster rights but cannot access keys. A cluster that
+    /// never had users is unaffected.
     #[must_use]
     pub fn of_old(mut self) -> Self {
         if let Rule::Open { old, .. } = &mut self.rule
@@ -120,7 +120,7 @@ impl Access {
         self
     }
 
-    /// The same where these nodes were removed: their certificates count for nothing any more.
+    /// Rejects the certificates of these removed nodes.
     #[must_use]
     pub fn without(self, cluster: [u8; 16], removed: &[u64]) -> Self {
         Self { removed: removed.iter().map(|node| tls::name(cluster, Some(*node))).collect(), ..self }
@@ -138,13 +138,13 @@ impl Access {
         self.epoch
     }
 
-    /// Whether some may not do everything.
+    /// Whether any caller is restricted.
     #[must_use]
     pub fn is_enforced(&self) -> bool {
         !matches!(self.rule, Rule::Open { .. })
     }
 
-    /// Whether somebody may have a token, so that clients without a certificate are to be heard.
+    /// Whether valid tokens may exist, so that clients without a certificate must be allowed to connect.
     #[must_use]
     pub fn may_know_tokens(&self) -> bool {
         match &self.rule {
@@ -154,11 +154,11 @@ impl Access {
         }
     }
 
-    /// Who shows a certificate with these DNS names, in lower case, or the token with this name; none: he shows nothing, and
-    /// does not have to.
+    /// Looks up the caller by lower-case certificate names or by token name. `names` is empty if the client presented
+    /// no credentials and did not have to.
     ///
     /// # Errors
-    /// He may do nothing.
+    /// The client has no access at all.
     pub fn caller(&self, names: &[String]) -> Result<Caller, Refusal> {
         if names.iter().any(|name| self.removed.contains(name)) {
             return Err(Refusal::Removed);
@@ -181,7 +181,7 @@ impl Access {
     }
 }
 
-/// The names of whoever shows a token of his.
+/// The identity names of a user's tokens.
 fn tokens(user: &User) -> impl Iterator<Item = String> + '_ {
     user.tokens.values().map(|token| tls::name_of_token(&token.hash))
 }
@@ -192,7 +192,7 @@ fn allowed(role: &AccessRole) -> Arc<Allowed> {
     Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: role.cluster.iter().copied().collect() })
 }
 
-/// What each role allows, [`ADMIN`] among them.
+/// The rights of each role, including [`ADMIN`].
 fn roles(document: &Document) -> BTreeMap<&str, Arc<Allowed>> {
     let everything =
         AccessRole { keys: [(String::new(), KeyRight::ALL.into())].into(), cluster: ClusterRight::ALL.into() };

@@ -1,6 +1,6 @@
-//! Moments as JSON shows them.
+//! Formats timestamps for JSON.
 //!
-//! Invariant: UTC, to the second, as RFC 3339 has it.
+//! Invariant: the format is RFC 3339, in UTC, to the second.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -14,7 +14,7 @@ pub fn rfc3339(time: SystemTime) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
 }
 
-/// Year, month and day of a day since 1970; in years that begin with March, a leap day is the last one.
+/// Converts days since 1970 to year, month and day. Internally years start in March, so the leap day comes last.
 fn civil(days: u64) -> (u64, u64, u64) {
     let days = days + 719_468;
     let (era, day_of_era) = (days / 146_097, days % 146_097);

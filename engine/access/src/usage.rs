@@ -1,9 +1,9 @@
-//! How much a user has used of what he may use in a second.
+//! Per-user rate limiting.
 //!
 //! Data path: a few additions for users with limits, nothing for others.
-//! What a second allows may come at once, so that batches and pauses are no trouble; whoever asks for more at once waits longer
+//! One second's allowance may be used in a burst, which suits batches and pauses. A larger request causes a longer wait
 //! afterwards (the generic cell rate algorithm of ATM).
-//! Invariant: over any longer time nobody gets more than his limit and what one second allows.
+//! Invariant: over a long period, no user gets more than the rate limit plus one second's allowance.
 
 use std::collections::BTreeMap;
 
@@ -11,19 +11,19 @@ use crate::caller::Caller;
 use crate::document::UserLimits;
 
 const SECOND_US: u64 = 1_000_000;
-/// Nobody is told to wait for a shorter time: asking again costs too.
+/// Minimum suggested wait, because retries also have a cost.
 const WAIT_US_MIN: u64 = 1_000;
 
-/// Until when the operations and bytes that a user has used are paid for, in microseconds of the host's clock.
+/// The times at which a user's past operations and bytes are paid off, in microseconds of the host's clock.
 #[derive(Clone, Copy, Debug, Default)]
 struct Usage {
     operations_us: u64,
     bytes_us: u64,
-    /// By which that was counted: with others it counts anew.
+    /// The limits that this usage was counted under. A change resets the usage.
     limits: UserLimits,
 }
 
-/// What users with limits have used.
+/// The usage of all rate-limited users.
 #[derive(Clone, Debug, Default)]
 pub struct Usages {
     of: BTreeMap<String, Usage>,
@@ -34,10 +34,10 @@ fn cost_us(count: u64, per_second: Option<u64>) -> u64 {
 }
 
 impl Usages {
-    /// Somebody wants to use so much.
+    /// Charges a request to the caller.
     ///
     /// # Errors
-    /// He has to wait so many microseconds first, and has used nothing.
+    /// The microseconds that the caller must wait first. Nothing is charged.
     #[inline]
     pub fn take(&mut self, caller: &Caller, operations: usize, bytes: usize, now_us: u64) -> Result<(), u64> {
         let Some((user, limits)) = caller.limits() else { return Ok(()) };
@@ -58,7 +58,7 @@ impl Usages {
         Ok(())
     }
 
-    /// Somebody got so many bytes that could not be told before.
+    /// Charges bytes whose amount was unknown when the request was admitted.
     #[inline]
     pub fn add(&mut self, caller: &Caller, bytes: usize, now_us: u64) {
         let Some((user, limits)) = caller.limits() else { return };
@@ -70,7 +70,7 @@ impl Usages {
         }
     }
 
-    /// Whether somebody has used more than he may.
+    /// Whether the caller is over its limit.
     #[must_use]
     pub fn has_to_wait(&self, caller: &Caller, now_us: u64) -> bool {
         let usage =
@@ -78,7 +78,7 @@ impl Usages {
         usage.is_some_and(|usage| usage.operations_us.max(usage.bytes_us) > now_us + SECOND_US)
     }
 
-    /// Forgets those who have nothing left to pay.
+    /// Drops the users whose usage is paid off.
     pub fn forget(&mut self, now_us: u64) {
         self.of.retain(|_, usage| usage.operations_us.max(usage.bytes_us) > now_us);
     }
@@ -88,7 +88,7 @@ impl Usages {
 mod tests {
     use super::*;
 
-    /// Operations that are taken in so many seconds of somebody who asks for `at_once` every millisecond.
+    /// Counts the operations admitted in `seconds` for a user who requests `at_once` every millisecond.
     fn taken(limits: UserLimits, at_once: usize, bytes: usize, seconds: u64) -> usize {
         let (caller, mut usages) = (Caller::limited("shop", limits), Usages::default());
         let asked = (0..seconds * 1_000).map(|millisecond| 5_000_000 + millisecond * 1_000);

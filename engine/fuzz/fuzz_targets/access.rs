@@ -1,4 +1,5 @@
-//! Any text as the users and roles of a cluster: an error that says why, or a document that lets in only whom it names.
+//! Parses arbitrary text as a cluster's users and roles. The result is an error with a reason, or a document that
+//! admits only the users it names.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! Any committed bytes are applied or refused; what is kept about the state as it goes is what the state gives.
+//! Arbitrary committed bytes are applied or refused, and the incremental bookkeeping matches a full recomputation.
 #![no_main]
 
 use libfuzzer_sys::arbitrary::{Result, Unstructured};
@@ -34,7 +34,7 @@ fn operation(input: &mut Unstructured<'_>) -> Result<Operation> {
     })
 }
 
-/// Words that commands make something of.
+/// Arguments that are meaningful to commands.
 const WORDS: [&[u8]; 24] = [
     b"k0",
     b"k1",
@@ -77,7 +77,7 @@ fn command(input: &mut Unstructured<'_>) -> Result<Operation> {
     Ok(Operation::Command { group: command.is_about_group().then_some(0), text })
 }
 
-/// Commands, checks before them, and perhaps a name behind them.
+/// Commands, optionally preceded by a check and followed by `ONCE`.
 fn commands(input: &mut Unstructured<'_>) -> Result<Vec<Operation>> {
     let mut operations = Vec::new();
     if input.ratio(1, 4)? {

@@ -1,4 +1,5 @@
-//! Any text as a configuration file or as the value of a setting: an error that says why, or a sound configuration.
+//! Parses arbitrary text as a configuration file or a setting's value. The result is an error with a reason, or a valid
+//! configuration.
 #![no_main]
 
 use std::path::Path;
@@ -10,7 +11,7 @@ use ringraft_raft::GroupId;
 
 fn check(config: NodeConfig) {
     match config.validate() {
-        // What is valid can be used: none of these may panic.
+        // A valid configuration must be usable: none of these may panic.
         Ok(config) => {
             let _ = (config.wal(0), config.cluster_digest());
             if let Ok(topology) = config.initial_topology() {

@@ -1,7 +1,7 @@
-//! The server of a secured node among guests that send anything, before and after it knows who they are: none makes it panic, fill
-//! its memory, or do what his rights deny.
+//! Connections send arbitrary input to a secured node, before and after authentication. None may make it panic, exhaust
+//! its memory or exceed the user's rights.
 //!
-//! Frames have checksums that are right, so that what is in them is reached; they come in pieces.
+//! Frames have valid checksums, so that their contents are parsed. They arrive in pieces.
 #![no_main]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,13 +27,13 @@ use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{WalConfig, WalIdentity};
 
 const CLUSTER: [u8; 16] = [1; 16];
-/// What the calendar shows in the beginning.
+/// The wall-clock time at the start.
 const START_MS: u64 = 1_700_000_000_000;
 const STEPS_MAX: usize = 300;
 const GUESTS_MAX: usize = 3;
 /// The one key that the user may write.
 const OWN_KEY: &[u8] = b"shop/k";
-/// What may wait for a guest that takes nothing.
+/// Maximum bytes queued for a connection that reads nothing.
 const WAITING_BYTES_MAX: usize = 1 << 20;
 
 fn wal_config() -> ringraft_wal::ValidConfig {
@@ -100,7 +100,7 @@ struct World {
 }
 
 impl World {
-    /// A cluster of one node in which `shop` may read and write what is below `shop/`.
+    /// A cluster of one node in which `shop` may read and write the keys under `shop/`.
     fn secured() -> Self {
         let server = server();
         let board = NodeBoard::new(Arc::clone(server.shard().topology())).with_users(CLUSTER, None);
@@ -148,7 +148,7 @@ impl World {
         }
     }
 
-    /// The disk finishes all it has, and all take what is for them.
+    /// Completes all disk operations and delivers all pending output.
     fn turn(&mut self) {
         for _ in 0..4 {
             let mut done = Vec::new();

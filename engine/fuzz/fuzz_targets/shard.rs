@@ -1,6 +1,7 @@
-//! A production shard among clients and peers that send anything: it answers, breaks the connection or stops, never panics.
+//! Clients and peers send arbitrary input to a production shard. It replies, closes the connection or stops, but never
+//! panics.
 //!
-//! Frames have checksums that are right, so that what is in them is reached.
+//! Frames have valid checksums, so that their contents are parsed.
 #![no_main]
 
 use std::collections::BTreeMap;
@@ -107,7 +108,7 @@ fn framed(kind: FrameKind, head: &[u8], tail: &[u8], bytes: &mut Vec<u8>) {
     writer.finish();
 }
 
-/// Small numbers meet the shard's own; large ones are the edge.
+/// Small numbers are likely to match the shard's state; large ones test the edge cases.
 fn number(input: &mut Unstructured<'_>) -> Result<u64> {
     if input.ratio(1, 12)? { input.arbitrary() } else { input.int_in_range(0..=6) }
 }

@@ -1,7 +1,7 @@
-//! Any chunks are taken or refused, any stream is loaded or refused; what is loaded is a sound state, and what a machine
-//! writes while it goes on comes back as it was.
+//! Arbitrary chunks and streams are either refused or load a consistent state. A snapshot taken while requests are
+//! applied loads as the state at its start.
 //!
-//! Chunks have checksums that are right, so that what is in them is reached.
+//! Chunks have valid checksums, so that their contents are parsed.
 #![no_main]
 
 use libfuzzer_sys::arbitrary::{Result, Unstructured};
@@ -89,7 +89,7 @@ fn written(input: &mut Unstructured<'_>) -> Result<(Vec<Vec<u8>>, u64)> {
     Ok((chunks, state.state_hash))
 }
 
-/// Reads and loads; the state's hash when everything was in order.
+/// Reads and loads the chunks. Returns the state's hash on success.
 fn load(chunks: &[Vec<u8>]) -> Option<u64> {
     let mut reader = ChunkReader::new(Expected { group: GROUP, identity: IDENTITY, limits_digest: limits().digest() });
     let mut loader = None;
@@ -113,7 +113,7 @@ fn load(chunks: &[Vec<u8>]) -> Option<u64> {
     Some(machine.digest().hash)
 }
 
-/// Changes a chunk and makes its checksum right.
+/// Modifies a chunk and recomputes its checksum.
 fn forge(input: &mut Unstructured<'_>, chunk: &mut [u8]) -> Result<()> {
     for _ in 0..input.int_in_range(1..=4)? {
         let used = chunk.iter().rposition(|byte| *byte != 0).unwrap_or(0) + 8;

@@ -1,19 +1,22 @@
-//! Answers on their way out: how much of them may wait for those who asked, and for how long.
+//! Back-pressure for responses: limits how many bytes may wait for clients, and for how long.
 //!
 //! ```text
 //!   request ─▶ one of requests_max ─▶ a turn of its connection ─▶ routes ─▶ answer ─▶ room for its bytes ─▶ pieces ─▶ socket
 //!                     │                    └───────── until there is room ──────────────────┘                       │
-//!                     └──────────────────────── it and the room are held until the last piece was written ──────────┘
+//!                     └────────────────────── permit and room are held until the last piece is written ─────────────┘
 //! ```
-//! Invariants: clients' answers that wait to be taken have at most `answers_bytes_max` bytes on all connections together, and
-//! an eighth of that on one; operators' have an eighth more; short ones need no room, of which there are no more than
-//! requests; an answer for which there is no room is dropped at once, and asked for again when there is; a connection that
-//! takes nothing of an answer for `write_timeout` is closed.
-//! All connections share the way to the cluster, and what one reads there holds up the others. So of one connection only so
-//! many reads are on that way, or wait for room behind it, as would fit its room if all were as long as its last one; its
-//! further ones wait for their turn. A read whose client has gone away keeps its turn until the cluster has answered.
+//! "Room" is the byte budget for unsent responses. Invariants:
+//! - Client responses use at most `answers_bytes_max` in total, and an eighth of that per connection. Operators have an
+//!   additional eighth.
+//! - Short responses need no room; the number of requests bounds them.
+//! - A response without room is dropped at once. If it was a read, it is repeated when there is room.
+//! - A connection that makes no progress on a response for `write_timeout` is closed.
 //!
-//! It looks into no answer. Streams are not its business: a watch has a bound of its own.
+//! All connections share one cluster client, so one connection's reads delay the others. A connection may therefore
+//! have only as many reads in flight or waiting for room as would fit its room, assuming each is as large as its last
+//! one. Further reads wait for a turn. A read whose client has left keeps its turn until the cluster replies.
+//!
+//! Responses are opaque here. Streams are exempt: watches have their own limit.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -40,25 +43,25 @@ use crate::grpc::status;
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
 use crate::settings::Settings;
 
-/// An answer of so many bytes needs no room.
+/// Responses up to this size do not count against the budget.
 const SHORT_BYTES: usize = 4 << 10;
-/// Answers are written in pieces: each shows that the client still reads.
+/// Responses are written in pieces of this size. Each written piece shows that the client is still reading.
 const PIECE_BYTES: usize = 64 << 10;
-/// So many connections can fill the room of all.
+/// It takes this many connections to use up the global budget.
 const CONNECTIONS_FULL: usize = 8;
-/// The first read of a connection is taken to be so long: it may be a long one, and others may come with it.
+/// Assumed size of a connection's first read. It may be large, and others may arrive with it.
 const FIRST_BYTES: usize = 1 << 20;
-/// None is taken to be shorter than this.
+/// Minimum assumed size of a read.
 const READ_BYTES_MIN: usize = 128 << 10;
 /// Room is counted in KiB.
 const UNIT_BYTES: usize = 1 << 10;
 
-/// What is on its way to one client.
+/// The response budget and the unsent responses of one connection.
 #[derive(Debug)]
 pub(crate) struct ClientOutbox {
-    /// As much as `room`, for reads that have no answer yet.
+    /// A budget as large as `room`, for reads that have no response yet.
     turns: Arc<Semaphore>,
-    /// What the next read takes of it.
+    /// The units of `turns` that the next read takes.
     turn: AtomicU32,
     room: Arc<Semaphore>,
     room_max: u32,
@@ -66,12 +69,12 @@ pub(crate) struct ClientOutbox {
     begun: Notify,
 }
 
-/// When the client last took something of each answer that is on its way.
+/// The time of the last progress on each unsent response.
 #[derive(Debug, Default)]
 struct Leaving {
     next: u64,
     taken_at: BTreeMap<u64, Instant>,
-    /// Somebody looks at them.
+    /// The stall check has a timer running.
     is_watched: bool,
 }
 
@@ -83,13 +86,13 @@ impl ClientOutbox {
         Self { turns, turn, room, room_max, leaving: Mutex::default(), begun: Notify::new() }
     }
 
-    /// A read waits for its turn.
+    /// Waits until the connection may start another read.
     async fn turn(&self) -> Option<Arc<OwnedSemaphorePermit>> {
         let units = self.turn.load(Ordering::Relaxed);
         Arc::clone(&self.turns).acquire_many_owned(units).await.ok().map(Arc::new)
     }
 
-    /// A read was answered with so many bytes.
+    /// Uses the size of a read's response as the estimate for the next read.
     fn has_read(&self, bytes: usize) {
         self.turn.store(units(bytes.max(READ_BYTES_MIN)).min(self.room_max), Ordering::Relaxed);
     }
@@ -98,7 +101,7 @@ impl ClientOutbox {
         self.leaving.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns when the client has taken nothing of an answer for so long.
+    /// Returns once a response has made no progress for `patience`.
     pub(crate) async fn is_stalled(&self, patience: Duration) {
         loop {
             let oldest = {
@@ -121,13 +124,13 @@ fn units(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).max(1)
 }
 
-/// Room that an answer takes: on its connection, and of all.
+/// A response's permits from the connection's budget and from the global budget.
 type Room = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
 
-/// The bounds of requests of one kind.
+/// The limits for one class of requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Lane {
-    /// How many there may be; `None`: any number.
+    /// Limits concurrent requests; `None` means unlimited.
     places: Option<Arc<Semaphore>>,
     room: Arc<Semaphore>,
     room_max: u32,
@@ -135,12 +138,12 @@ pub(crate) struct Lane {
 }
 
 impl Lane {
-    /// Of clients: at most `requests_max` at once, of HTTP and of gRPC each.
+    /// The lane for clients: at most `requests_max` concurrent requests each for HTTP and gRPC.
     pub(crate) fn of_clients(settings: &Settings) -> Self {
         Self::new(settings, settings.answers_bytes_max).beside()
     }
 
-    /// Of operators: any number at once, and clients hold none of them up.
+    /// The lane for operators: unlimited concurrency, and never blocked by clients.
     pub(crate) fn of_operators(settings: &Settings) -> Self {
         Self::new(settings, settings.answers_bytes_max / CONNECTIONS_FULL)
     }
@@ -151,12 +154,12 @@ impl Lane {
         Self { places: None, room, room_max, settings: Arc::new(settings.clone()) }
     }
 
-    /// The same room, and places of its own.
+    /// A lane that shares this byte budget but has its own concurrency limit.
     pub(crate) fn beside(&self) -> Self {
         Self { places: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() }
     }
 
-    /// The connection and a place for a gRPC write that can begin at once; `None`: it is something else, or it cannot.
+    /// Admits a gRPC write that can start immediately, returning its connection and permit. Otherwise `None`.
     fn admit_write(&self, request: &Request) -> Option<(Arc<ClientOutbox>, OwnedSemaphorePermit)> {
         let is_write = is_grpc(request.headers()) && !may_be_long(request) && !is_stream(request.uri().path());
         let connection = request.extensions().get::<Arc<ClientOutbox>>()?;
@@ -170,7 +173,7 @@ impl Lane {
         units(bytes).min(connection.room_max).min(self.room_max)
     }
 
-    /// Room for an answer, if there is any now.
+    /// Reserves budget for a response, if that is possible without waiting.
     fn room_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Room> {
         if bytes <= SHORT_BYTES {
             return Some(None);
@@ -188,7 +191,7 @@ impl Lane {
     }
 }
 
-/// A request that changes nothing, to be asked a second time.
+/// A saved read-only request that can be repeated.
 #[derive(Clone, Debug)]
 pub(crate) struct Again {
     pub(crate) head: request::Parts,
@@ -201,8 +204,8 @@ impl Again {
     }
 }
 
-/// Splits a request that changes nothing off, as far as its head says so. A handler that finds out later puts its [`Again`]
-/// into the extensions of its response.
+/// Saves a copy of the request if its head shows that it is read-only. A handler that only finds this out later puts an
+/// [`Again`] into its response's extensions.
 async fn repeatable(request: Request, settings: &Settings) -> Result<(Request, Option<Again>), Failure> {
     if matches!(*request.method(), Method::GET | Method::HEAD) {
         let (head, body) = request.into_parts();
@@ -221,12 +224,12 @@ async fn repeatable(request: Request, settings: &Settings) -> Result<(Request, O
     Ok((again.request(), Some(again)))
 }
 
-/// Bounds requests to routes, and their answers.
+/// Middleware that applies a lane's limits to requests and responses.
 pub(crate) async fn bounded(Shared(lane): Shared<Lane>, request: Request, next: Next) -> Response {
     serve(&lane, request, next).await
 }
 
-/// The same for one service.
+/// Applies a lane's limits to one service.
 #[derive(Clone, Debug)]
 pub(crate) struct Bounded<S> {
     pub(crate) lane: Lane,
@@ -248,7 +251,7 @@ impl<S: Routes> Service<Request> for Bounded<S> {
             let service = self.service.clone();
             return Box::pin(async move { Ok(serve(&lane, request, service).await) });
         };
-        // Such a call neither waits nor is asked twice, so its future is small.
+        // This call never waits for budget and is never repeated, so its future is small.
         let answer = self.service.call(request);
         Box::pin(async move {
             let (head, body) = answer.await.into_response().into_parts();
@@ -261,7 +264,7 @@ impl<S: Routes> Service<Request> for Bounded<S> {
     }
 }
 
-/// What answers requests once it is their turn.
+/// A service that handles admitted requests.
 pub(crate) trait Routes:
     Service<Request, Response: IntoResponse, Error = Infallible, Future: Send> + Clone + Send + 'static
 {
@@ -301,7 +304,7 @@ async fn deliver(
     let turn =
         if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
     if connection.room.available_permits() == 0 {
-        // What it asks for would only wait too.
+        // Wait for budget first: the response would have to wait anyway.
         drop(timeout_at(until, connection.room.acquire()).await.map_err(|_| full())?);
     }
     let (mut request, mut again) = repeatable(request, settings).await?;
@@ -319,7 +322,7 @@ async fn deliver(
             room = match lane.room_now(&connection, bytes.len()) {
                 Some(room) => room,
                 None => {
-                    // Nobody keeps the answer until there is room: it is asked for again.
+                    // Do not hold the response while waiting for budget. Drop it and repeat the request.
                     covered = bytes.len();
                     drop(bytes);
                     let Some(again) = &again else {
@@ -349,13 +352,13 @@ async fn whole(mut body: Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
     Ok((bytes, trailers))
 }
 
-/// Whether the answer may be a long one. That to a write of keys is short.
+/// Whether the response may be large. Responses to key writes are short.
 fn may_be_long(request: &Request) -> bool {
     let path = request.uri().path();
     matches!(*request.method(), Method::GET | Method::HEAD) || is_read(path) || path == BATCH
 }
 
-/// Asks the routes. With a turn they come to their end, and hold it until then, also when nobody waits for them any more.
+/// Calls the routes. With a turn, the call runs to completion and holds the turn even if the client has left.
 async fn ask(
     routes: impl Routes,
     request: Request,
@@ -381,13 +384,13 @@ fn full() -> Failure {
     Failure::new(Code::Overloaded, "earlier answers wait for clients that do not take them: read yours, and ask again")
 }
 
-/// The answer to a write is not kept either, and the write is not done again.
+/// The error for a write whose response was dropped for lack of budget. The write is not repeated.
 fn lost() -> Failure {
     let message = "it may have been done: its answer was dropped, since earlier ones wait to be taken by their clients";
     Failure::new(Code::OutcomeUnknown, message)
 }
 
-/// What an answer holds until it was written, or never will be.
+/// The permits that a response holds until it is written or abandoned.
 #[derive(Debug)]
 struct Hold {
     connection: Arc<ClientOutbox>,
@@ -417,7 +420,7 @@ impl Drop for Hold {
     }
 }
 
-/// A part of an answer; it is dropped when it was written.
+/// A piece of a response, dropped once it is written.
 struct Piece {
     bytes: Bytes,
     hold: Arc<Hold>,
@@ -460,7 +463,7 @@ impl HttpBody for Outgoing {
     }
 
     fn size_hint(&self) -> SizeHint {
-        // gRPC names no length.
+        // gRPC responses have no content length.
         if self.trailers.is_some() { SizeHint::default() } else { SizeHint::with_exact(self.bytes.len() as u64) }
     }
 }

@@ -25,21 +25,21 @@ use crate::grpc::status;
 use crate::state::{ClientNames, GatewayState};
 use crate::unverified::UnverifiedClient;
 
-/// What is known of the client of a connection, or of a request on it.
+/// The authentication state of a connection or request.
 #[derive(Clone, Debug)]
 pub(crate) enum ClientIdentity {
-    /// He has shown a certificate or a token with these names; none: he does not have to.
+    /// The client presented a certificate or token with these names. Empty if no credentials are required.
     Named(ClientNames),
-    /// He has shown no certificate: each request has to have a token.
+    /// The client presented no certificate, so each request needs a token.
     Unnamed(Arc<UnverifiedClient>),
-    /// A request has none that counts.
+    /// The request has no valid token.
     Wrong(IpAddr, TokenError),
-    /// Nobody asks who he is: the address shows no data.
+    /// No authentication is needed, because this listener exposes no data.
     Watching,
 }
 
 impl ClientIdentity {
-    /// Who asks with these headers.
+    /// Authenticates a request with these headers.
     pub(crate) fn with(&self, headers: &HeaderMap) -> Self {
         let Self::Unnamed(unverified) = self else { return self.clone() };
         match shown(headers) {
@@ -53,10 +53,10 @@ impl ClientIdentity {
     }
 }
 
-/// Everybody may see these.
+/// Paths that need no credentials.
 const OPEN_PATHS: [&str; 4] = ["/livez", "/readyz", "/health", "/openapi.json"];
 
-/// Refuses whoever has shown nothing that counts, before his request takes a place or its body any memory.
+/// Rejects a request without valid credentials before it takes a permit or its body uses memory.
 pub(crate) fn refusal(request: &Request, state: &GatewayState) -> Option<Response> {
     let Some(ClientIdentity::Wrong(from, error)) = request.extensions().get::<ClientIdentity>() else { return None };
     if OPEN_PATHS.contains(&request.uri().path()) {
@@ -85,11 +85,11 @@ fn shown(headers: &HeaderMap) -> Result<Proven, TokenError> {
     token?.proven(SystemTime::now())
 }
 
-/// The state for whoever asks.
+/// Extracts the state with the caller's rights.
 #[derive(Debug)]
 pub(crate) struct CallerState(pub(crate) GatewayState);
 
-/// The same for requests of gRPC.
+/// The state with the caller's rights, for gRPC requests.
 pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
     match extensions.get::<ClientIdentity>() {
         Some(ClientIdentity::Watching) => Ok(state.for_watchers()),

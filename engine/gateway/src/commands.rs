@@ -1,19 +1,19 @@
-//! Commands of the Redis protocol for clients that do not speak it.
+//! Redis commands for HTTP and gRPC clients.
 //!
-//! A write of a key that expires is such a command too; its reply becomes the answer to a plain write.
+//! A write with an expiry time also becomes a command. Its reply is converted to the result of a plain write.
 
 use ringraft_net::redis::{Value, commands};
 use ringraft_net::wire::{Operation, OperationResult};
 
 use crate::errors::{Code, Failure};
 
-/// Bytes of a name that errors repeat.
+/// Maximum bytes of a command name quoted in an error.
 const SHOWN_BYTES_MAX: usize = 64;
 
-/// The command of these words, which comes at this place of its request, counted from 1.
+/// Builds a command from its words. `place` is its position in the request, counted from 1.
 ///
 /// # Errors
-/// Says what is wrong with it.
+/// The command is invalid; the message says why.
 pub(crate) fn command(place: usize, words: &[Vec<u8>]) -> Result<Operation, Failure> {
     let name = words.first().map(|name| String::from_utf8_lossy(&name[..name.len().min(SHOWN_BYTES_MAX)]).into_owned());
     let refuse = |why: &str| {
@@ -36,10 +36,10 @@ pub(crate) fn writes(operation: &Operation) -> bool {
     }
 }
 
-/// The commands that do what `write` asks for. With `ttl_ms` its key expires so many milliseconds later.
+/// Converts `write` to commands. With `ttl_ms`, the key expires after that many milliseconds.
 ///
 /// # Errors
-/// It sets no key that could expire.
+/// The write sets no key that could expire.
 pub(crate) fn operations(write: &Operation, ttl_ms: Option<u64>) -> Result<Vec<Operation>, Failure> {
     let wait = ttl_ms.map(|ttl_ms| ttl_ms.to_string());
     let expiry: Vec<&[u8]> = wait.iter().flat_map(|wait| [&b"PX"[..], wait.as_bytes()]).collect();
@@ -65,10 +65,11 @@ pub(crate) fn operations(write: &Operation, ttl_ms: Option<u64>) -> Result<Vec<O
     })
 }
 
-/// What these operations gave, as a plain write would have answered. `NotApplied`: the write was done before, and nobody knows more.
+/// Converts the commands' results to the result of a plain write. `NotApplied` among the results means that the write
+/// was executed earlier and its details were not kept.
 ///
 /// # Errors
-/// The cluster answered something else.
+/// The cluster returned an unexpected result.
 pub(crate) fn result(write: &Operation, results: &[OperationResult]) -> Result<OperationResult, Failure> {
     if let Some(OperationResult::ComparedVersion { swapped: false, version }) = results.first() {
         return Ok(OperationResult::ComparedVersion { swapped: false, version: *version });

@@ -1,18 +1,19 @@
-//! Errors of requests: one code for programs, one sentence for people, and whether trying again is safe.
+//! Request errors: a machine-readable code, a message, and whether a retry is safe.
 //!
-//! Invariant: `retryable` is said only of what was surely not done, so that a client that tries again by it never does
-//! something twice; what may have been done is [`Code::OutcomeUnknown`] and nothing else.
-//! It does not choose how a code looks on the wire: `http` and `grpc` do.
+//! Invariant: an error is `retryable` only if the request certainly had no effect, so such a retry never applies it
+//! twice. A request that may have taken effect always gets [`Code::OutcomeUnknown`].
+//!
+//! `http` and `grpc` define the wire encoding.
 
 use std::time::Duration;
 
 use ringraft_client::ClientError;
 use ringraft_net::wire::AdminRefusal;
 
-/// What went wrong, for programs.
+/// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Code {
-    /// The request is malformed, or out of a bound.
+    /// The request is malformed or exceeds a limit.
     BadRequest,
     /// No such route, node or group.
     NotFound,
@@ -24,7 +25,7 @@ pub enum Code {
     TooLarge,
     /// The body did not come in time.
     RequestTimeout,
-    /// The body's type is none that the route takes.
+    /// The route does not accept the body's content type.
     UnsupportedMediaType,
     /// The version or value is not the expected one.
     PreconditionFailed,
@@ -32,19 +33,19 @@ pub enum Code {
     NotLeader,
     /// A bound of the node is reached.
     Overloaded,
-    /// Nobody could serve it in time: no leader, or no majority.
+    /// The request could not be served in time: there is no leader or no majority.
     Unavailable,
-    /// It may have been done or may yet be.
+    /// The request may have taken effect, or may yet.
     OutcomeUnknown,
-    /// The cluster does not admit it.
+    /// The cluster's state does not allow the request.
     NotAllowed,
-    /// Who asks has not shown who he is.
+    /// The caller is not authenticated.
     Unauthenticated,
-    /// Who asks may not.
+    /// The caller lacks permission.
     Forbidden,
     /// An event asked for is no longer kept.
     Compacted,
-    /// The node contradicted itself.
+    /// An internal error of the node.
     Internal,
 }
 
@@ -73,29 +74,29 @@ impl Code {
         }
     }
 
-    /// It was surely not done, and the same request may succeed later.
+    /// Whether the request certainly had no effect and may succeed on a retry.
     #[must_use]
     pub fn is_retryable(self) -> bool {
         matches!(self, Self::NotLeader | Self::Overloaded | Self::Unavailable | Self::RequestTimeout)
     }
 }
 
-/// Why a request was not answered with what it asked for.
+/// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {message}", code.name())]
 pub struct Failure {
-    /// For programs.
+    /// Machine-readable reason.
     pub code: Code,
-    /// For people.
+    /// Human-readable reason.
     pub message: String,
-    /// A good time to wait before asking again.
+    /// Suggested delay before a retry.
     pub retry_after: Option<Duration>,
-    /// Who leads the group, if that is why.
+    /// The group's leader, if the request failed because another node leads.
     pub leader: Option<u64>,
 }
 
 impl Failure {
-    /// A failure with its sentence.
+    /// Creates a failure with a message.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         let retry_after = matches!(code, Code::Overloaded | Code::Unavailable).then_some(Duration::from_secs(1));
         Self { code, message: message.into(), retry_after, leader: None }
@@ -120,12 +121,12 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// Why a question of a client has no answer: it was not passed on, or the cluster did not answer it.
+/// Why a client request has no result: the gateway refused it, or it failed in the cluster.
 #[derive(Debug)]
 pub(crate) enum Unanswered {
-    /// It was refused here.
+    /// The gateway refused the request.
     Here(Failure),
-    /// What came of it.
+    /// The request was forwarded and failed.
     Cluster(ClientError),
 }
 
@@ -150,7 +151,7 @@ impl From<Unanswered> for Failure {
     }
 }
 
-/// What became of something an operator asked for and that was refused.
+/// Converts the refusal of an admin request.
 impl From<(AdminRefusal, String)> for Failure {
     fn from((refusal, message): (AdminRefusal, String)) -> Self {
         let code = match refusal {

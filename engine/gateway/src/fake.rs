@@ -1,6 +1,6 @@
-//! A node that is asked for its status and little else, for tests.
+//! A fake node for tests that serves little besides its status.
 //!
-//! Invariant: it counts what it is asked and answers no request of a client.
+//! Invariant: it counts the requests it receives and never answers a client request.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -26,21 +26,21 @@ use crate::state::GatewayState;
 
 /// The node.
 pub(crate) const NODE: u64 = 1;
-/// Another one, which does not exist but has an address.
+/// A second node that has an address but does not exist.
 pub(crate) const OTHER: u64 = 2;
 
 const CLUSTER: [u8; 16] = [7; 16];
 
-/// What it does and what it was asked.
+/// The fake's behaviour and request counters.
 #[derive(Debug)]
 pub(crate) struct Script {
-    /// It says that this node leads.
+    /// The leader that it reports.
     pub(crate) leader: u64,
-    /// It answers questions for its status.
+    /// Whether it answers status requests.
     pub(crate) answers: bool,
-    /// Such questions.
+    /// Status requests received.
     pub(crate) statuses: usize,
-    /// Requests of clients.
+    /// Client requests received.
     pub(crate) requests: usize,
 }
 
@@ -50,14 +50,14 @@ pub(crate) fn run<F: Future<Output = ()>>(test: F) {
     runtime.block_on(async { timeout(Duration::from_secs(50), test).await.expect("the test hangs") });
 }
 
-/// Waits until something has come about.
+/// Waits until a condition holds.
 pub(crate) async fn until(mut is_so: impl FnMut() -> bool) {
     while !is_so() {
         sleep(Duration::from_millis(1)).await;
     }
 }
 
-/// Where these routes are served, until what is given back with it is dropped.
+/// Serves these routes until the returned sender is dropped. Also returns the address.
 pub(crate) async fn serve(settings: &Settings, routes: Router) -> (String, watch::Sender<bool>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -94,7 +94,7 @@ impl Fake {
         self.script.lock().unwrap()
     }
 
-    /// A gateway's state beside it.
+    /// A gateway state connected to this fake.
     pub(crate) fn state(&self, change: impl FnOnce(&mut Settings)) -> GatewayState {
         let mut settings = Settings { node: NODE, endpoints: vec![self.address], ..Settings::default() };
         settings.request_timeout = Duration::from_secs(60);

@@ -1,7 +1,7 @@
-//! What every request passes before its route: who asks, from which web page, and what is left of its body.
+//! Steps that every request passes before its route: authentication, the origin check, and draining of unread bodies.
 //!
-//! Invariant: a request that is refused here reaches no route, so it takes neither a place nor memory for its body.
-//! The three checks are one layer, because axum copies all the layers below a layer for each request.
+//! Invariant: a request refused here reaches no route, so it takes neither a permit nor memory for its body.
+//! The three steps share one layer, because for each request axum clones all layers below each layer.
 
 use std::convert::Infallible;
 use std::future::ready;
@@ -25,10 +25,10 @@ pub(crate) fn guard(routes: Router, state: &GatewayState) -> Router {
     routes.layer(layer_fn(move |route| Gate { state: state.clone(), route }))
 }
 
-/// An answer that is being made.
+/// The future of a response.
 pub(crate) type Answering = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
 
-/// What a listener serves.
+/// The service that a listener runs.
 #[derive(Clone)]
 pub(crate) struct Entrance {
     router: Router,
@@ -41,7 +41,7 @@ impl Entrance {
         Self { router, keys: None }
     }
 
-    /// gRPC calls for keys pass the same checks, but not the router: it takes a seventh of the gateway's time for a put.
+    /// gRPC key calls pass the same checks but bypass the router, which costs a seventh of the gateway's time per put.
     pub(crate) fn with_keys(router: Router, state: &GatewayState) -> Self {
         Self { router, keys: Some(Gate { state: state.clone(), route: grpc::keys(state) }) }
     }

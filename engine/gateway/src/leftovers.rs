@@ -1,11 +1,10 @@
-//! Bodies of requests that are answered before they were read: a redirect, a refusal, an unknown route.
+//! Drains request bodies that a route did not read, as with a redirect, a refusal or an unknown route.
 //!
-//! Most clients write their whole request before they look at the answer. If the connection is closed by then they see a
-//! broken pipe, and no answer. So what the routes did not read of a body is read here, and thrown away.
+//! Most clients send their whole request before they read the response. If the connection closed first, they would see
+//! a broken pipe instead of the response.
 //!
-//! Invariants: at most [`FACTOR`] times `body_bytes_max` are read so, within the time that a body has; who asks first
-//! whether to send a body (`Expect: 100-continue`) is not made to send it; gRPC is left alone, its streams are answered
-//! while they go on.
+//! Invariants: at most [`FACTOR`] times `body_bytes_max` is drained, within the body timeout; a client that sent
+//! `Expect: 100-continue` is not asked for its body; gRPC is exempt, because its streams can be answered while open.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,10 +20,11 @@ use tokio::time::{Instant, timeout_at};
 use crate::request_head::{declared_length, is_grpc};
 use crate::settings::Settings;
 
-/// A client whose body is longer than this many times the bound hears why only if it looks before it is done.
+/// Bodies up to this multiple of the limit are drained. With more, a client sees the error only if it reads while
+/// sending.
 const FACTOR: usize = 4;
 
-/// A body that its route and this file read, one after the other.
+/// A body that the route reads first and this module drains afterwards.
 #[derive(Clone, Debug)]
 struct SharedBody(Arc<Mutex<UnreadBody>>);
 
@@ -40,7 +40,7 @@ impl SharedBody {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads on, up to so many bytes.
+    /// Reads and discards up to `bytes_max` bytes.
     async fn throw_away(mut self, bytes_max: usize) {
         let mut left = bytes_max;
         while let Some(Ok(frame)) = self.frame().await {
@@ -81,7 +81,7 @@ impl HttpBody for SharedBody {
     }
 }
 
-/// What the route of a request may leave of its body.
+/// The part of a request body that its route may leave unread.
 pub(crate) struct Leftovers {
     body: SharedBody,
     until: Instant,
@@ -90,7 +90,7 @@ pub(crate) struct Leftovers {
 }
 
 impl Leftovers {
-    /// Shares the body with the route; `None`: nothing of it is to be read here.
+    /// Shares the body with the route. Returns `None` if it should not be drained.
     pub(crate) fn of(request: &mut Request, settings: &Settings) -> Option<Self> {
         let (bytes_max, headers) = (settings.body_bytes_max.saturating_mul(FACTOR), request.headers());
         if request.body().is_end_stream() || is_grpc(headers) || declared_length(headers) > Some(bytes_max) {
@@ -106,7 +106,7 @@ impl Leftovers {
     /// Reads the rest, when the answer is ready.
     pub(crate) async fn read(self) {
         if !self.asks_first || self.body.part().is_begun {
-            // A client that is too slow for that still gets the answer, if it looks.
+            // After a timeout the response is still sent.
             let _ = timeout_at(self.until, self.body.throw_away(self.bytes_max)).await;
         }
     }

@@ -1,12 +1,12 @@
-//! Listening: from sockets to requests, HTTP/1.1 and HTTP/2 told apart by their first bytes.
+//! Accepts connections and serves HTTP/1.1 or HTTP/2, depending on their first bytes.
 //!
-//! Invariants: at most `connections_max` connections are open, further ones wait in the kernel, and one address has at most half of
-//! them; a connection whose head of
-//! a request, or HTTP/2's preface, does not come in time is closed, also before its first byte; a connection costs one task; when told to stop,
-//! nothing more is accepted and connections end behind the request they are at; a client that takes none of its answers is
-//! given up (`answers`).
-//!
-//! It knows no routes.
+//! Invariants:
+//! - At most `connections_max` connections are open, at most half of them from one address. Further connections wait in
+//!   the kernel.
+//! - A connection is closed if a request head or the HTTP/2 preface does not arrive in time, even if it sent nothing.
+//! - Each connection costs one task.
+//! - On shutdown nothing more is accepted, and each connection closes after its current request.
+//! - A client that stops reading its responses is disconnected (`answers`).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -45,28 +45,28 @@ use crate::unverified::UnverifiedClient;
 
 /// Pause after an accept that failed: usually file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-/// Between two looks at a connection that has sent less than tells its protocol.
+/// Pause between peeks at a connection that has not yet sent enough to identify its protocol.
 const PEEK_PAUSE: Duration = Duration::from_millis(10);
-/// What every HTTP/2 connection begins with. It is waited for as a whole: who begins so is pinged only behind it.
+/// The start of every HTTP/2 connection. We wait for all of it, because keep-alive pings only start after it.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// So much of it tells: no method of HTTP/1.1 begins so.
+/// This prefix identifies HTTP/2: no HTTP/1.1 method starts with it.
 const HTTP2_BEGIN: &[u8] = b"PRI ";
-/// Bytes of a request's head: the buffer it is read into, or its headers decoded.
+/// Maximum size of a request head: the read buffer, or the decoded headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
-/// Headers of a request.
+/// Maximum headers per request.
 const HEADERS_MAX: usize = 100;
-/// The answer to a client that speaks plain HTTP where it must not.
+/// The response to plain HTTP when TLS is required.
 const TLS_REQUIRED: &[u8] =
     b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\ncontent-length: 45\r\n\r\n\
     this node takes HTTPS only: ask for https://\n";
-/// A client that is refused in the TLS handshake may read why for so long, and send so much meanwhile.
+/// After a failed TLS handshake: how long the client has to read the alert, and how much input is drained meanwhile.
 const LAST_WORDS: Duration = Duration::from_millis(200);
 const LAST_BYTES: u64 = 64 << 10;
-/// Streams of an HTTP/2 connection.
+/// Maximum concurrent streams per HTTP/2 connection.
 const STREAMS_MAX: u32 = 1_024;
-/// A quiet HTTP/2 connection is pinged so often...
+/// Ping interval for an idle HTTP/2 connection.
 const PING_INTERVAL: Duration = Duration::from_secs(20);
-/// ... and closed when it does not answer for so long.
+/// The connection is closed if a ping is unanswered for this long.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The listeners of a gateway and their connections.
@@ -79,12 +79,12 @@ pub(crate) struct Listeners {
     accepting: JoinSet<()>,
 }
 
-/// Open connections by where they come from.
+/// Counts open connections by source address.
 #[derive(Debug, Default)]
 struct ConnectionCounts(Mutex<BTreeMap<IpAddr, usize>>);
 
 impl ConnectionCounts {
-    /// Takes a place for one more; `None`: there are as many from this address already.
+    /// Counts one more connection. Returns `None` if this address already has `max`.
     fn take(self: &Arc<Self>, from: IpAddr, max: usize) -> Option<ConnectionPermit> {
         let from = socket::source(from);
         let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -97,7 +97,7 @@ impl ConnectionCounts {
     }
 }
 
-/// The place of a connection, for as long as this lives.
+/// A guard that counts one connection against its source address.
 struct ConnectionPermit {
     places: Arc<ConnectionCounts>,
     from: IpAddr,
@@ -132,7 +132,7 @@ impl Listeners {
         self.serve_with(listener, routes, self.settings.tls.clone(), false);
     }
 
-    /// The same without TLS, whatever is set for clients: for probes and programs that watch, which see no data.
+    /// Serves without TLS, whatever the TLS mode. For probes and monitoring, which see no stored data.
     pub(crate) fn serve_plain(&mut self, listener: TcpListener, routes: Entrance) {
         self.serve_with(listener, routes, Tls::default(), true);
     }
@@ -157,10 +157,10 @@ impl Listeners {
         });
     }
 
-    /// Goes on until told to stop, and then for `drain` at most.
+    /// Runs until told to stop, then waits at most `drain` for requests in flight.
     pub(crate) async fn run(mut self, drain: Duration) {
         while self.accepting.join_next().await.is_some() {}
-        // Without listeners there is nothing to wait for but the end.
+        // Even without listeners, wait for the stop signal.
         let _ = self.stopped.wait_for(|stopped| *stopped).await;
         let Ok(graceful) = Arc::try_unwrap(self.graceful) else { return };
         if timeout(drain, graceful.shutdown()).await.is_err() {
@@ -170,7 +170,7 @@ impl Listeners {
 }
 
 struct Acceptor {
-    /// Everybody may see what is served here, which is no data.
+    /// This listener needs no authentication, because it exposes no stored data.
     for_watchers: bool,
     permits: Arc<Semaphore>,
     places: Arc<ConnectionCounts>,
@@ -241,9 +241,9 @@ enum Begun {
     Secured(Box<TlsStream<TcpStream>>, bool),
 }
 
-/// Looks how a connection begins. Where TLS is required others hear so, as far as they speak HTTP/1.1.
+/// Detects a connection's protocol. If TLS is required, plain HTTP/1.1 clients get an error that says so.
 async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<Begun, AnyError> {
-    // A client that takes no more bytes is given up by the kernel too, whatever they belong to.
+    // Also let the kernel drop a client that stops reading, whatever kind of data is pending.
     let options =
         SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };
     socket::configure(&stream.as_fd(), &options)?;
@@ -267,7 +267,7 @@ async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<
         Err((error, mut stream)) => {
             let error = explained(error);
             warn!(%from, %error, "refused an HTTPS connection");
-            // Closed with bytes unread, a socket takes back what tells the client why.
+            // Closing with unread input would reset the connection and could discard the TLS alert.
             stream.shutdown().await?;
             let _ = timeout(LAST_WORDS, tokio::io::copy(&mut stream.take(LAST_BYTES), &mut tokio::io::sink())).await;
             return Err(error.into());
@@ -277,7 +277,7 @@ async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<
     Ok(Begun::Secured(Box::new(stream), is_http2))
 }
 
-/// What a connection needs to be, whatever is below HTTP.
+/// The transport below HTTP: plain TCP or TLS.
 trait HttpSocket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
     const SECURED: Option<Secured>;
 
@@ -331,7 +331,7 @@ async fn connection<S: HttpSocket>(
     }
 }
 
-/// The routes, told on which connection a request came.
+/// A service that attaches connection details to each request before routing it.
 struct OfConnection {
     routes: RefCell<Entrance>,
     client: ClientIdentity,
@@ -375,14 +375,14 @@ async fn serve(
     } else {
         let mut builder = http1::Builder::new();
         builder.timer(TokioTimer::new()).header_read_timeout(head_timeout);
-        // Not with `pipeline_flush`: it copies whole answers into its buffer, however slowly they are taken.
+        // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
         builder.max_buf_size(HEAD_BYTES_MAX).max_headers(HEADERS_MAX);
         watcher.watch(builder.serve_connection(stream, service)).await?;
     }
     Ok(())
 }
 
-/// Whether a connection begins as HTTP/2 does; looks at its first bytes without taking them.
+/// Peeks at a connection's first bytes to see whether it speaks HTTP/2.
 async fn begins_http2(stream: &TcpStream) -> io::Result<bool> {
     let mut begin = [0; HTTP2_PREFACE.len()];
     loop {
@@ -415,8 +415,8 @@ mod tests {
             for begin in [&HTTP2_PREFACE[..2], HTTP2_BEGIN, &HTTP2_PREFACE[..HTTP2_PREFACE.len() - 1]] {
                 let mut stream = TcpStream::connect(&address).await.unwrap();
                 stream.write_all(begin).await.unwrap();
-                // Each has the only permit: the next one is looked at when this one is gone. Its bytes were not read, so
-                // that the end may be a reset.
+                // There is one permit, so the next connection is served only after this one closes. Its input is
+                // unread, so the close may be a reset.
                 let _ = stream.read_to_end(&mut Vec::new()).await;
             }
         });

@@ -1,10 +1,10 @@
-//! Writes that are done once, however often a client sends them: it gives each a name of its own.
+//! Idempotent writes: a write with a client-chosen name takes effect once, however often it is sent.
 //!
 //! ```text
-//!   the commands of a write, ONCE key user+name mark 1 h ──▶ done, or what it was answered before
+//!   the commands of a write, ONCE key user+name mark 1 h ──▶ executed, or the stored reply
 //! ```
-//! Invariants: nobody is told what others were answered, since the user is part of the name; a name that comes with another request
-//! is an error. The group keeps the answers (`state_machine/commands/once.rs`), so any node gives them.
+//! Invariants: users never see each other's replies, since the user is part of the name; reusing a name for a different
+//! request is an error. The group stores the replies (`state_machine/commands/once.rs`), so any node can replay them.
 
 use std::time::Duration;
 
@@ -20,14 +20,14 @@ use crate::state::GatewayState;
 /// How long an answer is kept.
 const KEPT_MS: &[u8] = b"3600000";
 
-/// What a write was answered, and whether that was before.
+/// The reply to a write, and whether it is a replay.
 pub(crate) struct Written {
     pub(crate) answer: Answer<Vec<OperationResult>>,
     pub(crate) is_repeated: bool,
 }
 
 impl GatewayState {
-    /// Asks for commands of one group, all or nothing. With a name they are done once.
+    /// Executes commands of one group atomically. With a `name`, they take effect only once.
     pub(crate) async fn write(
         &self,
         mut operations: Vec<Operation>,
@@ -35,7 +35,7 @@ impl GatewayState {
         timeout: Option<Duration>,
     ) -> Result<Written, Unanswered> {
         self.check_operations(&operations)?;
-        // What only reads is done anew: there would be nothing to keep.
+        // Read-only requests are simply executed again; there is nothing to store.
         let Some(name) = name.filter(|_| operations.iter().any(commands::writes)) else {
             let answer = self.ask(operations, Consistency::Linearizable, 0, timeout).await?;
             return Ok(Written { answer, is_repeated: false });
@@ -57,7 +57,7 @@ impl GatewayState {
     }
 }
 
-/// Tells requests apart that come with the same name.
+/// A checksum that distinguishes different requests with the same name.
 fn mark(operations: &[Operation]) -> u32 {
     operations.iter().fold(0, |mark, operation| match operation {
         Operation::Command { text, .. } => crc32c::crc32c_append(mark, text),
@@ -68,7 +68,7 @@ fn mark(operations: &[Operation]) -> u32 {
     })
 }
 
-/// The first answer, as if it had been given now.
+/// Rebuilds the original reply from the stored data.
 fn repeated(operations: &[Operation], at: Position, kept: Vec<Value>, mark: &[u8]) -> Result<Written, Failure> {
     let mut kept = kept.into_iter();
     let (Some(Value::Integer(version)), Some(Value::Bytes(marked))) = (kept.next(), kept.next()) else {

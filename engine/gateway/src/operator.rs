@@ -1,8 +1,9 @@
-//! What operators ask: of the leader of a group wherever it is, or of one node; and what other nodes say of themselves.
+//! Sends admin requests to a group's leader or to a given node, and fetches the status of nodes.
 //!
-//! Invariants: every question has a deadline and, but for the status of the own node, a connection of its own; a question whose connection broke before the
-//! answer is not asked again, since only the caller knows whether that is safe.
-//! It does not judge answers but refusals.
+//! Invariants: every request has a deadline and its own connection, except local status requests, which reuse theirs;
+//! an admin request whose connection breaks is not retried, since only the caller knows whether that is safe.
+//!
+//! Refusals become errors; other replies are left to the caller.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::settings::Settings;
 /// Longest wait for a connection, and for the status of another node.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// What became of a question that was not refused.
+/// The reply to an admin request. A refusal is an error.
 pub type AdminAnswer = Result<AdminReply, Failure>;
 
 fn unavailable(what: impl std::fmt::Display) -> Failure {
@@ -36,17 +37,17 @@ impl From<AdminError> for Failure {
     }
 }
 
-/// The way to one shard of the own node.
+/// A reusable connection to one local shard.
 #[derive(Debug)]
 struct StatusLink {
     address: String,
-    /// Of the question before.
+    /// The connection kept from the previous request.
     connection: Option<ShardConnection>,
     connector: Connector,
 }
 
 impl StatusLink {
-    /// Asks on the connection there is, and on a new one if that is broken.
+    /// Fetches the status over the existing connection, or reconnects if that fails.
     async fn status(mut self) -> Result<(Self, String), Failure> {
         if let Some(mut connection) = self.connection.take()
             && let Ok(text) = connection.status().await
@@ -62,8 +63,7 @@ impl StatusLink {
     }
 }
 
-/// Connections to all shards of the own node, kept from one question to the next. No request of a client uses them: how
-/// much clients ask for does not matter here.
+/// Persistent status connections to all local shards. Client requests never use them, so client load cannot block them.
 #[derive(Debug)]
 pub(crate) struct StatusLinks {
     groups: u32,
@@ -76,7 +76,7 @@ impl StatusLinks {
         self.groups
     }
 
-    /// The status of each shard, all asked at once.
+    /// Fetches the status of all shards concurrently.
     async fn ask(self) -> Result<(Self, Vec<String>), Failure> {
         let (mut links, mut texts) = (BTreeMap::new(), BTreeMap::new());
         let mut asked = JoinSet::new();
@@ -93,7 +93,7 @@ impl StatusLinks {
     }
 }
 
-/// Asks what operators ask.
+/// Sends admin and status requests.
 #[derive(Clone, Debug)]
 pub struct Operator {
     client: Client,
@@ -110,7 +110,7 @@ impl Operator {
         Self { client, endpoint, node: settings.node, patience: settings.request_timeout, connector }
     }
 
-    /// The nodes and the leaders as the own node knows them.
+    /// The nodes and the leaders as the local node knows them.
     ///
     /// # Errors
     /// It does not answer.
@@ -120,10 +120,10 @@ impl Operator {
         Ok(welcome.topology)
     }
 
-    /// The status of a node's shard, JSON text, asked for at this address.
+    /// Fetches the JSON status of the shard at this address.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The shard does not answer.
     pub async fn status(&self, address: &str) -> Result<String, Failure> {
         let (mut connection, _) = self.connector.open(address).await?;
         match timeout(PATIENCE, connection.status()).await {
@@ -132,10 +132,10 @@ impl Operator {
         }
     }
 
-    /// The status of each shard of the own node, JSON texts in their order, through what an earlier call gave back.
+    /// Fetches the JSON status of each local shard, in shard order. `kept` has the connections from an earlier call.
     ///
     /// # Errors
-    /// One of them does not answer, or not within [`PATIENCE`].
+    /// A shard does not answer within [`PATIENCE`].
     pub(crate) async fn own_status(&self, kept: Option<StatusLinks>) -> Result<(StatusLinks, Vec<String>), Failure> {
         let asked = async {
             let links = match kept {
@@ -160,10 +160,10 @@ impl Operator {
         Ok(StatusLinks { groups, links })
     }
 
-    /// Asks the shard of a node that hosts a group.
+    /// Sends a request to the shard of `node` that hosts `group`.
     ///
     /// # Errors
-    /// It refuses or does not answer in time; then it may have been done.
+    /// The node refuses or times out. After a timeout the request may have taken effect.
     pub async fn ask_node(&self, node: u64, group: u32, request: &AdminRequest) -> AdminAnswer {
         let topology = self.topology().await?;
         check_group(&topology, group)?;
@@ -178,10 +178,11 @@ impl Operator {
         }
     }
 
-    /// Asks one node after the other until one leads the group.
+    /// Sends a request to the group's leader, trying nodes in turn.
     ///
     /// # Errors
-    /// The leader refuses, none is found in time, or its answer was lost; then it may have been done.
+    /// The leader refuses, no leader is found in time, or the reply is lost. In the last case the request may have
+    /// taken effect.
     pub async fn ask_leader(&self, group: u32, request: &AdminRequest, patience: Duration) -> AdminAnswer {
         let deadline = Instant::now() + patience;
         let topology = self.topology().await?;
@@ -189,7 +190,7 @@ impl Operator {
         judged(self.connector.ask_leader(topology, group, request, deadline).await?)
     }
 
-    /// The client, for questions about data.
+    /// The client for data requests.
     #[must_use]
     pub fn client(&self) -> &Client {
         &self.client

@@ -1,12 +1,12 @@
-//! Requests that a web page makes in the browser of somebody who can reach this node, which the page itself cannot.
+//! Blocks web pages that try to reach this node through a visitor's browser.
 //!
-//! | attack | what shows it |
+//! | attack | how it is detected |
 //! |---|---|
-//! | a page of another site posts a form, or JSON | its `Origin` is not the address that was asked |
-//! | a site lets its name point to 127.0.0.1, so that its pages are "of the same origin" (DNS rebinding) | its `Host`, on a connection within this machine |
+//! | a page of another site posts a form or JSON | `Origin` differs from the requested address |
+//! | a site points its name at 127.0.0.1 to become same-origin (DNS rebinding) | a foreign `Host` on a loopback connection |
 //!
-//! Invariant: whatever is not a browser, and asks for an address or a name of this machine, notices nothing.
-//! It authenticates nobody: `tools/SECURITY.md`.
+//! Invariant: non-browser clients that use an address or a name of this machine are unaffected.
+//! This is not authentication; see `tools/SECURITY.md`.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -17,12 +17,12 @@ use axum::http::uri::Authority;
 use crate::errors::{Code, Failure};
 use crate::settings::Settings;
 
-/// Marks a request whose connection does not leave this machine by the loopback device.
+/// Marks a request that arrived over the loopback interface.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AtLoopback;
 
 impl AtLoopback {
-    /// For connections that came to this address.
+    /// The marker, if `local` is a loopback address.
     pub(crate) fn of(local: SocketAddr) -> Option<Self> {
         local.ip().to_canonical().is_loopback().then_some(Self)
     }
@@ -32,7 +32,7 @@ impl AtLoopback {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Secured;
 
-/// Refuses what a web page of another site asks.
+/// Refuses requests made by a web page of another site.
 pub(crate) fn refusal(request: &Request, settings: &Settings) -> Option<Failure> {
     let asked = request.headers().get(HOST).map(|host| host.to_str().unwrap_or("?"));
     let asked = asked.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default();
@@ -55,7 +55,7 @@ pub(crate) fn refusal(request: &Request, settings: &Settings) -> Option<Failure>
     })
 }
 
-/// Whether a `Host` can only be meant for this machine. A name without a dot is: no site of the internet has one.
+/// Whether a `Host` can only refer to this machine. Names without a dot qualify, since no internet site has one.
 fn is_of_this_machine(asked: &str, settings: &Settings) -> bool {
     let host = host_of(asked);
     let addresses =
@@ -66,7 +66,7 @@ fn is_of_this_machine(asked: &str, settings: &Settings) -> bool {
         || addresses.into_iter().any(|address| host_of(address).eq_ignore_ascii_case(host))
 }
 
-/// Without the port, the brackets of an IPv6 address and the dot at the end of a full name.
+/// Strips the port, IPv6 brackets and a trailing dot.
 fn host_of(address: &str) -> &str {
     if let Some((host, _)) = address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
         return host;

@@ -1,18 +1,17 @@
-//! What the head of a request tells before any route sees it: whether it is a call of gRPC, whether it reads or streams, and
-//! how long its body is.
+//! Classifies a request from its head, before routing: whether it is gRPC, a read or a stream, and its body length.
 
 use axum::http::HeaderMap;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 
-/// The route of several operations, reads among them.
+/// The batch route, whose operations may include reads.
 pub(crate) const BATCH: &str = "/batch";
 
-/// Calls that change nothing.
+/// The read-only gRPC methods.
 const READS: [&str; 3] = ["/kv.v1.KVService/Get", "/kv.v1.KVService/GetBatch", "/kv.v1.KVService/Range"];
-/// The call whose answer goes on.
+/// The streaming gRPC method.
 const WATCH: &str = "/kv.v1.KVService/Watch";
 
-/// Whether a request is a call.
+/// Whether a request is a gRPC call.
 pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
     headers.get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
@@ -27,7 +26,7 @@ pub(crate) fn is_stream(path: &str) -> bool {
     path == WATCH
 }
 
-/// The length that a request says its body has.
+/// The request's declared `Content-Length`.
 pub(crate) fn declared_length(headers: &HeaderMap) -> Option<usize> {
     headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok())
 }

@@ -1,8 +1,7 @@
-//! From settings to a gateway that serves, and to its end.
+//! Starts and stops the gateway.
 //!
-//! Invariants: everything runs on one thread with one runtime; what cannot be bound is an error of [`start`], not of the
-//! log; [`Running::stop`] returns when the requests under way are answered, or after [`DRAIN`], and
-//! the spans of them sent.
+//! Invariants: everything runs on one thread with one runtime; [`start`] returns a bind failure instead of just logging
+//! it; [`Running::stop`] waits at most [`DRAIN`] for requests in flight, then sends their spans.
 
 use std::future;
 use std::io;
@@ -25,14 +24,14 @@ use crate::state::GatewayState;
 use crate::telemetry::Spans;
 use crate::{gate, grpc, http};
 
-/// Longest wait for requests under way at the end.
+/// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
-/// A write for which there is no room is answered after this: by then a node with room leads, if there is one.
+/// How long a write is retried on a full disk. By then a node with free space leads, if there is one.
 const DISK_FULL_PATIENCE: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds until they are accepted.
 const BACKLOG: u32 = 4_096;
 
-/// Why there is no gateway.
+/// Why the gateway could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// An address cannot be listened on.
@@ -42,24 +41,24 @@ pub enum StartError {
         setting: &'static str,
         /// The address.
         address: String,
-        /// Why not.
+        /// The I/O error.
         error: io::Error,
     },
     /// The thread or its runtime cannot be made.
     #[error("cannot start the gateway's thread: {0}")]
     Thread(io::Error),
-    /// The client of the cluster does not take its options.
+    /// The cluster client's options are invalid.
     #[error(transparent)]
     Client(#[from] OptionsError),
-    /// Spans cannot be sent there.
+    /// The tracing endpoint is invalid.
     #[error("tracing_endpoint = {endpoint}: {problem}")]
     Telemetry {
         /// The collector.
         endpoint: String,
-        /// Why not.
+        /// The reason.
         problem: String,
     },
-    /// A bound that is none.
+    /// A limit is zero.
     #[error("{0} must be at least 1")]
     Bound(&'static str),
 }
@@ -77,7 +76,7 @@ pub struct Addresses {
     pub pprof: Option<SocketAddr>,
 }
 
-/// A gateway that serves.
+/// A running gateway.
 #[derive(Debug)]
 pub struct Running {
     addresses: Addresses,
@@ -92,7 +91,7 @@ impl Running {
         self.addresses
     }
 
-    /// Accepts no more, answers what is under way, and ends.
+    /// Stops accepting connections, finishes the requests in flight, and shuts down.
     pub fn stop(mut self) {
         self.end();
     }
@@ -222,7 +221,7 @@ async fn serve(
     let mut listeners = Listeners::new(state.settings(), stopped);
     if let Some(listener) = bound.http {
         let routes = http::router(state);
-        // Whoever gave gRPC a port of its own does not want it here.
+        // If gRPC has its own port, do not also serve it on the HTTP port.
         let routes = if bound.grpc.is_some() { routes } else { routes.merge(grpc::router(state)) };
         listeners.serve(listener, finish(routes, bound.grpc.is_none()));
     }
@@ -268,8 +267,8 @@ impl Bound {
     }
 }
 
-/// How often a port that is in use is tried again, and the pause between: the kernel takes a while to put away what a node
-/// that was killed had open.
+/// Number of retries, and the pause between them, if a port is in use. The kernel takes a while to release the sockets
+/// of a killed node.
 const LISTEN_RETRIES: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
 

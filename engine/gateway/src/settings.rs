@@ -1,7 +1,7 @@
-//! What the gateway is told by its node: addresses, bounds, and where metrics come from.
+//! The gateway's inputs from its node: addresses, limits, and sources of data such as metrics.
 //!
-//! Invariant: every bound is at least one, checked by `start`.
-//! It reads no configuration: the node's does, and fills this.
+//! Invariant: every limit is at least one, checked by `start`.
+//! The node fills these in from its configuration.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -18,9 +18,9 @@ use ringraft_net::tls::Tls;
 pub struct Settings {
     /// The node it belongs to.
     pub node: u64,
-    /// Native addresses to begin with, the own node's first.
+    /// Seed addresses for the native protocol, the local node's first.
     pub endpoints: Vec<SocketAddr>,
-    /// The cluster it must be.
+    /// The expected cluster id.
     pub cluster: Option<[u8; 16]>,
     /// HTTP and, unless `grpc_address` is given, gRPC listen here (`host:port`); empty: not at all.
     pub http_address: String,
@@ -30,19 +30,19 @@ pub struct Settings {
     pub metrics_address: String,
     /// `/debug/pprof/` is served here and nowhere else; empty: not at all.
     pub pprof_address: String,
-    /// A write that came to a follower is passed on to the leader instead of answered with `307`.
+    /// Whether a follower forwards writes to the leader instead of answering with `307`.
     pub proxy: bool,
-    /// Connections at once, of all listeners; further ones wait to be accepted.
+    /// Maximum open connections across all listeners; further ones wait to be accepted.
     pub connections_max: usize,
-    /// Requests at once; further ones are refused with `429`.
+    /// Maximum concurrent requests; further ones are refused with `429`.
     pub requests_max: usize,
-    /// Bytes of clients' answers that wait to be taken, of all connections together.
+    /// Maximum bytes of unsent client responses across all connections.
     pub answers_bytes_max: usize,
-    /// Longest time for which a client may take nothing of an answer; then its connection is closed.
+    /// A connection is closed if its client reads nothing of a response for this long.
     pub write_timeout: Duration,
-    /// Bytes of a request's body.
+    /// Maximum size of a request body.
     pub body_bytes_max: usize,
-    /// Bytes of a request to the cluster, as its shards allow them: they close a connection that brings more.
+    /// The shards' size limit for a request. They close a connection that exceeds it.
     pub request_bytes_max: usize,
     /// Longest time between the end of one request and the end of the next one's head, on one connection.
     pub head_timeout: Duration,
@@ -50,9 +50,9 @@ pub struct Settings {
     pub body_timeout: Duration,
     /// Longest time the cluster may take to answer a request.
     pub request_timeout: Duration,
-    /// Where spans go; `None`: there are none.
+    /// Tracing settings; `None` disables tracing.
     pub telemetry: Option<Telemetry>,
-    /// Which connections are TLS: of clients, and to the cluster.
+    /// TLS settings for connections from clients and to the cluster.
     pub tls: Tls,
 }
 
@@ -83,7 +83,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Whether anything is to be served, or sent, at all.
+    /// Whether any listener or tracing is configured.
     #[must_use]
     pub fn is_on(&self) -> bool {
         let addresses = [&self.http_address, &self.grpc_address, &self.metrics_address, &self.pprof_address];
@@ -91,31 +91,31 @@ impl Settings {
     }
 }
 
-/// Where spans go.
+/// Tracing settings.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Telemetry {
     /// The collector's OTLP/gRPC address, `host:port`.
     pub endpoint: String,
-    /// What the nodes of this cluster are called there.
+    /// The service name of this cluster's nodes in the collector.
     pub service_name: String,
-    /// Share of the requests without a sampled parent, 0 to 1; changes are always sent.
+    /// Sampling ratio, 0 to 1, for requests without a parent span. Role changes are always sent.
     pub sample_ratio: f64,
 }
 
-/// Role, leader or term of a replica became others.
+/// A change of a replica's role, leader or term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaChange {
     /// The group.
     pub group: u32,
-    /// The term from here on.
+    /// The new term.
     pub term: u64,
-    /// The part it plays from here on, as `raft_state` names it.
+    /// The new role, named as in `raft_state`.
     pub role: &'static str,
-    /// The part it played before.
+    /// The previous role.
     pub role_before: &'static str,
-    /// The leader's node from here on, 0: none is known.
+    /// The new leader; 0 if unknown.
     pub leader: u64,
-    /// When what it was before began.
+    /// When the previous state began.
     pub since: SystemTime,
     /// When it changed.
     pub at: SystemTime,
@@ -124,29 +124,29 @@ pub struct ReplicaChange {
 /// Processor time of the node's process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CpuProfile {
-    /// Names of functions with semicolons between them, the outermost first, and how often they were seen.
+    /// Stacks with their sample counts. A stack is semicolon-separated function names, outermost first.
     pub stacks: Vec<(String, u64)>,
-    /// Processor time between two looks at a thread.
+    /// CPU time between two samples of a thread.
     pub period_ns: i64,
     /// How long it was recorded.
     pub duration: Duration,
 }
 
-/// Records the own process for so long, or until the flag is raised; blocks its thread. The error is for people.
+/// Profiles this process for the given duration or until the flag is set. Blocks. The error is a readable message.
 pub type Profiler = Arc<dyn Fn(Duration, &AtomicBool) -> Result<CpuProfile, String> + Send + Sync>;
 
-/// Where the gateway gets what it does not ask the cluster for.
+/// Callbacks for data that comes directly from the node instead of through the cluster client.
 #[derive(Clone)]
 pub struct Sources {
     /// The metrics of the node, as Prometheus reads them. Called off the shards' threads.
     pub metrics: Arc<dyn Fn() -> String + Send + Sync>,
-    /// What replicas of the node have become since it was called last; only called when there are spans.
+    /// The replicas' state changes since the last call. Only called if tracing is enabled.
     pub changes: Arc<dyn Fn() -> Vec<ReplicaChange> + Send + Sync>,
     /// Records profiles; only called when there is a `pprof_address`.
     pub profile: Profiler,
-    /// Who may do what. Called for each request, off the shards' threads.
+    /// The current access rules. Called for each request, off the shards' threads.
     pub access: Arc<dyn Fn() -> Arc<Access> + Send + Sync>,
-    /// Takes what an operator may have to look up later.
+    /// Writes an event to the audit log.
     pub audit: Arc<dyn Fn(AuditEvent) + Send + Sync>,
 }
 

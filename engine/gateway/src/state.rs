@@ -1,7 +1,7 @@
-//! What all handlers share, HTTP's and gRPC's: the client, the view of the cluster, the operator's connections.
+//! State shared by all HTTP and gRPC handlers: the client, the cluster view and the admin connections.
 //!
-//! Invariant: cheap to clone; everything behind it is bounded by [`Settings`].
-//! It passes on only what whoever asks may do, and decides where a write belongs.
+//! Invariant: it is cheap to clone, and everything it holds is bounded by [`Settings`].
+//! It forwards only requests that the caller is allowed to make, and decides which node a write goes to.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -26,17 +26,17 @@ use crate::settings::{Settings, Sources};
 use crate::unverified::UnverifiedClient;
 use crate::view::{ClusterView, Views};
 
-/// Between two looks at whether the cluster is known.
+/// Polling interval while waiting for the cluster to become known.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Watches of one gateway at once: each has a socket to every shard that leads groups.
+/// Maximum concurrent watches per gateway. Each has a socket to every shard that leads groups.
 const WATCHES_MAX: usize = 256;
-/// More than a request has beside its operations, ...
+/// Upper bound on a request's encoded size without its operations.
 const REQUEST_BYTES: usize = 1 << 10;
-/// ... and each of these beside its keys and values.
+/// Upper bound on an operation's encoded size without its keys and values.
 const OPERATION_BYTES: usize = 256;
-/// A client is sent elsewhere by what the own node said so lately: by less, two nodes of which neither heard yet who leads
-/// now would send it to each other.
+/// Maximum age of the view used for a redirect. With older views, two nodes that do not yet know the new leader could
+/// redirect a client to each other.
 const CONFIRMED: Duration = Duration::from_millis(5);
 
 /// Shared by all handlers.
@@ -46,22 +46,22 @@ pub struct GatewayState {
     who: Who,
 }
 
-/// Who asks.
+/// The caller that a state acts for.
 #[derive(Clone, Debug)]
 enum Who {
-    /// Nobody: it is the state of the routes.
+    /// No caller and no rights: the router's own state.
     Nobody,
-    /// Whoever sees metrics and the state of the node, and nothing else.
+    /// A monitoring client, which only reaches metrics and node status.
     Watcher,
-    /// Somebody.
+    /// A client with this identity.
     Client(ClientNames),
 }
 
-/// What is known of a client: the names in his certificate, or that of his token, and where he is.
+/// A client's identity (certificate names or token name) and address.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClientNames {
     pub(crate) proven: Proven,
-    /// He has to show a token with each request.
+    /// Set if the client must present a token with each request.
     pub(crate) unverified: Option<Arc<UnverifiedClient>>,
     pub(crate) from: Option<IpAddr>,
 }
@@ -78,22 +78,22 @@ struct Inner {
     sources: Sources,
     client: Client,
     operator: Operator,
-    /// For watches that may begin.
+    /// Limits concurrent watches.
     watches: Arc<Semaphore>,
     /// The gateway is told to stop.
     is_ending: watch::Sender<bool>,
-    /// The bounds of what clients ask, and of what operators ask.
+    /// The limits for client requests and for operator requests.
     lanes: [Lane; 2],
     views: Arc<Views>,
-    /// Never changes.
+    /// The number of groups, which never changes.
     groups: OnceLock<u32>,
-    /// What users with limits have used here, by the time since the start.
+    /// Rate-limit usage per user at this gateway, timed from `started`.
     usages: Mutex<Usages>,
     refusals: Mutex<Refusals>,
     started: Instant,
 }
 
-/// For the audit log.
+/// The action name used in the audit log.
 const REQUEST: &str = "request by HTTP or gRPC";
 
 fn forbidden(denied: &Denied) -> Failure {
@@ -101,7 +101,7 @@ fn forbidden(denied: &Denied) -> Failure {
     Failure::new(code, denied.to_string())
 }
 
-/// Bytes of what was read.
+/// Size of the data that an operation read.
 fn answer_bytes(result: &OperationResult) -> usize {
     match result {
         OperationResult::Value(value) | OperationResult::Compared { current: value, .. } => {
@@ -116,10 +116,10 @@ fn answer_bytes(result: &OperationResult) -> usize {
     }
 }
 
-/// Where a write to a key belongs.
+/// The node that should handle a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteRoute {
-    /// Here: this node leads the key's group, or passes writes on, or does not know better.
+    /// This node: it leads the key's group, forwards writes, or knows no other leader.
     Here,
     /// At another node.
     Elsewhere {
@@ -127,15 +127,15 @@ pub enum WriteRoute {
         group: u32,
         /// Its leader.
         leader: u64,
-        /// Where its HTTP is, if it told.
+        /// The leader's HTTP address, if it reported one.
         http: Option<String>,
-        /// Where its gRPC is, if it told.
+        /// The leader's gRPC address, if it reported one.
         grpc: Option<String>,
     },
 }
 
 impl GatewayState {
-    /// The state over a client that runs.
+    /// Creates the state around a running client.
     pub fn new(settings: Settings, sources: Sources, client: Client) -> Self {
         let operator = Operator::new(client.clone(), &settings);
         let views = Arc::new(Views::new(operator.clone(), settings.node));
@@ -159,10 +159,10 @@ impl GatewayState {
         Self { inner, who: Who::Nobody }
     }
 
-    /// The same for a client; it does what he may.
+    /// A copy of the state with this client's rights.
     ///
     /// # Errors
-    /// He may do nothing.
+    /// The client has no access at all.
     pub(crate) fn for_client(&self, names: ClientNames) -> Result<Self, Failure> {
         let unverified = names.unverified.clone();
         let state = Self { inner: Arc::clone(&self.inner), who: Who::Client(names) };
@@ -171,12 +171,12 @@ impl GatewayState {
         Ok(state)
     }
 
-    /// The same where nothing but metrics and the state of the node is served.
+    /// A copy of the state for listeners that only serve metrics and node status.
     pub(crate) fn for_watchers(&self) -> Self {
         Self { inner: Arc::clone(&self.inner), who: Who::Watcher }
     }
 
-    /// What whoever asks may do at this moment: a request may take long, and rights change.
+    /// The caller's current rights. They may change during a long request.
     fn caller(&self) -> Result<Caller, Failure> {
         let proven = match &self.who {
             Who::Nobody => return Ok(Caller::nobody()),
@@ -196,24 +196,24 @@ impl GatewayState {
         })
     }
 
-    /// The name of the user who asks; none has an empty one.
+    /// The caller's user name; empty if there is none.
     pub(crate) fn user(&self) -> Result<String, Failure> {
         Ok(self.caller()?.name().map(ToString::to_string).unwrap_or_default())
     }
 
-    /// What somebody is told who has shown nothing that counts.
+    /// The failure for a caller without valid credentials.
     fn unknown(&self, error: TokenError) -> Failure {
         self.refused(&Caller::nobody(), REQUEST, Failure::new(Code::Unauthenticated, error.to_string()))
     }
 
-    /// The same, of somebody at this address.
+    /// Like `unknown`, for a caller at this address.
     pub(crate) fn unknown_from(&self, from: IpAddr, error: TokenError) -> Failure {
         let proven = Proven::named([name_of_token("")]);
         let who = Who::Client(ClientNames { proven, from: Some(from), unverified: None });
         Self { inner: Arc::clone(&self.inner), who }.unknown(error)
     }
 
-    /// Notes that somebody is refused.
+    /// Records a refusal in the audit log.
     fn refused(&self, caller: &Caller, action: &'static str, failure: Failure) -> Failure {
         if let Who::Client(names) = &self.who
             && matches!(failure.code, Code::Forbidden | Code::Unauthenticated)
@@ -229,10 +229,10 @@ impl GatewayState {
         failure
     }
 
-    /// What operators ask, to change something.
+    /// Authorizes and audits an admin request, and returns the operator to send it with.
     ///
     /// # Errors
-    /// Whoever asks may not do this with the cluster.
+    /// The caller lacks `right`.
     pub(crate) fn operate(&self, right: ClusterRight, request: &AdminRequest) -> Result<&Operator, Failure> {
         self.check(right)?;
         if let (Who::Client(names), Some(action)) = (&self.who, change(request)) {
@@ -242,52 +242,52 @@ impl GatewayState {
         Ok(&self.inner.operator)
     }
 
-    /// Whether whoever asks may do this with the cluster.
+    /// Checks a cluster permission.
     ///
     /// # Errors
-    /// He may not.
+    /// The caller lacks `right`.
     pub(crate) fn check(&self, right: ClusterRight) -> Result<(), Failure> {
         let caller = self.caller()?;
         let action = "operate the cluster by HTTP or gRPC";
         caller.check_cluster(right).map_err(|denied| self.refused(&caller, action, forbidden(&denied)))
     }
 
-    /// Whether whoever asks may do all of these.
+    /// Checks that the caller may perform all these operations.
     ///
     /// # Errors
-    /// He may not.
+    /// Permission is denied.
     pub(crate) fn check_operations(&self, operations: &[Operation]) -> Result<(), Failure> {
         let caller = self.caller()?;
         let allowed = caller.check(operations.iter().map(Operation::as_operation_ref));
         allowed.map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
     }
 
-    /// Whether whoever asks may hear of the changes of these keys, or still may.
+    /// Checks that the caller may start or continue a watch on this prefix.
     ///
     /// # Errors
-    /// He may not.
+    /// Permission is denied.
     pub(crate) fn check_watch(&self, prefix: &[u8]) -> Result<(), Failure> {
         let caller = self.caller()?;
         caller.check_watch(prefix).map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
     }
 
-    /// What the node told the gateway.
+    /// The gateway's settings.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.inner.settings
     }
 
-    /// The bounds of what clients ask.
+    /// The limits for client requests.
     pub(crate) fn clients_lane(&self) -> Lane {
         self.inner.lanes[0].clone()
     }
 
-    /// The bounds of what operators ask.
+    /// The limits for operator requests.
     pub(crate) fn operators_lane(&self) -> Lane {
         self.inner.lanes[1].clone()
     }
 
-    /// Asks for operations of one group, all or nothing; see [`Client::request_with`].
+    /// Authorizes operations of one group and executes them atomically; see [`Client::request_with`].
     pub(crate) async fn request(
         &self,
         operations: Vec<Operation>,
@@ -299,7 +299,7 @@ impl GatewayState {
         self.ask(operations, consistency, max_staleness_ms, timeout).await
     }
 
-    /// The same for what whoever asks may do.
+    /// Like `request`, for operations that are already authorized.
     pub(crate) async fn ask(
         &self,
         operations: Vec<Operation>,
@@ -308,7 +308,7 @@ impl GatewayState {
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
         self.fits(&operations)?;
-        // Whoever loses his rights has nothing done long after.
+        // Cap a user's timeout, so that no request runs long after the user's rights are revoked.
         let is_bound = self.caller()?.name().is_some();
         let timeout =
             timeout.map(|timeout| if is_bound { timeout.min(self.inner.settings.request_timeout) } else { timeout });
@@ -334,7 +334,7 @@ impl GatewayState {
         Ok(page)
     }
 
-    /// Whoever asks wants to use so much.
+    /// Charges a request to the caller's rate limits, or refuses it.
     fn take(&self, operations: usize, bytes: usize) -> Result<(), Failure> {
         let caller = self.caller()?;
         if caller.limits().is_none() {
@@ -350,7 +350,7 @@ impl GatewayState {
         })
     }
 
-    /// Whoever asked got so many bytes.
+    /// Charges response bytes to the caller's rate limit.
     fn add(&self, bytes: usize) {
         if let Some(caller) = self.caller().ok().filter(|caller| caller.limits().is_some()) {
             let now_us = self.inner.started.elapsed().as_micros() as u64;
@@ -369,12 +369,12 @@ impl GatewayState {
         self.inner.is_ending.send_replace(true);
     }
 
-    /// Returns when watches are to end.
+    /// Returns once `end_watches` has been called.
     pub(crate) async fn watches_end(&self) {
         _ = self.inner.is_ending.subscribe().wait_for(|is_ending| *is_ending).await;
     }
 
-    /// To be held by a watch as long as it lasts.
+    /// A permit that a watch must hold while it runs.
     pub(crate) fn watch_permit(&self) -> Result<OwnedSemaphorePermit, Failure> {
         let permit = Arc::clone(&self.inner.watches).try_acquire_owned();
         permit.map_err(|_| Failure::new(Code::Overloaded, format!("this node has {WATCHES_MAX} watches")))
@@ -385,10 +385,10 @@ impl GatewayState {
         self.inner.client.info().await
     }
 
-    /// What operators ask.
+    /// The sender of admin requests.
     ///
     /// # Errors
-    /// Whoever asks may not do this with the cluster.
+    /// The caller lacks `right`.
     pub fn operator(&self, right: ClusterRight) -> Result<&Operator, Failure> {
         self.check(right).map(|()| &self.inner.operator)
     }
@@ -399,17 +399,17 @@ impl GatewayState {
         (self.inner.sources.metrics)()
     }
 
-    /// The cluster as the own node sees it, not much older than a moment; `None`: the own node does not answer.
+    /// The local node's recent view of the cluster; `None` if the node does not answer.
     pub async fn view(&self) -> Option<Arc<ClusterView>> {
         self.inner.views.recent().await
     }
 
-    /// The same, asked for now.
+    /// Like `view`, but freshly fetched.
     pub async fn view_now(&self) -> Option<Arc<ClusterView>> {
         self.inner.views.now().await
     }
 
-    /// The time of day when the node's clock showed so many microseconds, as far as known.
+    /// Converts a reading of the node's clock to wall-clock time, if the offset is known.
     #[must_use]
     pub fn time_of(&self, clock_us: u64) -> Option<SystemTime> {
         self.inner.views.time_of(clock_us)
@@ -437,11 +437,11 @@ impl GatewayState {
         }
     }
 
-    /// Whether the cluster takes these operations as one request. More would cost the connection on which it is sent, and all
-    /// that wait behind it, so it is not sent.
+    /// Checks the request size before sending. A shard closes the connection on an oversized request, which also
+    /// affects all requests queued after it.
     ///
     /// # Errors
-    /// It does not.
+    /// The request is too large.
     fn fits(&self, operations: &[Operation]) -> Result<(), Failure> {
         let max = self.inner.settings.request_bytes_max;
         let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
@@ -462,9 +462,9 @@ impl GatewayState {
         }
     }
 
-    /// Where a write to a key belongs, as far as it is this gateway's to say and can be found out in this time.
+    /// Decides which node should handle a write. Falls back to this node if that takes longer than `patience`.
     pub async fn place_of(&self, key: &[u8], patience: Duration) -> WriteRoute {
-        // A client that follows to another address leaves its token behind.
+        // Clients drop their token when they follow a redirect to another address.
         let has_token = matches!(&self.who, Who::Client(names) if names.are_of_token());
         if self.inner.settings.proxy || has_token {
             return WriteRoute::Here;

@@ -1,4 +1,4 @@
-//! Clients of a secured node that have shown no certificate: their connections stay only if a request has a token that counts.
+//! TLS clients without a certificate. Their connections stay open only if a request presents a valid token.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use tokio::time::sleep;
 #[derive(Debug)]
 pub(crate) struct UnverifiedClient {
     pub(crate) from: IpAddr,
-    /// Whether a request on this connection had a token that counts.
+    /// Whether a request on this connection had a valid token.
     is_known: AtomicBool,
 }
 
@@ -25,7 +25,7 @@ impl UnverifiedClient {
         self.is_known.store(true, Ordering::Relaxed);
     }
 
-    /// Waits until it is clear that nobody with a token is there: others would find no place.
+    /// Returns if no valid token arrives within `patience`, so that such connections cannot crowd out others.
     pub(crate) async fn is_idle(&self, patience: Duration) {
         sleep(patience).await;
         if self.is_known.load(Ordering::Relaxed) {

@@ -1,14 +1,16 @@
-//! The cluster as the own node sees it: roles, terms, leaders, and where other nodes' HTTP and gRPC are.
+//! The local node's view of the cluster: roles, terms, leaders, and the HTTP and gRPC addresses of other nodes.
 //!
-//! It is the status of the own node's shards, asked for when somebody needs it and the last one is old: no request, no
-//! question. Many requests share one question.
+//! The view caches the status of the local shards. It is fetched only on demand, and many requests share one fetch.
 //!
-//! Invariants: what [`Views::recent`] gives is at most [`LATE_FACTOR`] times [`AGE_MAX`] old (or twenty times as long as the
-//! question took, when that is longer), and nobody waits for a newer one before; no lock is held while a shard is asked but
-//! the one that makes others wait for the same answer; nobody waits for more than two questions, each bounded, however many
-//! wait: one that failed is the answer to all who came before it was asked; it takes nothing of what clients' requests share.
+//! Invariants:
+//! - A view is fresh for [`AGE_MAX`], or for twenty times the duration of its fetch if that is longer.
+//!   [`Views::recent`] returns it without waiting until it is [`LATE_FACTOR`] times that old.
+//! - The only lock held during a fetch is the one that makes other callers wait for its result.
+//! - A caller waits for at most two fetches, each with a timeout. A failed fetch fails all callers that arrived before
+//!   it started.
+//! - Fetches use none of the resources that client requests share.
 //!
-//! Nothing that must be right is built on it: a write that goes to the wrong place is refused there.
+//! Correctness never depends on the view: a write sent to the wrong node is refused there.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
@@ -20,16 +22,16 @@ use tokio::task::JoinHandle;
 
 use crate::operator::{Operator, StatusLinks};
 
-/// Age from which on a view is renewed when it is used.
+/// Using a view older than this triggers a refresh.
 pub(crate) const AGE_MAX: Duration = Duration::from_millis(100);
 
-/// A view is used until it is so many times as old.
+/// A view is still used up to this multiple of its refresh age.
 const LATE_FACTOR: u32 = 4;
 
-/// A view that took long to get is renewed only when it is this many times as old.
+/// A view is refreshed only once its age exceeds this multiple of its fetch time.
 const AGE_FACTOR: u32 = 20;
 
-/// A replica on the own node.
+/// A replica on the local node.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct ReplicaView {
     /// Its group.
@@ -38,9 +40,9 @@ pub struct ReplicaView {
     pub role: String,
     /// Its term.
     pub term: u64,
-    /// The leader it knows ...
+    /// The leader, if known.
     pub leader: Option<u64>,
-    /// ... since then, by the node's clock, microseconds.
+    /// When that leader became known, in microseconds of the node's clock.
     #[serde(default)]
     pub leader_since_us: Option<u64>,
     /// Whether it has applied what was committed before its start.
@@ -53,17 +55,17 @@ pub struct ReplicaView {
     pub last_index: u64,
     /// Keys it holds.
     pub keys: u64,
-    /// Who has a vote.
+    /// The voting members.
     pub voters: Vec<u64>,
-    /// Who has the data without a vote.
+    /// The non-voting members.
     pub learners: Vec<u64>,
     /// The last entry in its newest snapshot; 0 without one.
     pub snapshot_index: u64,
-    /// On a leader: how far the other members are.
+    /// On a leader: the replication progress of the other members.
     pub followers: Vec<FollowerView>,
 }
 
-/// How far a member of a group is, as its leader knows.
+/// A member's replication progress, as known to its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub struct FollowerView {
     /// The node.
@@ -74,7 +76,7 @@ pub struct FollowerView {
     pub next_index: u64,
 }
 
-/// A group that has no replica on the own node.
+/// A group that has no replica on the local node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub struct ElsewhereView {
     /// The group.
@@ -85,26 +87,26 @@ pub struct ElsewhereView {
     pub term: u64,
 }
 
-/// A node, as the own node knows it.
+/// A node, as the local node knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct NodeView {
     /// The node.
     pub node: u64,
-    /// Whether it was heard of lately.
+    /// Whether the node has reported recently.
     pub alive: bool,
     /// Its release.
     pub release: String,
     /// Requests per second.
     pub requests_per_second: u64,
-    /// Where its HTTP is; empty: it told of none.
+    /// The node's HTTP address; empty if it reported none.
     #[serde(default)]
     pub http_address: String,
-    /// Where its gRPC is; empty: it told of none.
+    /// The node's gRPC address; empty if it reported none.
     #[serde(default)]
     pub grpc_address: String,
 }
 
-/// What one shard says of itself, as far as it matters here.
+/// The fields of a shard's status that are needed here.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct ShardView {
     pub(crate) now_us: u64,
@@ -140,7 +142,7 @@ pub struct ClusterView {
 }
 
 impl ClusterView {
-    /// The view that the shards of a node give.
+    /// Builds a view from the status of a node's shards.
     pub(crate) fn of(node: u64, groups: u32, shards: Vec<ShardView>) -> Self {
         let mut view = Self { node, groups, shards: shards.len() as u16, ..Self::default() };
         for shard in shards {
@@ -186,7 +188,7 @@ impl ClusterView {
     }
 }
 
-/// A view, when it was asked for, and how long it is good.
+/// A cached view, with its fetch time and how long it stays fresh.
 #[derive(Clone, Debug)]
 struct CachedView {
     view: Arc<ClusterView>,
@@ -195,23 +197,23 @@ struct CachedView {
     good_for: Duration,
 }
 
-/// What the last question left behind.
+/// State kept between fetches.
 #[derive(Debug, Default)]
 struct LastRefresh {
-    /// To ask the next one through.
+    /// The connections to reuse.
     links: Option<StatusLinks>,
-    /// When the last one that failed began.
+    /// When the last failed fetch started.
     failed: Option<Instant>,
 }
 
-/// The newest view, and how to get another one.
+/// Caches the latest view and fetches new ones.
 #[derive(Debug)]
 pub(crate) struct Views {
     operator: Operator,
     node: u64,
     newest: RwLock<Option<CachedView>>,
     asking: Arc<Mutex<LastRefresh>>,
-    /// When the node's clock was 0, as it seemed when it was first seen: so that one time is always told the same.
+    /// The wall-clock time at which the node's clock was 0. Estimated once, so that conversions are stable.
     clock_began: OnceLock<SystemTime>,
 }
 
@@ -221,7 +223,7 @@ impl Views {
         Self { operator, node, newest, asking, clock_began: OnceLock::new() }
     }
 
-    /// The time of day when the node's clock showed so many microseconds; `None`: no shard was heard yet.
+    /// Converts a reading of the node's clock to wall-clock time; `None` until a shard has replied.
     pub(crate) fn time_of(&self, clock_us: u64) -> Option<SystemTime> {
         self.clock_began.get()?.checked_add(Duration::from_micros(clock_us))
     }
@@ -230,7 +232,7 @@ impl Views {
         self.newest.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// A view that is not old; `None`: the own node does not answer.
+    /// A recent view; `None` if the local node does not answer.
     pub(crate) async fn recent(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
         if let Some(taken) = self.newest() {
             let age = taken.at.elapsed();
@@ -244,27 +246,27 @@ impl Views {
         self.now().await
     }
 
-    /// Asks for another view while others go on with the one there is, unless somebody does already.
+    /// Starts a background refresh, unless a fetch is already running.
     fn renew(self: &Arc<Self>) {
         if let Ok(asked) = Arc::clone(&self.asking).try_lock_owned() {
             self.begin(asked);
         }
     }
 
-    /// A view that was asked for after this call.
+    /// A view whose fetch started after this call.
     pub(crate) async fn now(self: &Arc<Self>) -> Option<Arc<ClusterView>> {
         self.since(Instant::now()).await
     }
 
-    /// A view that is at most this old, or twenty times as old as asking takes: however many want it, that is a small
-    /// part of what its shards do.
+    /// A view no older than `age_max` or twenty times the fetch time, whichever is longer. So fetches stay a small part
+    /// of the shards' work, however many callers there are.
     pub(crate) async fn confirmed(self: &Arc<Self>, age_max: Duration) -> Option<Arc<ClusterView>> {
         let took = self.newest().map_or(Duration::ZERO, |taken| taken.took);
         let now = Instant::now();
         self.since(now.checked_sub(age_max.max(took * AGE_FACTOR)).unwrap_or(now)).await
     }
 
-    /// A view that was asked for at this moment or later.
+    /// A view whose fetch started at `earliest` or later.
     pub(crate) async fn since(self: &Arc<Self>, earliest: Instant) -> Option<Arc<ClusterView>> {
         let asked = Arc::clone(&self.asking).lock_owned().await;
         if let Some(taken) = self.newest().filter(|taken| taken.at >= earliest) {
@@ -276,7 +278,7 @@ impl Views {
         self.begin(asked).await.ok().flatten()
     }
 
-    /// A question is finished for those who come next, even if the one who asked it does not wait for the answer.
+    /// Fetches in a separate task, so that later callers get the result even if this one stops waiting.
     fn begin(self: &Arc<Self>, mut asked: OwnedMutexGuard<LastRefresh>) -> JoinHandle<Option<Arc<ClusterView>>> {
         let views = Arc::clone(self);
         tokio::spawn(async move {

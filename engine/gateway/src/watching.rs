@@ -1,7 +1,7 @@
-//! Watches: what the client's watch tells, as a stream for whoever asked, by HTTP or gRPC.
+//! Watches: forwards the events of a client-library watch as a stream for HTTP or gRPC.
 //!
-//! Invariants: a gateway has a bounded number of watches; what a slow reader does not take waits in bounded queues and
-//! then at the nodes; a watch ends when its reader goes or may not hear it any more, or the gateway stops.
+//! Invariants: the number of watches per gateway is bounded; events for a slow reader wait in bounded queues and then
+//! at the nodes; a watch ends when its reader leaves or loses permission, or when the gateway stops.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,20 +15,21 @@ use tokio_stream::wrappers::ReceiverStream;
 use crate::errors::Unanswered;
 use crate::state::GatewayState;
 
-/// Messages that wait for a reader here: the client behind keeps more, within a bound of bytes.
+/// Messages buffered here for a reader. The client library buffers more, up to a byte limit.
 const MESSAGES_MAX: usize = 1;
-/// Between two looks whether whoever watches still may, while nothing changes.
+/// Interval at which an idle watch's permission is checked again.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a watch tells next.
+/// The next event of a watch.
 pub(crate) enum WatchUpdate<'a> {
-    /// Something happened; an error is the last that comes.
+    /// A watch message, or an error that ends the watch.
     Message(Result<WatchMessage, Unanswered>),
-    /// Nothing did for a while. Where each group is to go on: a group that has passed by other keys is behind its last change.
+    /// The watch is idle. Holds each group's resume index, which writes to other keys may have moved past its last
+    /// change.
     Quiet(&'a BTreeMap<u32, u64>),
 }
 
-/// Begins a watch. `shape` makes of what it tells what its reader gets, if anything.
+/// Starts a watch. `shape` converts each event to an item for the reader, or drops it.
 pub(crate) async fn begin<T: Send + 'static>(
     state: &GatewayState,
     prefix: Vec<u8>,

@@ -1,13 +1,13 @@
 //! The allocator of the binary: mimalloc, and on request a sample of the memory that is in use.
 //!
-//! After [`start_sampling`] each thread notes the stack of one allocation in about [`SAMPLE_BYTES`] allocated bytes. The
-//! distances are exponentially distributed, as in tcmalloc and Go, so no pattern of allocations can hide from them.
+//! After [`start_sampling`] each thread records the stack of one allocation in about [`SAMPLE_BYTES`] allocated bytes.
+//! The distances are exponentially distributed, as in tcmalloc and Go, so no pattern of allocations can hide from them.
 //!
 //! ```text
-//!   address ──hash──> a row of 8 places      FREE ──allocated──> WRITING ──> the address ──freed──> FREE
+//!   address ──hash──> a row of 8 slots       FREE ──allocated──> WRITING ──> the address ──freed──> FREE
 //! ```
-//! Invariants: the allocator itself allocates nothing and has no lock (the unwinder of glibc before 2.35 has one);
-//! a sample is removed before its memory
+//! Invariants: the allocator itself allocates nothing and has no lock (the unwinder of glibc before 2.35 has one); a
+//! sample is removed before its memory
 //! is freed, so two samples never have the same address; a sample whose row is full is dropped.
 //!
 //! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged.
@@ -28,7 +28,7 @@ pub const SAMPLE_BYTES: u32 = 512 << 10;
 const ROW_BITS: u32 = 13;
 const ROW_PLACES: usize = 8;
 const PLACES: usize = ROW_PLACES << ROW_BITS;
-/// A sample has the innermost frames of its stack.
+/// A sample keeps at most this many of its innermost frames.
 const FRAMES_MAX: usize = 47;
 const FREE: usize = 0;
 const WRITING: usize = 1;
@@ -40,19 +40,19 @@ pub struct Allocations {
     pub functions: Vec<String>,
     /// Number of allocations.
     pub objects: i64,
-    /// Their size together.
+    /// Their total size.
     pub bytes: i64,
 }
 
 struct SampledAllocation {
     bytes: AtomicUsize,
-    /// Return addresses, the innermost first; zeros behind the last one.
+    /// Return addresses, innermost first, padded with zeros.
     frames: [AtomicUsize; FRAMES_MAX],
 }
 
 static IS_SAMPLING: AtomicBool = AtomicBool::new(false);
 static DRAWS: AtomicU64 = AtomicU64::new(0);
-// Both tables are zeros, which take no memory until they are written.
+// Both tables are zero-initialized, so they use no memory until they are written.
 static ADDRESSES: [AtomicUsize; PLACES] = [const { AtomicUsize::new(FREE) }; PLACES];
 static SAMPLES: [SampledAllocation; PLACES] =
     [const { SampledAllocation { bytes: AtomicUsize::new(0), frames: [const { AtomicUsize::new(0) }; FRAMES_MAX] } };
@@ -108,7 +108,7 @@ fn freeing(memory: *mut u8) {
     }
 }
 
-/// The places that an address may have (Fibonacci hashing).
+/// The table slots that can hold an address (Fibonacci hashing).
 fn row(address: usize) -> std::ops::Range<usize> {
     let row = ((address as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - ROW_BITS)) as usize;
     row * ROW_PLACES..(row + 1) * ROW_PLACES
@@ -154,7 +154,7 @@ pub fn profile() -> Vec<Allocations> {
         let bytes = sample.bytes.load(Acquire) as f64;
         let frames = sample.frames.iter().map(|frame| frame.load(Acquire)).take_while(|frame| *frame != 0).collect();
         if place.load(Acquire) == address {
-            // A sample stands for the inverse of the chance that an allocation of its size has to be sampled.
+            // Weight each sample by the inverse of the probability that an allocation of its size is sampled.
             let objects = -1.0 / (-bytes / f64::from(SAMPLE_BYTES)).exp_m1();
             let total = totals.entry(frames).or_default();
             *total = (total.0 + objects, total.1 + objects * bytes);
@@ -170,7 +170,7 @@ pub fn profile() -> Vec<Allocations> {
     profile
 }
 
-/// The names of a stack, from the first function on that is not part of the allocator or of a standard collection.
+/// Resolves a stack to function names, skipping the innermost allocator and standard collection frames.
 fn functions(frames: &[usize]) -> Vec<String> {
     const PLUMBING: [&str; 6] = ["backtrace::", "ringraft_heap::", "__rust", "alloc::", "core::", "hashbrown::"];
     let mut names = Vec::new();

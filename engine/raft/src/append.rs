@@ -8,12 +8,12 @@
 //!              ^ commit_index              a difference at or below it  -> refused and counted
 //! ```
 //!
-//! Relations: committed and compacted entries are never truncated (openraft #511); an answer names only what is known to
-//! match the leader of the current term, and leaves after the flush; the commit index never passes that point. A heartbeat
-//! names no entry to check the log by: it commits what is known to match, or up to an entry of the leader's own term, which
-//! stands in equal logs only.
+//! Relations: committed and compacted entries are never truncated (openraft #511). A response covers only entries known
+//! to match the leader of the current term, and is sent after the flush. The commit index never passes that point. A
+//! heartbeat has no `prev` to check the log against. So it commits only entries known to match, or up to an entry of
+//! the leader's own term, which proves that the logs match.
 //!
-//! Deliberately absent: the records themselves; the host appends what the outcome names.
+//! Deliberately absent: the records themselves; the host appends those that the outcome selects.
 
 use crate::{
     core::RaftCore,
@@ -78,7 +78,7 @@ impl RaftCore {
         (prev.index + 1..).zip(entries).take_while(|pair| held(*pair)).count()
     }
 
-    /// Drops the own entries from `index` on, if there are any.
+    /// Truncates the local log from `index` on. Returns `index` if any entries were dropped.
     pub(crate) fn make_room(&mut self, index: Index) -> Option<Index> {
         if index > self.log.last().index {
             return None;
@@ -92,7 +92,7 @@ impl RaftCore {
         Some(index)
     }
 
-    /// Everything up to `last_index` matches the leader.
+    /// Records and acknowledges that the log matches the leader's up to `last_index`.
     pub(crate) fn accept(&mut self, from: NodeId, last_index: Index, leader_commit: Index) {
         let base = self.log.base().index;
         let RoleState::Follower(follower) = &mut self.role else { return };
@@ -104,7 +104,7 @@ impl RaftCore {
         rules::acknowledge_after_flush(&mut self.outbox, from, response);
     }
 
-    /// Refuses with a hint: the term in the way and where it starts (Raft 5.3, end).
+    /// Rejects with a hint: the conflicting term and its first index (Raft 5.3, end).
     pub(crate) fn reject(&mut self, from: NodeId, prev_index: Index) {
         let last_index = self.log.last().index;
         let conflict_index = prev_index.min(last_index);
@@ -137,7 +137,7 @@ impl RaftCore {
         } else if term >= self.hard_state.current_term {
             return; // a second leader of this term cannot be
         }
-        // A deposed leader is told the term and nothing more: should it lead this term, its rounds are counted anew.
+        // A deposed leader learns only the term: if it leads the new term, its read sequence starts over.
         let (read_sequence, sent_us) = if follows { (read_sequence, sent_us) } else { (0, 0) };
         let (term, shield_us) = (self.hard_state.current_term, self.shield_us());
         let response = Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us };
@@ -145,7 +145,7 @@ impl RaftCore {
     }
 }
 
-/// Terms that a leader of `term` can send after `prev`, at indexes that exist.
+/// Whether a leader of `term` can have sent these terms after `prev`, and the indexes do not overflow.
 fn is_well_formed(term: Term, prev: EntryId, entries: &[EntryMeta]) -> bool {
     let mut lowest = prev.term;
     let rises = entries.iter().all(|entry| {

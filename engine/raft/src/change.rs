@@ -7,11 +7,11 @@
 //!        propose_membership(what it leads to) -> entry -> committed by the new majority -> a leader outside steps down
 //! ```
 //!
-//! Relations: a configuration is in force from the moment its entry is in the log (Raft 6), and goes with it when the
-//! entry is truncated; no change is proposed before the one before is committed and something of this term is, or two
-//! leaders could count different majorities (the bug of single-server changes, raft-dev 2015).
+//! Relations: a configuration is in force from the moment its entry is in the log (Raft 6), and is discarded if that
+//! entry is truncated. A change is proposed only after the previous change and an entry of this term are committed.
+//! Otherwise two leaders could count different majorities (the bug of single-server changes, raft-dev 2015).
 //!
-//! Deliberately absent: who ought to be a member. The host decides, and encodes the entry.
+//! Deliberately absent: the choice of members. The host decides, and encodes the entry.
 
 use crate::{
     core::RaftCore,
@@ -31,11 +31,11 @@ impl RaftCore {
         rules::membership_in_force(self)
     }
 
-    /// Adds an entry of `length` bytes that brings `membership`, which is in force at once. The host appends its record
-    /// right away.
+    /// Adds an entry of `length` bytes that carries `membership`, which takes effect at once. The host appends its
+    /// record right away.
     ///
     /// # Errors
-    /// Not the leader, a change is under way, or the step is not allowed.
+    /// This node is not the leader, another change is pending, or the transition is not allowed.
     pub fn propose_membership(&mut self, length: u32, membership: Membership) -> Result<EntryId, ChangeError> {
         let noop_waits = self.outbox.noop.is_some();
         let RoleState::Leader(leader) = &self.role else {
@@ -61,7 +61,7 @@ impl RaftCore {
         Ok(id)
     }
 
-    /// Whether `node` is another member that answers and holds all but the last `bytes_max` of what is committed.
+    /// Whether `node` is another member that responds and lacks at most `bytes_max` bytes of committed entries.
     #[must_use]
     pub fn has_caught_up(&self, node: NodeId, bytes_max: u64) -> bool {
         let RoleState::Leader(leader) = &self.role else { return false };
@@ -71,7 +71,7 @@ impl RaftCore {
         streams && answers && self.log.bytes_between(peer.match_index, self.commit_index) <= bytes_max
     }
 
-    /// A leader replicates to exactly the other members.
+    /// Updates the leader's peers so that it replicates to exactly the other members.
     pub(crate) fn follow_membership(&mut self) {
         let (id, now, next_index) = (self.config.id, self.now, self.log.last().index);
         let membership = self.membership().clone();
@@ -89,7 +89,7 @@ impl RaftCore {
         self.confirm_reads(); // those who are asked no more need not answer, and nobody may be left who does
     }
 
-    /// Tells the host, once per leader, that a committed joint configuration has to be left.
+    /// Asks the host to leave a committed joint configuration. The request is repeated every tick until it does.
     pub(crate) fn ask_to_leave_joint(&mut self) {
         let index = self.memberships.last_index();
         let RoleState::Leader(leader) = &mut self.role else { return };
@@ -103,7 +103,7 @@ impl RaftCore {
         }
     }
 
-    /// A leader that is no voter of a committed configuration leads no longer (Raft 6).
+    /// A leader steps down once a configuration in which it is not a voter is committed (Raft 6).
     pub(crate) fn leave_if_removed(&mut self) {
         if rules::leader_is_removed(self) {
             self.become_follower(self.hard_state.current_term, None);

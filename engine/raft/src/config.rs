@@ -9,36 +9,38 @@
 use crate::ids::NodeId;
 use core::{fmt, ops::Deref};
 
-/// Configuration as the host wrote it down.
+/// The configuration as the host supplies it, not yet validated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Config {
     /// The node this core runs on.
     pub id: NodeId,
-    /// Shortest election timeout; also how long a heard leader shields against votes. At least `2 * heartbeat_ticks`.
+    /// Shortest election timeout; also how long a node refuses votes after a message from a leader. At least `2 *
+    /// heartbeat_ticks`.
     pub election_ticks_min: u32,
-    /// Election timeouts are drawn from `election_ticks_min..election_ticks_max`; also how long a leader stays one
-    /// without hearing a majority. Above `election_ticks_min`.
+    /// Election timeouts are drawn from `election_ticks_min..election_ticks_max`. A leader steps down if no majority
+    /// responds for this long. Above `election_ticks_min`.
     pub election_ticks_max: u32,
     /// Ticks between two heartbeats of a leader. At least 1.
     pub heartbeat_ticks: u32,
-    /// Most bytes of records one `AppendEntries` names, one entry excepted. At least 1.
+    /// Maximum bytes of records in one `AppendEntries`; a single entry may exceed it. At least 1.
     pub append_bytes_max: u32,
-    /// Most bytes of records on the way to one follower, one entry excepted. At least `append_bytes_max`.
+    /// Maximum bytes of records in flight to one follower; a single entry may exceed it. At least `append_bytes_max`.
     pub inflight_bytes_max: u64,
-    /// A member that lacks committed entries, more than one message takes, gets so many bytes of them per tick at least while
-    /// others are committed without it; 0: as many as it takes.
+    /// Minimum catch-up rate of a throttled member; 0 disables throttling. A member is throttled if it lacks more
+    /// committed entries than fit in one message while new entries are committed without it.
     pub catch_up_bytes_per_tick: u64,
-    /// Most bytes of records proposed and not committed, one entry excepted. At least 1.
+    /// Maximum bytes of uncommitted records; a single entry may exceed it. At least 1.
     pub uncommitted_bytes_max: u64,
-    /// Length of a tick: ticks come no faster. 0: not told, then nothing is promised to leaders that hold leases.
+    /// Minimum time between two ticks. 0 means unknown: this node then does not support a leader's lease.
     pub tick_us: u64,
-    /// Clocks of two nodes differ in rate by so much at most: leases are shorter by it. 100: no leases. At most 100.
+    /// Maximum difference between the clock rates of two nodes; leases are shortened by it. At most 100, which disables
+    /// leases.
     pub lease_drift_percent: u32,
     /// Seed of the election jitter. Mixed with `id`, so nodes may share one.
     pub seed: u64,
 }
 
-/// Fewest different election timeouts.
+/// Minimum number of distinct election timeouts.
 const ELECTION_SPREAD_MIN: u32 = 4;
 
 impl Config {
@@ -60,7 +62,7 @@ impl Config {
         }
     }
 
-    /// Checks the bounds; only the result can make a core.
+    /// Checks the bounds. A core can only be created from a validated configuration.
     pub fn validate(self) -> Result<ValidConfig, ConfigError> {
         if self.heartbeat_ticks == 0 {
             return Err(ConfigError::HeartbeatTicksZero);
@@ -107,8 +109,8 @@ pub enum ConfigError {
     HeartbeatTicksZero,
     /// `election_ticks_min` is below twice `heartbeat_ticks`.
     ElectionTicksMinTooSmall,
-    /// `election_ticks_max` is not half as much again as `election_ticks_min`, and at least 4 more: with hardly any jitter
-    /// two candidates take each other's votes for ever (Raft 9.3).
+    /// `election_ticks_max` is below 1.5 times `election_ticks_min`, or exceeds it by less than 4. With so little
+    /// jitter, two candidates may split the vote forever (Raft 9.3).
     ElectionTicksMaxTooSmall,
     /// `append_bytes_max` is 0.
     AppendBytesMaxZero,

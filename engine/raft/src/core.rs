@@ -28,7 +28,7 @@ use crate::{
 use alloc::vec::Vec;
 use core::mem;
 
-/// What a leader's no-op counts, in bytes of record.
+/// The record length, in bytes, that the core counts for a leader's no-op.
 pub const NOOP_LENGTH: u32 = 48;
 
 /// The Raft protocol of one group on one node, as a synchronous state machine.
@@ -38,7 +38,7 @@ pub struct RaftCore {
     pub(crate) memberships: Memberships,
     pub(crate) prng: Prng,
     pub(crate) hard_state: HardState,
-    /// What the host has confirmed to be on disk.
+    /// The hard state that the host has reported durable.
     pub(crate) durable_hard_state: HardState,
     pub(crate) log: LogTerms,
     pub(crate) durable_index: Index,
@@ -46,30 +46,30 @@ pub struct RaftCore {
     pub(crate) role: RoleState,
     /// Ticks since the start.
     pub(crate) now: u64,
-    /// The host's clock when it was told last.
+    /// The latest time that the host reported.
     pub(crate) observed_us: u64,
-    /// When a leader was heard last, of whatever term, or when this replica was restarted.
+    /// The tick of the last message from a leader of any term, or of this replica's restart.
     pub(crate) contact_tick: Option<u64>,
-    /// Ticks since a leader was heard, a vote was given or an election began.
+    /// Ticks since the last message from a leader, the last granted vote or the start of an election.
     pub(crate) election_elapsed: u32,
-    /// Somebody asked for its vote since it last followed a leader: in that configuration it is a voter.
+    /// A node requested this replica's vote since it last followed a leader, so that node counts it as a voter.
     pub(crate) asked_for_vote: bool,
     pub(crate) election_timeout: u32,
     pub(crate) outbox: Outbox,
     pub(crate) refused_conflicts: u64,
-    /// Until the log reaches this entry, nobody gets a vote of this node.
+    /// This node votes only for candidates whose log reaches this entry.
     pub(crate) votes_from: EntryId,
     pub(crate) lost: Option<Loss>,
     #[cfg(debug_assertions)]
     pub(crate) witness: Witness,
 }
 
-/// What waits for the next `ready`.
+/// Output that is pending for the next `ready`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Outbox {
     pub(crate) messages: Vec<(NodeId, Message)>,
     pub(crate) after_flush: Vec<(NodeId, Message)>,
-    /// The one answer to the leader that waits for the flush; a later one replaces it.
+    /// The single response to the leader that waits for the flush. A later response replaces it.
     pub(crate) append_response: Option<(NodeId, Message)>,
     pub(crate) noop: Option<EntryId>,
     pub(crate) reads: Vec<ReadReady>,
@@ -78,21 +78,21 @@ pub(crate) struct Outbox {
     pub(crate) membership_due: Option<Membership>,
     pub(crate) votes_from: Option<EntryId>,
     pub(crate) losses: Vec<Loss>,
-    /// What the host was told last.
+    /// The values last reported to the host.
     reported_hard_state: HardState,
     reported_commit_index: Index,
     reported_role: Option<(Role, Option<NodeId>, Term)>,
 }
 
 impl Outbox {
-    /// The log begins anew behind `index`, which the host knows to be committed and applied.
+    /// Notes that the log now starts after `index`, which the host knows to be committed and applied.
     pub(crate) fn begin_at(&mut self, index: Index) {
         self.noop = None;
         self.reported_commit_index = index;
     }
 }
 
-/// What was true after the previous event, for `invariants.rs`.
+/// The state after the previous event, for `invariants.rs`.
 #[cfg(debug_assertions)]
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Witness {
@@ -105,14 +105,16 @@ pub(crate) struct Witness {
 }
 
 impl RaftCore {
-    /// A replica after a start or restart, with the configurations at the log's base and in its entries: a follower,
-    /// whatever it was before (openraft #1511). Everything in `log` and `hard_state` is durable. The commit index is that
-    /// of the base, or of the last change of members but one, until a leader tells more.
+    /// Creates a replica at a start or restart. It begins as a follower, whatever its earlier role (openraft #1511).
+    /// `memberships` holds the configurations at the log's base and in its entries. `log` and `recovered` must be
+    /// durable. Until a leader reports more, the commit index is that of the base or of the second-to-last membership
+    /// change.
     ///
-    /// A log ahead of the hard state is what a crash between the two leaves; nothing was answered in that term yet, so
-    /// the node moves to it without a vote, and the first `ready` persists that.
+    /// A crash between the two writes can leave the log in a later term than the hard state. The node has sent no
+    /// response in that term yet, so it adopts the term without a vote, and the first `ready` persists that.
     ///
-    /// A membership without voters is that of a replica which knows no members yet: it listens, and never campaigns.
+    /// A membership without voters means that the replica knows no members yet. It receives messages but never
+    /// campaigns.
     #[must_use]
     pub fn new(config: ValidConfig, memberships: Memberships, recovered: HardState, log: LogTerms) -> Self {
         let hard_state = if log.last().term > recovered.current_term {
@@ -155,20 +157,21 @@ impl RaftCore {
         core
     }
 
-    /// An earlier log of this replica was given up, or the end of this one was lost, and may have been acknowledged up to
-    /// `entry`. This node votes only for those whose log reaches it, itself included: any other vote would break what its
-    /// acknowledgements promised.
+    /// Restricts this node's votes, also for itself, to candidates whose log reaches `entry`. The replica may have
+    /// acknowledged entries up to `entry` and then dropped its log or lost the tail. Any other vote would break the
+    /// promise of those acknowledgements.
     pub fn withhold_votes_until(&mut self, entry: EntryId) {
         self.votes_from = entry;
     }
 
-    /// What a log must reach for the vote of this node; nothing, unless an earlier log was given up or entries were lost.
+    /// The entry that a candidate's log must reach to get this node's vote. Zero unless a log was dropped or entries
+    /// were lost.
     #[must_use]
     pub fn votes_withheld_until(&self) -> EntryId {
         self.votes_from
     }
 
-    /// Time passes by one tick.
+    /// Advances time by one tick.
     pub fn tick(&mut self) {
         self.now += 1;
         match &mut self.role {
@@ -178,7 +181,7 @@ impl RaftCore {
         self.check();
     }
 
-    /// A message came in. An `AppendEntries` with entries goes to `step_append` instead and is ignored here.
+    /// Handles a message. An `AppendEntries` with entries goes to `step_append` instead and is ignored here.
     pub fn step(&mut self, from: NodeId, message: Message) {
         if from == self.config.id || message.term() == Term::MAX {
             return;
@@ -208,8 +211,8 @@ impl RaftCore {
         self.check();
     }
 
-    /// An `AppendEntries` came in, with its entries and the configurations that some of them bring, by index. The outcome
-    /// says which of them the host appends, right away.
+    /// Handles an `AppendEntries` with its entries and the configurations that they carry. The outcome says which
+    /// entries the host must append right away.
     pub fn step_append(&mut self, from: NodeId, incoming: &IncomingEntries<'_>) -> AppendOutcome {
         if from == self.config.id || incoming.term == Term::MAX {
             return AppendOutcome::Ignored;
@@ -237,10 +240,10 @@ impl RaftCore {
         Ok(self.log.push(EntryMeta { term: self.hard_state.current_term, length }))
     }
 
-    /// The host's log is durable up to and with `entry`. Ignored when the entry was replaced since: the durability of
-    /// what took its place is told later, because the host's log is flushed in order. (An entry that was replaced and
-    /// then came back counts a little early; that cannot matter, since only a leader counts itself, and its own vote was
-    /// flushed after every entry it had.)
+    /// Reports that the host's log is durable up to and including `entry`. Ignored if the entry has since been
+    /// replaced: the log is flushed in order, so the replacement is reported later. (An entry that was replaced and
+    /// then received again counts a little early. That is harmless: only a leader counts its own log, and its own vote
+    /// was flushed after every entry that it had.)
     pub fn durable(&mut self, entry: EntryId) {
         if entry.index <= self.durable_index || !self.log.contains(entry) {
             return;
@@ -251,7 +254,7 @@ impl RaftCore {
         self.check();
     }
 
-    /// This hard state is durable, and every record the host appended before it.
+    /// Reports that this hard state and every record appended before it are durable.
     pub fn hard_state_durable(&mut self, hard_state: HardState) {
         let order = |state: HardState| (state.current_term, state.voted_for.is_some());
         if order(hard_state) <= order(self.durable_hard_state) || order(hard_state) > order(self.hard_state) {
@@ -262,7 +265,7 @@ impl RaftCore {
         self.check();
     }
 
-    /// Moves everything that has to be done into `ready`, which is emptied first. Whether there is anything.
+    /// Clears `ready` and moves all pending work into it. Returns whether there is any.
     pub fn ready(&mut self, ready: &mut Ready) -> bool {
         ready.clear();
         self.close_read_round();
@@ -353,7 +356,7 @@ impl RaftCore {
         self.log.first_index()
     }
 
-    /// The last entry that is compacted away; the log goes on behind it.
+    /// The last compacted entry. The log starts after it.
     #[must_use]
     pub fn base(&self) -> EntryId {
         self.log.base()
@@ -386,8 +389,8 @@ impl RaftCore {
         peers.iter().map(|peer| (peer.id, peer.match_index, peer.next_index, peer.state))
     }
 
-    /// `AppendEntries` that contradicted committed entries and were refused. More than 0 means that some node has lost
-    /// or invented a log: the host should stop and say so.
+    /// The number of `AppendEntries` that were refused because they contradicted committed entries. More than 0 means
+    /// that some node has lost or invented a log: the host should stop and report it.
     #[must_use]
     pub fn refused_conflicts(&self) -> u64 {
         self.refused_conflicts

@@ -5,15 +5,15 @@
 //!   Follower ----------> PreCandidate ----------> Candidate ------------------------> Leader
 //!      ^                      |                       |                                 |
 //!      +----------------------+-----------------------+---------------------------------+
-//!        higher term, leader of this term, a quorum refused        no majority heard, step_down
+//!        higher term, leader of this term, a quorum refused        majority silent, step_down
 //! ```
 //!
-//! Relations: one vote per term, durable before it is answered; a candidate's `RequestVote` leaves only when its own vote
-//! and its whole log are durable, or a vote could outlive the log it was given for; nobody who heard a leader within
-//! `election_ticks_min` helps to depose it, by its own candidacy or another's, whatever term it learnt of since (thesis
-//! 4.2.3, 9.6): leases count on it.
+//! Relations: a node votes once per term, and responds only when the vote is durable. A candidate sends `RequestVote`
+//! only when its own vote and its whole log are durable; otherwise a vote could outlive the log it was granted for. For
+//! `election_ticks_min` after a message from a leader, a node neither becomes a candidate nor votes, even if it learns
+//! of a later term (thesis 4.2.3, 9.6). Leases rely on this.
 //!
-//! Deliberately absent: priorities. What a leader hands over is in `transfer.rs`.
+//! Deliberately absent: priorities. Leadership transfer is in `transfer.rs`.
 
 use crate::{
     core::{NOOP_LENGTH, RaftCore},
@@ -33,8 +33,8 @@ impl RaftCore {
         self.check();
     }
 
-    /// A leader or candidate gives up: its own disk makes no progress or has no room, or the node stops. Others follow in
-    /// due time.
+    /// Makes a leader or candidate step down, because its disk is stalled or full or the node is stopping. The other
+    /// members elect a leader after their timeout.
     pub fn step_down(&mut self) {
         if !matches!(self.role, RoleState::Follower(_)) {
             self.become_follower(self.hard_state.current_term, None);
@@ -57,7 +57,8 @@ impl RaftCore {
         self.election_timeout = self.prng.range(self.config.election_ticks_min, self.config.election_ticks_max);
     }
 
-    /// The pre-vote round (thesis 9.6). Waits while the own disk is behind: a term it cannot write it cannot win.
+    /// Starts the pre-vote round (thesis 9.6), unless the disk is behind: a node cannot win a term that it cannot
+    /// persist.
     fn start_election(&mut self) {
         if matches!(self.role, RoleState::Leader(_)) {
             return;
@@ -83,9 +84,10 @@ impl RaftCore {
             && self.durable_hard_state == self.hard_state
     }
 
-    /// Whether this node is a voter, or was one before a change that is not known to be committed: it may be the only one
-    /// that holds the entry of that change (thesis 4.2.2). Or it is one by an entry that it has lost to another leader's:
-    /// who holds that entry waits for its vote, and does not get it if its own log is newer.
+    /// Whether the group may need this node as leader. That holds for a voter. It holds for a former voter whose
+    /// removal is not known to be committed, since only this node may have that entry (thesis 4.2.2). It also holds if
+    /// another leader overwrote the entry that made this node a voter: a node that still has the entry waits for this
+    /// node's vote, and does not get it if this node's log is newer.
     pub(crate) fn may_be_needed(&self) -> bool {
         let id = self.config.id;
         let knows_voters = !self.membership().voters().is_empty(); // a new replica has nobody to ask
@@ -139,8 +141,8 @@ impl RaftCore {
         self.role = RoleState::Follower(Follower { leader, ..Follower::default() });
     }
 
-    /// A message of a leader came in. Whether it leads this node: false for a past term and for a second leader of the
-    /// same term, which cannot be.
+    /// Handles a message from a leader and returns whether this node follows it. Returns false for a past term, and for
+    /// the impossible case of a second leader in the same term.
     pub(crate) fn follow(&mut self, from: NodeId, term: Term) -> bool {
         if term < self.hard_state.current_term {
             return false;
@@ -219,7 +221,7 @@ impl RaftCore {
         }
     }
 
-    /// Looks whether an election is decided. A candidate wins only with its own vote durable.
+    /// Checks whether the election is decided. A candidate wins only once its own vote is durable.
     pub(crate) fn count_votes(&mut self) {
         let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else { return };
         let voted = |node, answer| tally.contains(&(node, answer));

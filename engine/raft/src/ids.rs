@@ -22,7 +22,7 @@ pub type Term = u64;
 /// A position in the log. 0 is the position before the first entry.
 pub type Index = u64;
 
-/// The name of an entry: two entries with equal ids are the same entry and have the same predecessors (Raft 5.3).
+/// Identifies an entry: two entries with equal ids are the same entry and have the same predecessors (Raft 5.3).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct EntryId {
     /// Term of the leader that made the entry. First, so that the derived order is the order of Raft 5.4.1.

@@ -1,8 +1,8 @@
 //! The relations of the core, checked after every event in debug builds.
 //!
-//! Release builds contain none of it but the empty `check`.
+//! Release builds contain only an empty `check`.
 //!
-//! Relations: see `RaftCore::check`; each line is one.
+//! Relations: see `RaftCore::check`; each assertion states one.
 //!
 //! Deliberately absent: relations between nodes (election safety, log matching, leader completeness); the tests and the
 //! simulator see several nodes and check those.

@@ -2,33 +2,35 @@
 //!
 //! ```text
 //!   leader    |--Heartbeat{sent_us}-->.          lease = sent_us + shield_us * (1 - drift), for a quorum
-//!   follower  |                       hears: gives no vote for election_ticks_min
+//!   follower  |                       on receipt: grants no vote for election_ticks_min
 //!             |                       '--HeartbeatResponse{sent_us, shield_us}-->
 //! ```
 //!
-//! The leader's own clock is the only one that is read: what it sent comes back. The shield is what the follower promises
-//! by its own configuration, one tick less than it waits, since the first tick comes at once. Clocks may differ in rate by
-//! `lease_drift_percent`. That clock goes on while a process is paused, and it is what the host saw last
-//! ([`RaftCore::observe_time`]): ticks stand still in a pause and would prolong a lease.
+//! Only the leader's clock is read: the follower echoes `sent_us`. `shield_us` is how long the follower promises not to
+//! vote, according to its own configuration. It is one tick less than the follower waits, since the first tick may come
+//! at once. Clock rates may differ by `lease_drift_percent`. Leases use the time that the host last reported
+//! ([`RaftCore::observe_time`]), which advances while a process is paused. Ticks stop during a pause and would extend a
+//! lease.
 //!
-//! Relations: whoever heard a leader, in whatever term and role it is since, gives no vote and is no candidate for
-//! `election_ticks_min`, unless the leader asks for it; a restarted node counts as one that has just heard
-//! ([`RaftCore::restarted`]). A lease ends when a transfer begins, and once a `TimeoutNow` has left it is not held again
-//! in this term: that message may arrive at any later time. Without a committed entry of its own term there is none.
+//! Relations: after a message from a leader, a node neither votes nor becomes a candidate for `election_ticks_min`,
+//! unless the leader requests it. Later changes of term or role do not shorten this period. A restart counts as such a
+//! message ([`RaftCore::restarted`]). A lease ends when a transfer begins. After sending `TimeoutNow` the leader holds
+//! no lease for the rest of the term, because that message may arrive at any later time. A leader has no lease until it
+//! has committed an entry of its own term.
 //!
 //! Deliberately absent: clocks, and the decision whether leases may be used; `lease_drift_percent` 100 means never.
 
 use crate::{core::RaftCore, ids::NodeId, role::RoleState, rules};
 
 impl RaftCore {
-    /// The host's clock shows `now_us`: one that never goes back, that goes on in pauses, and is above 0. To be told
-    /// before any event, and again before [`RaftCore::holds_lease`] is asked for a request that came in.
+    /// Reports the host's time. The clock must be monotonic, above 0, and advance during pauses. Call this before every
+    /// event, and again between receiving a request and checking [`RaftCore::holds_lease`] for it.
     pub fn observe_time(&mut self, now_us: u64) {
         self.observed_us = self.observed_us.max(now_us);
     }
 
-    /// This replica ran before and has forgotten whether it heard a leader: it counts as having heard one now. To be
-    /// called after [`RaftCore::new`] unless the node never took part in this group.
+    /// Treats a restart as a message from a leader, since the replica no longer knows when it received the last one.
+    /// Call this after [`RaftCore::new`] unless the node never took part in this group.
     pub fn restarted(&mut self) {
         self.contact_tick = Some(self.now);
     }
@@ -39,8 +41,7 @@ impl RaftCore {
         self.holds_lease_at(self.observed_us)
     }
 
-    /// As [`RaftCore::holds_lease`] will say when the host's clock shows `now_us` and nothing has happened until then: for
-    /// checkers.
+    /// For checkers: the result that [`RaftCore::holds_lease`] will have at `now_us` if no event occurs until then.
     #[must_use]
     pub fn holds_lease_at(&self, now_us: u64) -> bool {
         let RoleState::Leader(leader) = &self.role else { return false };
@@ -62,8 +63,8 @@ impl RaftCore {
         rules::quorum_grants_lease(self, now_us, end_us)
     }
 
-    /// A leader led until this observed time at least: a quorum answered what it sent then. Everything committed before
-    /// that time is at or below its commit index. It needs no assumption about clocks.
+    /// The latest time at which this node is known to have been leader: a quorum acknowledged heartbeats sent then.
+    /// Every entry committed before that time is at or below its commit index. This makes no assumption about clocks.
     #[must_use]
     pub fn led_until_us(&self) -> Option<u64> {
         let RoleState::Leader(leader) = &self.role else { return None };
@@ -76,12 +77,13 @@ impl RaftCore {
         (self.commit_index >= leader.first_index_of_term && until_us > 0).then_some(until_us)
     }
 
-    /// What this node promises to whom it hears.
+    /// How long this node promises not to vote after a message from a leader.
     pub(crate) fn shield_us(&self) -> u64 {
         u64::from(self.config.election_ticks_min - 1).saturating_mul(self.config.tick_us)
     }
 
-    /// Whether a leader is alive as far as this node can tell (thesis 4.2.3). A leader itself is: check-quorum ends it.
+    /// Whether this node considers a leader alive (thesis 4.2.3). Always true on a leader, until check-quorum deposes
+    /// it.
     #[must_use]
     pub fn has_live_leader(&self) -> bool {
         let shield_ticks = u64::from(self.config.election_ticks_min);

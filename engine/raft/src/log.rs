@@ -1,9 +1,9 @@
-//! What the core knows of its log: the runs of terms and the cumulative bytes.
+//! The core's view of its log: the runs of terms and the cumulative bytes.
 //!
 //! Data path 5/9.
 //!
 //! ```text
-//!   base      runs                          offsets (bytes of records up to and with an index)
+//!   base      runs                          offsets (bytes of records up to and including an index)
 //!   (4, 100)  [101: term 4] [105: term 6]   100:0  101:48  102:400 ...
 //!    |         101 102 103 104 105 106
 //!    +-- the last entry that is not in the log: EntryId::ZERO, or the compaction point
@@ -32,7 +32,7 @@ pub struct LogTerms {
     offsets: Offsets,
 }
 
-/// Entries of one term that follow each other.
+/// Consecutive entries of one term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Run {
     first_index: Index,
@@ -52,7 +52,7 @@ impl LogTerms {
         Self::after(EntryId::ZERO)
     }
 
-    /// An empty log whose entries up to and with `base` are compacted, hence committed.
+    /// An empty log whose entries up to and including `base` are compacted, hence committed.
     #[must_use]
     pub fn after(base: EntryId) -> Self {
         let mut offsets = Offsets::default();
@@ -81,7 +81,7 @@ impl LogTerms {
         self.base
     }
 
-    /// The index of the first entry, present or to come.
+    /// The index of the first entry, or of the next one if the log is empty.
     #[must_use]
     pub fn first_index(&self) -> Index {
         self.base.index + 1
@@ -143,7 +143,7 @@ impl LogTerms {
         }
     }
 
-    /// Bytes of the records after `after`, up to and with `through`; what is not in the log counts nothing.
+    /// Bytes of the records after `after`, up to and including `through`. Entries outside the log are not counted.
     pub(crate) fn bytes_between(&self, after: Index, through: Index) -> u64 {
         self.offset(through).saturating_sub(self.offset(after))
     }
@@ -184,14 +184,14 @@ impl LogTerms {
         self.last = EntryId { term, index: from - 1 };
     }
 
-    /// Forgets the entries up to and with `to`, which becomes the base.
+    /// Forgets the entries up to and including `to`, which becomes the base.
     pub(crate) fn compact(&mut self, to: Index) {
         assert!(to <= self.last.index, "only what is in the log is compacted: {to}");
         let Some(term) = self.term_at(to).filter(|_| to > self.base.index) else { return };
         self.offsets.drop_front((to - self.base.index) as usize);
         let gone = self.runs.partition_point(|run| run.first_index <= to);
         if to < self.last.index && self.runs.get(gone).is_none_or(|next| next.first_index > to + 1) {
-            // The run that holds `to` goes on behind it.
+            // The run that holds `to` continues after it.
             self.runs.drain(..gone - 1);
             self.runs[0].first_index = to + 1;
         } else {
@@ -221,9 +221,9 @@ impl LogTerms {
 struct Offsets {
     chunks: VecDeque<Vec<u64>>,
     spare: Option<Vec<u64>>,
-    /// Numbers at the front of the first chunk that are gone.
+    /// How many values at the front of the first chunk have been dropped.
     skipped: usize,
-    /// Numbers, those that are gone included.
+    /// The number of values, including the `skipped` ones.
     count: usize,
 }
 

@@ -1,25 +1,27 @@
-//! A voter whose disk lost entries that it had acknowledged: how it learns of that, and for whom it does not vote then.
+//! How a voter learns that its disk lost acknowledged entries, and how that restricts its votes.
 //!
 //! ```text
 //!   leader: node 3 holds 1..10, committed is 9          node 3: its log ends with 7 since it was restarted
-//!     AppendEntries behind 10    ---------------------->  refuses             a late answer looks the same: doubt
+//!     AppendEntries after 10     ---------------------->  refuses             a late answer looks the same: doubt
 //!     Heartbeat, leader_commit 9 ---------------------->  9 > 7: no vote for a log below entry 9; durable, then it answers
-//!     AppendEntries behind 10    ---------------------->  refuses             match_index = 0: it is fed from where logs meet
+//!     AppendEntries after 10     ---------------------->  refuses             match_index = 0: resend the entries
 //! ```
 //!
-//! Relations: the `leader_commit` of a heartbeat is never above what this member acknowledged to this leader in this term,
-//! and within a term a log loses nothing that its leader acknowledged. So whoever lacks an entry at or below it, or holds
-//! another one there, has lost it: a disk that called flushed what was not, at a loss of power. A log that is not below
-//! (term of that leader, `leader_commit`) holds all of it: by log matching if its last entry is of that term (Raft 5.3), by
-//! leader completeness if it is of a later one (Raft 5.4). This is how "Protocol-Aware Recovery for Consensus-Based Storage"
-//! (FAST '18) keeps what a damaged replica promised. The leader tells before it lets `match_index` fall, and tells
-//! everything that it committed by these promises: after that nobody knows of them but this member. And since the link to a
-//! member broke it commits nothing more by what that had acknowledged before, until the member says so again.
+//! Relations: the `leader_commit` of a heartbeat is never above what this member acknowledged to this leader in this
+//! term, and within a term acknowledged entries are never truncated. So a member that lacks an entry at or below that
+//! index, or holds a different one, has lost it: its disk reported a flush that did not survive a power failure. A log
+//! at least as up to date as (that leader's term, `leader_commit`) holds all these entries: by log matching if its last
+//! entry is of that term (Raft 5.3), by leader completeness if it is of a later one (Raft 5.4). "Protocol-Aware
+//! Recovery for Consensus-Based Storage" (FAST '18) keeps a damaged replica's promises in the same way. Before the
+//! leader lowers `match_index`, it tells the member how far it committed with the member's acknowledgements; afterwards
+//! only the member remembers them. Once the link to a member breaks, its earlier acknowledgements count for no new
+//! commit until it repeats them.
 //!
-//! What stays uncovered: a leader that is gone before its first heartbeat arrives (a restarted voter waits for one for
-//! `election_ticks_min`); entries that were acknowledged to earlier leaders only; a vote that was lost with the same flush.
+//! Not covered: a leader that is gone before its first heartbeat arrives (a restarted voter waits for one for
+//! `election_ticks_min`); entries that were acknowledged to earlier leaders only; a vote that was lost with the same
+//! flush.
 //!
-//! Deliberately absent: the record that keeps the entry over a restart. It is the host's.
+//! Deliberately absent: the record that preserves the vote restriction across a restart. The host writes it.
 
 use crate::{
     core::RaftCore,
@@ -29,8 +31,8 @@ use crate::{
 };
 
 impl RaftCore {
-    /// This replica does not hold the leader's entry `lacking`. Whether that is news of a loss: then nothing is answered
-    /// before [`Ready::votes_from`](crate::Ready::votes_from) is durable.
+    /// Called when this replica lacks the leader's entry `lacking`. Returns whether this reveals a new loss. If so, no
+    /// response is sent until [`Ready::votes_from`](crate::Ready::votes_from) is durable.
     pub(crate) fn finds_loss(&mut self, lacking: Index) -> bool {
         let RoleState::Follower(Follower { acknowledged, .. }) = self.role else { return false };
         let votes_from = EntryId { term: self.hard_state.current_term, index: acknowledged };
@@ -45,7 +47,7 @@ impl RaftCore {
         true
     }
 
-    /// What this node lost last, since it was started; it may have got that again.
+    /// This node's latest loss since it started. It may have received the entries again.
     #[must_use]
     pub fn lost(&self) -> Option<Loss> {
         self.lost

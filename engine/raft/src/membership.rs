@@ -1,4 +1,4 @@
-//! Who belongs to a group: voters, the outgoing voters of a joint configuration, learners.
+//! The members of a group: voters, the outgoing voters of a joint configuration, learners.
 //!
 //! Its quorums decide data path 7/9.
 //!
@@ -11,7 +11,8 @@
 //!        +--+ learners come and go
 //! ```
 //!
-//! The log and the snapshot at its base are the one source of truth: `Memberships` holds what they say and nothing else.
+//! The log and the snapshot at its base are the one source of truth: `Memberships` holds what they say and nothing
+//! else.
 
 use crate::{
     ids::{Index, NodeId},
@@ -34,7 +35,7 @@ impl Membership {
         Self::with(voters, Vec::new(), Vec::new())
     }
 
-    /// Any configuration. Who is in `voters` or `outgoing` is no learner.
+    /// An arbitrary configuration. Nodes in `voters` or `outgoing` are removed from `learners`.
     #[must_use]
     pub fn with(voters: Vec<NodeId>, outgoing: Vec<NodeId>, learners: Vec<NodeId>) -> Self {
         let [voters, outgoing, mut learners] = [voters, outgoing, learners].map(sorted);
@@ -66,14 +67,14 @@ impl Membership {
         Self::with(voters, self.voters.clone(), learners)
     }
 
-    /// What a joint configuration leads to.
+    /// The plain configuration that follows this joint one.
     #[must_use]
     pub fn leave_joint(&self) -> Self {
         Self::with(self.voters.clone(), Vec::new(), self.learners.clone())
     }
 
-    /// Whether `next` may follow this configuration in one entry: out of a joint one only to where it leads; out of a
-    /// plain one to a joint one that begins here, or to one with the same voters.
+    /// Whether `next` may directly follow this configuration. A joint one may only become its target. A plain one may
+    /// become a joint one whose outgoing voters are its voters, or a plain one with the same voters.
     #[must_use]
     pub fn may_become(&self, next: &Self) -> bool {
         if next.voters.is_empty() {
@@ -123,7 +124,7 @@ impl Membership {
     }
 }
 
-/// The configurations of a log: the one at its base, and those that its entries bring.
+/// The configurations of a log: the one at its base, and those that its entries carry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Memberships {
     base: Membership,
@@ -131,16 +132,16 @@ pub struct Memberships {
 }
 
 impl Memberships {
-    /// Those of a log without changes.
+    /// The configurations of a log that has no membership changes.
     #[must_use]
     pub fn new(base: Membership) -> Self {
         Self { base, changes: Vec::new() }
     }
 
-    /// An entry brings a configuration.
+    /// Adds the configuration that the entry at `index` carries.
     ///
     /// # Panics
-    /// When the entry is not behind the last one that did.
+    /// When `index` is not after that of the previous configuration.
     pub fn push(&mut self, index: Index, membership: Membership) {
         assert!(index > self.last_index(), "configurations come in the order of the log: {index}");
         self.changes.push((index, membership));
@@ -159,23 +160,23 @@ impl Memberships {
         behind.checked_sub(1).map_or(&self.base, |place| &self.changes[place].1)
     }
 
-    /// Whether a node has a vote in the configuration at an index of the log, or in a later one: as long as it is not known
-    /// which of them are committed, it may be needed (thesis 4.2.2).
+    /// Whether `node` is a voter in the configuration at `index` or in a later one. Such a node may be needed until it
+    /// is known which of these are committed (thesis 4.2.2).
     #[must_use]
     pub fn may_need(&self, node: NodeId, index: Index) -> bool {
         let later = self.changes.iter().filter(|(change, _)| *change > index);
         self.at(index).is_voter(node) || later.into_iter().any(|(_, membership)| membership.is_voter(node))
     }
 
-    /// The index that brought the current configuration; 0: the one at the base.
+    /// The index of the current configuration's entry, or 0 for the configuration at the base.
     #[must_use]
     pub fn last_index(&self) -> Index {
         self.changes.last().map_or(0, |(index, _)| *index)
     }
 
-    /// An index that is committed, whatever else is known: a configuration is proposed only when the one before it is
-    /// committed (thesis 4.1), so the last but one is; 0: there are not two. After a restart it tells a node what it must
-    /// have applied to know the members it needs.
+    /// The index of the second-to-last change, or 0 if there are fewer than two. It is always committed, because a
+    /// configuration is proposed only after the previous one is committed (thesis 4.1). After a restart, a node must
+    /// apply up to here to know the members that it needs.
     #[must_use]
     pub fn committed_index(&self) -> Index {
         let last_but_one = self.changes.len().checked_sub(2);
@@ -188,19 +189,19 @@ impl Memberships {
         &self.base
     }
 
-    /// The configurations that entries behind the base bring, in order.
+    /// The configurations in the entries after the base, in order.
     #[must_use]
     pub fn changes(&self) -> &[(Index, Membership)] {
         &self.changes
     }
 
-    /// The entries from `from` on are gone.
+    /// Drops the configurations from index `from` on.
     pub(crate) fn truncate(&mut self, from: Index) {
         let kept = self.changes.partition_point(|(index, _)| *index < from);
         self.changes.truncate(kept);
     }
 
-    /// The entries up to and with `to` are in a snapshot.
+    /// Moves the base to `to`, the last entry that a snapshot covers.
     pub(crate) fn compact(&mut self, to: Index) {
         let gone = self.changes.partition_point(|(index, _)| *index <= to);
         if let Some((_, membership)) = self.changes.drain(..gone).next_back() {

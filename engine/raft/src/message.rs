@@ -1,13 +1,13 @@
-//! The messages between the cores of one group, after the Raft thesis, and the values they carry.
+//! The messages between the cores of one group, following the Raft thesis, and the values they carry.
 //!
-//! Data path 5/9: what leaves a leader and what comes back.
+//! Data path 5/9: a leader's messages and their responses.
 //!
-//! Relations: a message is `Copy` and names entries, it never holds a payload; `prev.index + count` is the last entry an
-//! `AppendEntries` names; a granted `PreVoteResponse` carries the term that was asked for, every other response the
+//! Relations: a message is `Copy` and names entries, it never holds a payload; `prev.index + count` is the last entry
+//! an `AppendEntries` names; a granted `PreVoteResponse` carries the term that was asked for, every other response the
 //! current term of its sender.
 //!
-//! Deliberately absent: encoding (the wire is `net`'s), and `InstallSnapshot`: a host streams a snapshot beside the
-//! messages and tells the core when it is whole (`RaftCore::install_snapshot`).
+//! Deliberately absent: encoding (see `net`), and `InstallSnapshot`: a host streams a snapshot separately and tells the
+//! core when it is complete (`RaftCore::install_snapshot`).
 
 use crate::{
     ids::{EntryId, Index, NodeId, Term},
@@ -15,12 +15,12 @@ use crate::{
 };
 use core::fmt;
 
-/// What must survive a crash besides the log (Raft figure 2, persistent state).
+/// The state that must survive a crash besides the log (Raft figure 2, persistent state).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct HardState {
     /// Latest term this node has seen.
     pub current_term: Term,
-    /// Who got this node's vote in `current_term`.
+    /// The candidate that this node voted for in `current_term`.
     pub voted_for: Option<NodeId>,
 }
 
@@ -33,7 +33,7 @@ pub struct EntryMeta {
     pub length: u32,
 }
 
-/// An `AppendEntries` with what the host found in its records.
+/// An `AppendEntries` with the metadata that the host read from its records.
 #[derive(Clone, Copy, Debug)]
 pub struct IncomingEntries<'a> {
     /// The leader's term.
@@ -44,7 +44,7 @@ pub struct IncomingEntries<'a> {
     pub leader_commit: Index,
     /// The entries after `prev`.
     pub entries: &'a [EntryMeta],
-    /// The configurations that some of them bring, by index.
+    /// The configurations that these entries carry, by index.
     pub changes: &'a [(Index, Membership)],
 }
 
@@ -71,7 +71,7 @@ pub enum Message {
         term: Term,
         /// The candidate's last entry.
         last: EntryId,
-        /// The leader asked for this election, so that nobody holds on to it (thesis 3.10, 4.2.3).
+        /// The leader requested this election, so voters ignore leader stickiness (thesis 3.10, 4.2.3).
         forced: bool,
     },
     /// Answer to `RequestVote`.
@@ -96,18 +96,18 @@ pub enum Message {
     AppendEntriesResponse {
         /// Current term of the follower.
         term: Term,
-        /// What became of it.
+        /// Whether the entries were accepted.
         result: AppendResult,
     },
-    /// The leader lives; also one round of ReadIndex (thesis 6.4).
+    /// Shows that the leader is alive; also serves as one round of ReadIndex (thesis 6.4).
     Heartbeat {
         /// The leader's term.
         term: Term,
         /// Commit index, not above what the follower is known to hold: there is no `prev` to check it by.
         leader_commit: Index,
-        /// The latest read round that was open when this was sent.
+        /// The latest read round that was closed when this was sent.
         read_sequence: u64,
-        /// The leader's clock when this was made; 0: it has none.
+        /// The leader's time when it created the heartbeat, or 0 if it has no clock.
         sent_us: u64,
     },
     /// Answer to `Heartbeat`.
@@ -118,7 +118,7 @@ pub enum Message {
         read_sequence: u64,
         /// The time in the heartbeat; 0 when it was of a past term.
         sent_us: u64,
-        /// So long, by its own clock, the follower votes for nobody since it heard the heartbeat.
+        /// How long after receiving the heartbeat the follower grants no vote, by its own clock.
         shield_us: u64,
     },
     /// The leader wants the receiver to lead: campaign at once (thesis 3.10).
@@ -156,7 +156,7 @@ pub enum AppendResult {
     },
     /// The follower does not hold `prev`. The other fields let the leader skip whole terms (Raft 5.3, end).
     Rejected {
-        /// `prev.index` of the refused message, so that the leader can tell stale answers.
+        /// `prev.index` of the refused message, so that the leader can recognize stale responses.
         prev_index: Index,
         /// Term of the follower's entry at `prev_index`, or of its last entry when the log is shorter.
         conflict_term: Term,

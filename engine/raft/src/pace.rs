@@ -1,4 +1,4 @@
-//! How fast a member that lags behind is fed, so that it does not take from those whose requests are answered meanwhile.
+//! Throttles the catch-up of a lagging member, so that it does not slow down client requests.
 //!
 //! Data path 5/9.
 //!
@@ -7,27 +7,27 @@
 //!                          <-- more than a message: it lags -->
 //! ```
 //!
-//! Relations: a member is fed at its own speed unless it lags, entries come in, and they are committed without it; then
-//! it gets three times what comes in, and at least the rate of the configuration, so that it always catches up. When
-//! nothing is committed any more, since it is needed for that, the pace ends within two windows.
+//! Relations: a member is throttled only while it lags and new entries are committed without it. It then receives three
+//! times the rate of new entries, and at least the configured rate, so it always catches up. If commits stop because
+//! the quorum needs this member, throttling ends within two windows.
 //!
 //! Deliberately absent: a clock. Windows are counted in ticks.
 
 use crate::{ids::Index, log::LogTerms};
 
-/// Ticks over which is counted what comes in.
+/// The window, in ticks, over which the rate of new entries is measured.
 const WINDOW_TICKS: u64 = 8;
-/// After so many ticks in which nothing happens a further one changes nothing.
+/// After this many idle ticks, further ticks change nothing.
 pub(crate) const TICKS_TO_REST: u64 = 2 * WINDOW_TICKS;
-/// A member that lags gets so many times what comes in.
+/// A lagging member receives this multiple of the rate of new entries.
 const TIMES: u64 = 3;
 
-/// What a leader knows of the rate of its log.
+/// A leader's measurement of how fast its log grows.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Pace {
     /// The last entry, and the last committed one, when the window began.
     began: (Index, Index),
-    /// Bytes that a member that lags gets in each tick; `None`: as many as it takes.
+    /// Bytes per tick that a lagging member may receive; `None` means no limit.
     bytes_per_tick: Option<u64>,
 }
 
@@ -36,7 +36,7 @@ impl Pace {
         Self { began: (last, commit_index), bytes_per_tick: None }
     }
 
-    /// One tick; `now` counts them. What the configuration gives at least is `bytes_min` a tick, 0: there is no pace.
+    /// Handles tick number `now`. `bytes_min` is the configured minimum per tick; 0 disables throttling.
     pub(crate) fn tick(&mut self, now: u64, log: &LogTerms, commit_index: Index, bytes_min: u64) {
         if bytes_min == 0 || !now.is_multiple_of(WINDOW_TICKS) {
             return;

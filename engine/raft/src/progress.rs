@@ -1,4 +1,4 @@
-//! What a leader knows of one other member, and the flow control of its stream.
+//! A leader's view of one other member, and the flow control of its stream.
 //!
 //! Data path 5/9.
 //!
@@ -15,8 +15,9 @@
 //!   log:  ....... match_index | in flight .......... | next_index ....... last
 //! ```
 //!
-//! Relations: `match_index < next_index <= last.index + 1`; `match_index` falls only when the member has lost what it
-//! acknowledged and was told so (`loss.rs`); in Probe `next_index` only falls; outside Snapshot and a waiting Probe `next_index` is above the base.
+//! Relations: `match_index < next_index <= last.index + 1`; `match_index` falls only when the member has lost
+//! acknowledged entries and has been notified (`loss.rs`); in Probe `next_index` only falls; outside Snapshot and a
+//! waiting Probe `next_index` is above the base.
 //!
 //! Deliberately absent: any notion of a link. Loss shows as silence.
 
@@ -28,11 +29,11 @@ use crate::{
     ready::ProgressState,
 };
 
-/// What a leader knows of one other member.
+/// A leader's view of one other member.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     pub(crate) id: NodeId,
-    /// Durable there and equal to the leader's log up to here.
+    /// The member's log is durable and matches the leader's up to this index.
     pub(crate) match_index: Index,
     /// The next entry to send.
     pub(crate) next_index: Index,
@@ -41,66 +42,66 @@ pub(crate) struct Progress {
     pub(crate) read_sequence: u64,
     /// The latest heartbeat it answered.
     pub(crate) ack: HeartbeatAck,
-    /// When it was last heard.
+    /// The tick of the member's last response.
     pub(crate) contact_tick: u64,
-    /// It refused what follows `match_index`, as if it had lost what it acknowledged. A late answer looks the same.
+    /// Set if the member rejected the entry after `match_index`. Either it lost entries or the response is stale.
     doubt: Option<Doubt>,
-    /// It said so since the link to it last broke: before that its process may have been another one, with more in its log.
+    /// The member has confirmed `match_index` since its link last broke. It may have restarted with a shorter log.
     confirmed: bool,
-    /// Probe: a message is out, wait.
+    /// Probe: a message is in flight, so no other is sent.
     waiting: bool,
-    /// Probe: from here on a heartbeat's answer ends the wait.
+    /// Probe: from this tick on, a heartbeat response ends the wait.
     retry_tick: u64,
     /// Replicate: when `match_index` last moved, or the stream started.
     moved_tick: u64,
-    /// The tick since which new entries wait for the next ones, as a quorum gets them without it.
+    /// The tick since which new entries are held back from this member, because a quorum receives them without it.
     pub(crate) waits_since: Option<u64>,
-    /// Bytes it may still get in this tick while it lags; below 0 when an entry was longer.
+    /// Bytes that the member may still receive in this tick while it lags. Negative after a larger entry.
     allowance: i64,
 }
 
-/// What a member is told before it is believed that it lost entries.
+/// A suspected loss. The leader first tells the member what it had acknowledged, and only then accepts the loss.
 #[derive(Clone, Copy, Debug)]
 struct Doubt {
-    /// The first round of heartbeats that tells it.
+    /// The first heartbeat round that notifies the member.
     round: u64,
-    /// How much of the log they say it acknowledged, at least.
+    /// These heartbeats report at least this index as acknowledged.
     announced: Index,
 }
 
-/// What a leader makes of a refusal.
+/// How the leader interprets a rejection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum RefusalMeaning {
-    /// It shows where the logs may meet, or is late.
+    /// The rejection shows where the logs may match, or is stale.
     Expected,
     /// The member may have lost entries: a round of heartbeats has to tell it what it acknowledged.
     Doubted,
-    /// It was told, and says so again: it lost entries up to this one, and gets them again.
+    /// The member was notified and still rejects. It lost entries up to this index, and the leader resends them.
     Lost(Index),
 }
 
-/// What `Progress::next_append` needs of the leader.
+/// The leader's state that `Progress::next_append` needs.
 pub(crate) struct SendContext<'core> {
     pub(crate) config: &'core Config,
     pub(crate) log: &'core LogTerms,
     pub(crate) term: Term,
     pub(crate) leader_commit: Index,
     pub(crate) now: u64,
-    /// Those who lag are fed no faster than their allowance.
+    /// Lagging members are limited to their allowance.
     pub(crate) paced: bool,
 }
 
-/// What a member's last answer says about time.
+/// The lease timing from a member's last heartbeat response.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct HeartbeatAck {
-    /// When the heartbeat was sent that it answered; 0: none that told a time.
+    /// When the acknowledged heartbeat was sent; 0 if none carried a time.
     pub(crate) sent_us: u64,
-    /// So long it gives no vote from when it heard it.
+    /// How long after receiving that heartbeat the member grants no vote.
     pub(crate) shield_us: u64,
 }
 
 impl Progress {
-    /// A member nothing is known of: the first probe starts at `next_index`.
+    /// Tracks a member whose log is unknown. The first probe starts at `next_index`.
     pub(crate) fn new(id: NodeId, next_index: Index, now: u64) -> Self {
         Self {
             id,
@@ -120,7 +121,7 @@ impl Progress {
         }
     }
 
-    /// Whether it needs what is compacted, as of now: a snapshot has to go to it. Says so once per attempt.
+    /// Whether the member needs compacted entries and must be sent a snapshot. Returns true once per attempt.
     pub(crate) fn needs_snapshot(&mut self, log: &LogTerms) -> bool {
         let needs = self.state == ProgressState::Probe && !self.waiting && self.next_index <= log.base().index;
         if needs {
@@ -129,7 +130,7 @@ impl Progress {
         needs
     }
 
-    /// The entry behind which it goes on; `ends`: the last one of the snapshot that it is being sent.
+    /// The index after which replication continues. `ends` gives the last index of the snapshot being sent.
     pub(crate) fn goes_on_behind(&self, ends: impl Fn(NodeId) -> Option<Index>) -> Option<Index> {
         match self.state {
             ProgressState::Probe => Some(self.next_index - 1),
@@ -138,14 +139,14 @@ impl Progress {
         }
     }
 
-    /// What it would get next is compacted: it starts over, which will be with a snapshot.
+    /// The member's next entry was compacted. Probing restarts and will lead to a snapshot.
     pub(crate) fn base_moved(&mut self, now: u64) {
         if self.state != ProgressState::Snapshot {
             self.probe_from(self.match_index + 1, now);
         }
     }
 
-    /// A snapshot up to `index` was sent whole; whether it was installed shows when it answers a heartbeat and is probed.
+    /// A snapshot up to `index` was sent. A probe after the next heartbeat response shows whether it was installed.
     pub(crate) fn snapshot_sent(&mut self, index: Index, now: u64) {
         if self.state == ProgressState::Snapshot {
             self.probe_from(self.match_index.max(index) + 1, now);
@@ -154,7 +155,7 @@ impl Progress {
         }
     }
 
-    /// The snapshot did not arrive; another attempt begins when it answers a heartbeat.
+    /// The snapshot did not arrive. The next heartbeat response triggers a retry.
     pub(crate) fn snapshot_failed(&mut self, now: u64) {
         if self.state == ProgressState::Snapshot {
             self.probe_from(self.match_index + 1, now);
@@ -166,8 +167,8 @@ impl Progress {
     /// The next `AppendEntries` for this member, if it may have one now.
     pub(crate) fn next_append(&mut self, context: &SendContext<'_>) -> Option<Message> {
         let log = context.log;
-        // A probe asks whether the logs meet also when there is nothing to send: a member that was restarted may have lost
-        // what it acknowledged, and nobody would notice before the next write.
+        // Probe even if there is nothing to send. A restarted member may have lost acknowledged entries, which would
+        // otherwise go unnoticed until the next write.
         let has_all = self.next_index > log.last().index;
         let rests = has_all || self.waits_since.is_some();
         if self.state == ProgressState::Snapshot || (rests && self.state == ProgressState::Replicate) {
@@ -190,12 +191,12 @@ impl Progress {
         })
     }
 
-    /// Whether it lacks more committed entries than one message takes: they were committed without it.
+    /// Whether the member lacks more committed entries than fit in one message.
     fn lags(&self, context: &SendContext<'_>) -> bool {
         context.log.bytes_between(self.match_index, context.leader_commit) > u64::from(context.config.append_bytes_max)
     }
 
-    /// Called once a tick, with what those who lag may get in it.
+    /// Refills the allowance for a lagging member. Called once per tick.
     pub(crate) fn refill(&mut self, bytes_per_tick: Option<u64>) {
         self.allowance = bytes_per_tick.map_or(0, |bytes| {
             let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
@@ -203,7 +204,7 @@ impl Progress {
         });
     }
 
-    /// Bytes the next message may name; at least one entry always may.
+    /// The byte budget of the next message, or `None` if it must wait. A single entry may exceed the budget.
     fn room(&self, context: &SendContext<'_>, lags: bool) -> Option<u64> {
         let mut append_bytes_max = u64::from(context.config.append_bytes_max);
         if lags {
@@ -238,7 +239,7 @@ impl Progress {
         }
     }
 
-    /// The member holds everything up to `match_index`. Whether that is news.
+    /// Records that the member holds everything up to `match_index`. Returns whether this is new information.
     pub(crate) fn accepted(&mut self, match_index: Index, log: &LogTerms, now: u64) -> bool {
         self.doubt.take_if(|_| match_index >= self.match_index);
         let confirms = match_index >= self.match_index && !self.confirmed;
@@ -254,7 +255,7 @@ impl Progress {
         self.match_index = match_index;
         self.next_index = self.next_index.max(match_index + 1);
         self.moved_tick = now;
-        // Below the base it cannot go on from there: a probe turns into a snapshot, a snapshot is waited for.
+        // Streaming cannot resume below the base: a probe leads to a snapshot, and a pending snapshot must finish.
         if self.state != ProgressState::Replicate && match_index >= log.base().index {
             self.state = ProgressState::Replicate;
             self.next_index = match_index + 1;
@@ -262,8 +263,8 @@ impl Progress {
         true
     }
 
-    /// The member refused a message: back to where the logs may meet (Raft 5.3, end). `next_round`: the round of heartbeats
-    /// that begins next.
+    /// Handles a rejection: backs off to where the logs may match (Raft 5.3, end). `next_round` is the next heartbeat
+    /// round.
     pub(crate) fn rejected(
         &mut self,
         result: AppendResult,
@@ -302,7 +303,7 @@ impl Progress {
             (self.match_index, self.doubt) = (0, None);
         }
         let lowest = self.match_index + 1;
-        // Both logs may be equal up to `bound`, and are where the leader has `conflict_term` inside the follower's run.
+        // The logs match at most up to `bound`. They do match where both have an entry of `conflict_term`.
         let bound = last_index.min(prev_index - 1);
         let meeting = match log.last_index_of_term(conflict_term, bound) {
             Some(index) if index >= conflict_first_index => index + 1,
@@ -313,8 +314,8 @@ impl Progress {
         refused
     }
 
-    /// A learner's log is shorter than what it acknowledged: its host gave the replica up and began it anew. It counts for
-    /// nothing, so it may; a late answer that looks like it costs a probe.
+    /// A learner's log is shorter than it acknowledged: its host dropped and recreated the replica. This is safe
+    /// because a learner is part of no quorum. A stale response that looks the same costs one probe.
     pub(crate) fn begins_anew(&mut self, last_index: Index, now: u64) {
         if self.state != ProgressState::Snapshot {
             self.match_index = 0;
@@ -330,12 +331,12 @@ impl Progress {
         self.retry_tick = now;
     }
 
-    /// What counts of its log for a new commit; all up to `committed` counted before.
+    /// The match index that counts toward a new commit. Entries up to `committed` were already counted.
     pub(crate) fn counted(&self, committed: Index) -> Index {
         if self.confirmed { self.match_index } else { self.match_index.min(committed) }
     }
 
-    /// What is in flight is lost; its next answer to a heartbeat starts over.
+    /// Treats messages in flight as lost. The next heartbeat response restarts probing.
     pub(crate) fn unreachable(&mut self, now: u64) {
         self.confirmed = false;
         self.probe_from(self.match_index + 1, now);
@@ -343,14 +344,14 @@ impl Progress {
         self.retry_tick = now + 1;
     }
 
-    /// It answered a heartbeat, so it can be reached: a probe that got no answer is repeated.
+    /// The member responded to a heartbeat, so it is reachable: an unanswered probe is retried.
     pub(crate) fn answered_heartbeat(&mut self, now: u64) {
         if now >= self.retry_tick {
             self.waiting = false;
         }
     }
 
-    /// Whether nothing is to be sent to it, and nothing is under way.
+    /// Whether the member is in Replicate with no entries in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.state == ProgressState::Replicate && self.next_index == self.match_index + 1
     }

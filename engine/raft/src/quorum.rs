@@ -1,4 +1,4 @@
-//! Majorities, plain and joint: who forms one, and which index one holds.
+//! Majorities, plain and joint: whether some nodes form a majority, and which index a majority holds.
 //!
 //! Data path 7/9: what is committed.
 //!
@@ -19,7 +19,7 @@ pub(crate) fn has_majority(voters: &[NodeId], holds: impl Fn(NodeId) -> bool) ->
     voters.is_empty() || voters.iter().filter(|voter| holds(**voter)).count() >= majority(voters.len())
 }
 
-/// The highest value that a majority of `voters` has reached. Quadratic in a handful, and without memory of its own.
+/// The highest value that a majority of `voters` has reached. Quadratic, but voters are few and it does not allocate.
 pub(crate) fn majority_value(voters: &[NodeId], value_of: impl Fn(NodeId) -> Index) -> Index {
     if voters.is_empty() {
         return Index::MAX;

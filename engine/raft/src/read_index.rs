@@ -5,10 +5,10 @@
 //!        open round            |          a quorum answered that sequence or a later one: confirmed
 //! ```
 //!
-//! Relations: a context (term, sequence) names one round of one leader and is never made twice (etcd #20418); an answer
-//! to a heartbeat confirms every round closed before that heartbeat was made, and nothing later; a leader without a
-//! committed entry of its own term takes no reads (etcd #7331); at most `READ_ROUNDS_MAX` rounds are on the way, the
-//! open one waits and gathers.
+//! Relations: a context (term, sequence) names one round of one leader and is never reused (etcd #20418); an answer to
+//! a heartbeat confirms every round closed before that heartbeat was made, and nothing later; a leader without a
+//! committed entry of its own term takes no reads (etcd #7331); at most `READ_ROUNDS_MAX` rounds are in flight. At that
+//! limit the open round waits and collects more reads.
 //!
 //! Deliberately absent: leases (`lease.rs`), and the reads themselves.
 
@@ -19,7 +19,7 @@ use crate::{
     rules,
 };
 
-/// Rounds on the way at most.
+/// Maximum number of rounds in flight.
 pub(crate) const READ_ROUNDS_MAX: usize = 4;
 
 impl RaftCore {
@@ -37,7 +37,7 @@ impl RaftCore {
         Ok(ReadContext { term, sequence: leader.reads.closed_sequence + 1 })
     }
 
-    /// Closes the open round, if there is one and not too many are on the way: takes its index, asks for heartbeats.
+    /// Closes the open round unless too many are in flight: records its index and schedules heartbeats.
     pub(crate) fn close_read_round(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         if !leader.reads.open || leader.reads.waiting.len() >= READ_ROUNDS_MAX {

@@ -1,6 +1,6 @@
 //! `Ready`: everything the host has to do after it gave the core an event, and the values that go with it.
 //!
-//! Data path 5/9: the only way out of the core.
+//! Data path 5/9: the core's only output.
 //!
 //! ```text
 //!   messages      may go at once ----------------------------------> network
@@ -9,8 +9,8 @@
 //!   commit_index --> apply --> reads whose index is applied -------> replies
 //! ```
 //!
-//! Relations: `after_flush` waits for `hard_state` and for every record accepted or proposed before this `Ready`, in the
-//! order of the WAL; at most one `AppendEntriesResponse` is in it.
+//! Relations: `after_flush` waits for `hard_state` and for every record accepted or proposed before this `Ready`, in
+//! the order of the WAL; at most one `AppendEntriesResponse` is in it.
 //!
 //! Deliberately absent: the records; the host has them already when it steps or proposes.
 
@@ -25,30 +25,30 @@ use core::fmt;
 /// Reusable output of `RaftCore::ready`, which clears it first.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Ready {
-    /// To persist, in WAL order with the records around it.
+    /// The host persists this in WAL order with the records around it.
     pub hard_state: Option<HardState>,
     /// The empty entry of a new leader: append an entry record of this id without requests, before any proposal.
     /// The core counts it with `NOOP_LENGTH` bytes.
     pub noop: Option<EntryId>,
-    /// May go at once. An `AppendEntries` names entries whose records the host adds.
+    /// May be sent at once. An `AppendEntries` names entries whose records the host adds.
     pub messages: Vec<(NodeId, Message)>,
-    /// Only when `hard_state` and all records so far are durable; at once when nothing is waiting for a flush.
+    /// Send these only when `hard_state` and all records so far are durable; at once if no flush is pending.
     pub after_flush: Vec<(NodeId, Message)>,
     /// `Some` when it advanced: entries up to it may be applied.
     pub commit_index: Option<Index>,
     /// Confirmed read rounds in order: every read with the context may be served once `index` is applied.
     pub reads: Vec<ReadReady>,
-    /// Leadership was lost: reads that were not confirmed up to and in this `Ready` never will be.
+    /// Leadership was lost. Reads that neither this `Ready` nor an earlier one confirmed will never be confirmed.
     pub reads_failed: bool,
-    /// Members that need what the log no longer holds: the host sends each its newest snapshot, and says `snapshot_sent`
-    /// or `snapshot_failed` in the end.
+    /// Members that need compacted entries. The host sends each its newest snapshot, then calls `snapshot_sent` or
+    /// `snapshot_failed`.
     pub snapshots: Vec<NodeId>,
-    /// To persist before anything of this `Ready` or a later one is sent: this node lost entries that it had acknowledged, and
-    /// votes for nobody whose log does not reach this one. At the next start the host tells `withhold_votes_until`.
+    /// This node lost acknowledged entries, and votes only for logs that reach this entry. The host persists it before
+    /// sending anything from this `Ready` or a later one, and passes it to `withhold_votes_until` at the next start.
     pub votes_from: Option<EntryId>,
-    /// Entries that this node lost, or that a member was found to have lost: the disk there keeps not what it calls flushed.
+    /// Entries that this node or another member lost. That node's disk does not keep data that it reports as flushed.
     pub losses: Vec<Loss>,
-    /// The next configuration of a joint one that is committed: the leader's host proposes it.
+    /// The configuration that follows a committed joint one. The leader's host proposes it.
     pub membership_due: Option<Membership>,
     /// `Some` when role, leader or term changed: the new ones.
     pub role: Option<(Role, Option<NodeId>, Term)>,
@@ -110,7 +110,7 @@ pub struct Loss {
     pub last: Index,
 }
 
-/// The part a replica plays at the moment.
+/// The current role of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Role {
     /// Follows a leader, or waits for one.
@@ -134,7 +134,7 @@ impl fmt::Display for Role {
     }
 }
 
-/// What a leader does with a follower at the moment.
+/// How a leader currently replicates to a follower.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum ProgressState {
     /// Looks for the point where the logs meet: one message at a time.
@@ -145,7 +145,7 @@ pub enum ProgressState {
     Snapshot,
 }
 
-/// The name of a read round, made by a leader and never reused (etcd #20418).
+/// Identifies a read round. The leader assigns it and never reuses it (etcd #20418).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ReadContext {
     /// Term of the leader that made it.
@@ -167,13 +167,13 @@ pub struct ReadReady {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[must_use]
 pub enum AppendOutcome {
-    /// Nothing was taken: stale, malformed or not continuing this log.
+    /// No entry was accepted: the message is stale or malformed, or does not continue this log.
     Ignored,
     /// The host appends the records of `entries[skip..]` right away.
     Accepted {
         /// Leading entries that were held already.
         skip: usize,
-        /// Own entries from this index on were replaced; always followed by at least one new entry.
+        /// Local entries from this index on were replaced; always followed by at least one new entry.
         truncate_from: Option<Index>,
     },
 }
@@ -188,12 +188,12 @@ pub enum ProposeError {
     },
     /// `uncommitted_bytes_max` is reached; try again when something was committed.
     Overloaded,
-    /// Leadership is being handed over; it goes on here or there within an election timeout.
+    /// Leadership is being transferred. This node or the target accepts proposals within an election timeout.
     Transferring,
 }
 
 impl ProposeError {
-    /// Whether the same node may take it a little later.
+    /// Whether a later retry on the same node may succeed.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         matches!(self, Self::Overloaded | Self::Transferring)
@@ -221,14 +221,14 @@ pub enum ChangeError {
         /// The leader, when one is known.
         leader: Option<NodeId>,
     },
-    /// The change before is not committed yet, or nothing of this term is.
+    /// The previous change is not committed yet, or no entry of this term is.
     Pending,
     /// The configuration may not follow the current one.
     NotAllowed,
 }
 
 impl ChangeError {
-    /// Whether the same node may take it a little later.
+    /// Whether a later retry on the same node may succeed.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         matches!(self, Self::Pending)
@@ -258,7 +258,7 @@ pub enum TransferError {
     },
     /// The target has no vote here, or is this node.
     NotAVoter,
-    /// It is being handed over already.
+    /// A transfer is already in progress.
     Pending,
 }
 
@@ -299,7 +299,7 @@ pub enum ReadError {
 }
 
 impl ReadError {
-    /// Whether the same node may take it a little later.
+    /// Whether a later retry on the same node may succeed.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         matches!(self, Self::NotReady)

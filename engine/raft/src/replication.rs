@@ -1,10 +1,10 @@
-//! The leader's side of replication: what goes to whom, what the answers mean, what is committed.
+//! The leader's side of replication: it sends entries, handles responses and advances the commit index.
 //!
 //! Data path 5/9 (send) and 7/9 (commit).
 //!
 //! Relations: an index is committed when a quorum holds it durably and its entry is of the current term (Raft 5.4.2);
-//! the leader is part of that quorum only up to its own `durable_index`, in a group of one too (etcd #14370); answers of
-//! another term, late ones and repeated ones move nothing back.
+//! the leader is part of that quorum only up to its own `durable_index`, in a group of one too (etcd #14370); stale or
+//! duplicate responses and those of another term never undo progress.
 //!
 //! Deliberately absent: bytes. A message names a range, the host fills it.
 
@@ -19,8 +19,8 @@ use crate::{
 };
 
 impl RaftCore {
-    /// The host could not deliver to `peer`, or no longer has the bytes: start over from what it acknowledged, once it
-    /// answers a heartbeat.
+    /// Reports that the host could not deliver to `peer`, or no longer has the bytes. After the peer's next heartbeat
+    /// response, replication restarts from its match index.
     pub fn unreachable(&mut self, peer: NodeId) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(progress) = leader.peers.iter_mut().find(|progress| progress.id == peer)
@@ -52,12 +52,12 @@ impl RaftCore {
         self.tick_transfer();
     }
 
-    /// Ticks since heartbeats were due by the count of ticks alone: due at its multiples, those of many groups coincide.
+    /// Ticks since the last multiple of `heartbeat_ticks`. Aligning to it makes the heartbeats of many groups coincide.
     pub(crate) fn heartbeat_phase(&self) -> u32 {
         (self.now % u64::from(self.config.heartbeat_ticks)) as u32
     }
 
-    /// Heartbeats that are due, and whatever the windows of the followers take.
+    /// Sends the heartbeats that are due, and as many entries as each follower's window allows.
     pub(crate) fn send_to_peers(&mut self) {
         let (term, clock_us) = (self.hard_state.current_term, rules::lease_clock_us(self));
         let phase = self.heartbeat_phase();

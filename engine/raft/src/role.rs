@@ -1,8 +1,8 @@
-//! The roles of a replica, each with the state that lives and dies with it.
+//! The roles of a replica, each with the state that exists only in that role.
 //!
 //! Data path 5/9.
 //!
-//! Relations: a leader's `peers` are exactly the other members, by id.
+//! Relations: a leader's `peers` are exactly the other members, sorted by id.
 //!
 //! Deliberately absent: how one role becomes another (`election.rs`), and what each does.
 
@@ -15,7 +15,7 @@ use crate::{
 };
 use alloc::{boxed::Box, collections::VecDeque, vec::Vec};
 
-/// The role with the state that lives and dies with it.
+/// The current role and the state that exists only in that role.
 #[derive(Clone, Debug)]
 pub(crate) enum RoleState {
     Follower(Follower),
@@ -30,7 +30,7 @@ pub(crate) struct Follower {
     pub(crate) leader: Option<NodeId>,
     /// The log is known to equal the leader's up to here.
     pub(crate) match_index: Index,
-    /// This node acknowledged so much to the leader in this term, as heartbeats say; perhaps before a restart.
+    /// According to heartbeats, this node acknowledged entries up to here in this term, perhaps before a restart.
     pub(crate) acknowledged: Index,
 }
 
@@ -47,24 +47,24 @@ pub(crate) fn record_vote(tally: &mut Tally, from: NodeId, granted: bool) {
 /// State of a leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Leader {
-    /// Everyone else.
+    /// All other members.
     pub(crate) peers: Vec<Progress>,
-    /// Index of its no-op: only from here on commits are counted (Raft 5.4.2).
+    /// Index of the leader's no-op. Only entries from here on are committed by counting replicas (Raft 5.4.2).
     pub(crate) first_index_of_term: Index,
-    /// Ticks since heartbeats were sent, or since the tick before at which those of all groups are due.
+    /// Ticks since heartbeats were last sent, aligned so that the heartbeats of all groups are due together.
     pub(crate) heartbeat_elapsed: u32,
     pub(crate) heartbeat_due: bool,
     pub(crate) reads: ReadRounds,
     pub(crate) transfer: Option<Transfer>,
-    /// A `TimeoutNow` left in this term, and may arrive at any time.
+    /// A `TimeoutNow` was sent in this term, and may arrive at any time.
     pub(crate) timeout_now_sent: bool,
     pub(crate) pace: Pace,
-    /// The joint configuration, by index, whose end was asked for last.
+    /// Index of the joint configuration that the host was last asked to leave.
     pub(crate) left_joint: Index,
 }
 
 impl Leader {
-    /// One tick; `now` counts them.
+    /// Updates the catch-up rate and the allowances at tick number `now`.
     pub(crate) fn tick_pace(&mut self, now: u64, log: &LogTerms, commit_index: Index, config: &Config) {
         self.pace.tick(now, log, commit_index, config.catch_up_bytes_per_tick);
         for peer in &mut self.peers {
@@ -76,7 +76,7 @@ impl Leader {
 /// The rounds of one leader, in order of their sequence.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReadRounds {
-    /// Taking reads; the sequence is the next one.
+    /// A round is collecting reads. Its sequence is `closed_sequence + 1`.
     pub(crate) open: bool,
     /// The latest sequence handed to heartbeats.
     pub(crate) closed_sequence: u64,

@@ -1,4 +1,4 @@
-//! Snapshots: the log is cut at its front, and a replica that needs what is gone begins anew at a snapshot.
+//! Snapshots: the front of the log is compacted, and a replica that needs those entries restarts from a snapshot.
 //!
 //! Raft 7, thesis 5.
 //!
@@ -8,10 +8,10 @@
 //!   all of it is durable there -> install_snapshot: the log begins at it, the answer goes after the flush
 //! ```
 //!
-//! Relations: only what is committed is compacted; a snapshot never takes the place of entries that are held, and never of
-//! committed ones (openraft #511); after it the log is empty and continues from the snapshot's last entry.
+//! Relations: only committed entries are compacted. A snapshot is not installed if its last entry is already held or
+//! committed (openraft #511). After an installation the log is empty and continues from the snapshot's last entry.
 //!
-//! Deliberately absent: state, files, chunks, rates. They are the host's.
+//! Deliberately absent: state, files, chunks, rates. The host handles them.
 
 use crate::{
     core::RaftCore,
@@ -23,8 +23,8 @@ use crate::{
 };
 
 impl RaftCore {
-    /// The state up to and with `index` is in a durable snapshot: the log forgets these entries. What lies below the base
-    /// already is no news.
+    /// Drops the entries up to and including `index`, which a durable snapshot covers. An index below the base has no
+    /// effect.
     ///
     /// # Panics
     /// When `index` is not committed.
@@ -41,11 +41,12 @@ impl RaftCore {
         self.check();
     }
 
-    /// How much of the log may go, `index` at most, so that members who go on from it still can: behind the snapshot that
-    /// one is being sent (`ends` says where it ends), behind what one holds who follows the log. Without this a log that is
-    /// written to fast is gone each time a snapshot has arrived, and the member gets one after the other for ever.
+    /// How far the log may be compacted, at most to `index`, without dropping entries that members still need. A member
+    /// needs the entries after the snapshot being sent to it (`ends` gives its last index), or after those that it
+    /// holds. Otherwise a fast-growing log would be compacted during each transfer, and the member would receive
+    /// snapshots forever.
     ///
-    /// Nobody is waited for who was silent for `patience` ticks, or lacks more than `bytes_max`: for him a new snapshot
+    /// A member is ignored if it was silent for `patience` ticks or lacks more than `bytes_max`: a new snapshot then
     /// costs less than the log.
     #[must_use]
     pub fn compactable(
@@ -63,8 +64,8 @@ impl RaftCore {
         goes_on.filter(is_worth_it).fold(index, Index::min)
     }
 
-    /// A snapshot up to `index`, asked for by `Ready::snapshots`, was sent to `peer` to its end. Its answer may be lost, so
-    /// it is probed from there.
+    /// Reports that a snapshot up to `index`, requested by `Ready::snapshots`, was sent to `peer` in full. The response
+    /// may be lost, so the leader probes from there.
     pub fn snapshot_sent(&mut self, peer: NodeId, index: Index) {
         let index = index.min(self.commit_index);
         if let RoleState::Leader(leader) = &mut self.role
@@ -92,9 +93,9 @@ impl RaftCore {
         entry.index <= self.commit_index || self.log.contains(entry)
     }
 
-    /// A whole snapshot that `from` sent as leader of `term` is in a durable file: it ends with the entry `last`, under
-    /// `membership`. It is taken also when `from` was deposed since: what is in a snapshot is committed, whoever leads now.
-    /// The answer is in the next `Ready`.
+    /// Installs a complete, durable snapshot that `from` sent as leader of `term`. It ends with the entry `last`, under
+    /// `membership`. It is accepted even if `from` has since been deposed, because a snapshot holds only committed
+    /// entries. The response is in the next `Ready`.
     pub fn install_snapshot(
         &mut self,
         from: NodeId,

@@ -1,4 +1,4 @@
-//! Leadership transfer: a leader lets a follower that has everything campaign at once.
+//! Leadership transfer: a leader lets an up-to-date follower campaign at once.
 //!
 //! Thesis 3.10.
 //!
@@ -8,9 +8,10 @@
 //!   step_down_for(to):       TimeoutNow, and follows nobody at once: for a leader that can do nothing more
 //! ```
 //!
-//! Relations: in a transfer the leader stays leader, with all its duties, until it hears of a higher term; one transfer at
-//! a time; there is no lease in one, nor later in a term in which `TimeoutNow` left; it ends with everything that was proposed here committed, so that nobody's outcome becomes unknown by it.
-//! `TimeoutNow` promises nothing: whoever gets it needs the votes of a quorum like anyone else.
+//! Relations: in a transfer the leader stays leader, with all its duties, until it sees a higher term. Only one
+//! transfer runs at a time. There is no lease during a transfer, nor for the rest of a term in which `TimeoutNow` was
+//! sent. All of this leader's proposals are committed before it hands over, so no request is left with an unknown
+//! outcome. `TimeoutNow` promises nothing: its receiver needs the votes of a quorum like any candidate.
 //!
 //! Deliberately absent: the choice of the target.
 
@@ -24,10 +25,10 @@ use crate::{
 };
 
 impl RaftCore {
-    /// Hands leadership to `to`: takes no more proposals until that happened or an election timeout is over.
+    /// Transfers leadership to `to`. Proposals are refused until the transfer completes or an election timeout expires.
     ///
     /// # Errors
-    /// Not the leader, not another voter, or already on its way.
+    /// This node is not the leader, `to` is not another voter, or a transfer is already in progress.
     pub fn transfer_leadership(&mut self, to: NodeId) -> Result<(), TransferError> {
         let allowed = to != self.config.id && self.membership().is_voter(to);
         let ticks_left = self.config.election_ticks_max;
@@ -48,8 +49,8 @@ impl RaftCore {
         Ok(())
     }
 
-    /// Gives up at once and lets `to` campaign at once: for a leader whose own disk no longer moves, which can wait for
-    /// nothing. If `to` is no other voter or does not get the message, others follow in due time.
+    /// Steps down at once and tells `to` to campaign. Meant for a leader whose disk has stalled, so that it cannot wait
+    /// for a transfer. If `to` is not another voter or misses the message, a normal election follows.
     pub fn step_down_for(&mut self, to: NodeId) {
         let term = self.hard_state.current_term;
         if matches!(self.role, RoleState::Leader(_)) && to != self.config.id && self.membership().is_voter(to) {
@@ -86,7 +87,7 @@ impl RaftCore {
         }
     }
 
-    /// A transfer that takes too long is given up: proposals are taken again (thesis 3.10).
+    /// Aborts a transfer that has timed out, so that proposals are accepted again (thesis 3.10).
     pub(crate) fn tick_transfer(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         if let Some(transfer) = &mut leader.transfer {
@@ -97,7 +98,7 @@ impl RaftCore {
         }
     }
 
-    /// The leader wants this node to lead. Only a follower of it with a vote does.
+    /// Handles `TimeoutNow`. This node campaigns only if it follows the sender and is allowed to campaign.
     pub(crate) fn step_timeout_now(&mut self, from: NodeId, term: Term) {
         let follows = matches!(self.role, RoleState::Follower(_)) && self.leader() == Some(from);
         if term == self.hard_state.current_term && follows && self.may_campaign() {

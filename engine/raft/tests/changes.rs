@@ -50,7 +50,7 @@ fn a_follower_that_needs_compacted_entries_gets_a_snapshot_and_goes_on_behind_it
     let target = cluster.core(1).last().index;
     assert_eq!((cluster.core(3).commit_index(), cluster.core(3).first_index()), (target, 16));
     assert_eq!(progress_of(&mut cluster, 1, 3), (target, target + 1, ProgressState::Replicate));
-    // It comes back from its own disk as what it was, and can lead.
+    // Node 3 recovers the same log from its own disk, and can lead.
     cluster.crash(NodeId(3), 0);
     cluster.start(NodeId(3));
     tick(&mut cluster, 6);
@@ -361,7 +361,7 @@ fn a_node_on_its_way_out_may_be_needed_as_leader_until_its_removal_is_committed(
     cluster.elect(1);
     let joint = cluster.core(1).membership().enter_joint(ids([2]), Vec::new());
     cluster.change(1, joint).expect("a change");
-    // The joint configuration is committed; the entry that leaves it stands on the leader's disk alone.
+    // The joint configuration is committed; the entry that leaves it is only on the leader's disk.
     while cluster.core(1).membership().is_joint() {
         cluster.deliver_at(0);
         ids([1, 2]).into_iter().for_each(|id| cluster.flush(id, usize::MAX));
@@ -376,8 +376,9 @@ fn a_node_on_its_way_out_may_be_needed_as_leader_until_its_removal_is_committed(
     assert_eq!(cluster.core(2).membership(), &Membership::new(ids([2])));
 }
 
-/// An entry that gives node 4 a vote reached it alone. The next leader's first entry took its place there, reached nobody
-/// else, and that leader is gone for good: node 1 needs the vote of node 4, whose log is newer, and node 2 has the oldest.
+/// An entry that makes node 4 a voter reaches no follower but node 4. There the next leader's first entry overwrites
+/// it; that entry reaches no other node, and its leader never returns. Node 1 now needs the vote of node 4, whose log
+/// is newer, and node 2 has the oldest log.
 #[test]
 fn a_learner_whose_vote_others_wait_for_stands_itself() {
     let mut cluster = with_spares(3, 1);
@@ -410,8 +411,8 @@ fn a_learner_whose_vote_others_wait_for_stands_itself() {
     assert_eq!(cluster.core(leader.0).commit_index(), cluster.core(leader.0).last().index);
 }
 
-/// Nodes 1 and 2 gave the group to node 3 alone, which gives it to node 4: only node 3 holds the last entry, and node 4, in
-/// the joint configuration before, cannot win without its vote.
+/// The voters change from nodes 1 and 2 to node 3, then to node 4. Only node 3 holds the last entry. Node 4 is still in
+/// the joint configuration and cannot win without the vote of node 3.
 #[test]
 fn who_lost_its_vote_by_an_entry_that_it_alone_holds_campaigns_after_a_restart() {
     let members = |voters: &[u64], outgoing: &[u64]| {
@@ -439,8 +440,8 @@ fn who_lost_its_vote_by_an_entry_that_it_alone_holds_campaigns_after_a_restart()
     );
 }
 
-/// Whoever proposed the second change knew that the first one is committed. In the cluster's own group the addresses of
-/// the members it needs stand before the first.
+/// The leader that proposed the second change knew that the first was committed. In group 0, the entries with the
+/// addresses of the members that a node needs come before the first change.
 #[test]
 fn a_change_in_the_log_says_after_a_restart_that_the_one_before_it_is_committed() {
     let old = Membership::new(ids([1, 2]));
@@ -469,7 +470,7 @@ fn a_change_in_the_log_says_after_a_restart_that_the_one_before_it_is_committed(
     assert_eq!(restarted(&[first, second, (18, joint.leave_joint())]), (16, Some(16)));
 }
 
-/// The stream of the snapshot was under way when it stood for election.
+/// The snapshot was still in flight when the node became a candidate.
 #[test]
 fn a_candidate_that_begins_anew_at_a_snapshot_without_its_vote_stands_no_more() {
     let hard_state = HardState { current_term: 1, voted_for: None };

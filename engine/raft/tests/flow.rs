@@ -60,7 +60,8 @@ fn a_heartbeat_commits_only_what_the_follower_acknowledged() {
 
 #[test]
 fn cockroach_122690_a_heartbeat_commits_nothing_that_may_not_be_the_leaders() {
-    // The leader believes that this node holds its entries 1 to 4. The disk lost them, and others stand there.
+    // The leader believes that this node holds its entries 1 to 4. The disk lost them, and other entries are in their
+    // place.
     let mut solo = Solo::follower(3, 5, &[1, 2, 2, 2]);
     solo.step(2, heartbeat(5, 4, 0));
     assert_eq!(solo.core.commit_index(), 0, "nothing says that these are the leader's");
@@ -70,7 +71,7 @@ fn cockroach_122690_a_heartbeat_commits_nothing_that_may_not_be_the_leaders() {
     solo.step(2, heartbeat(5, 2, 0));
     assert_eq!(solo.core.commit_index(), 2, "it matched");
 
-    // After a restart nobody remembers what matched, but an entry of the leader's own term is in equal logs only.
+    // A restart forgets the match index, but an entry of the leader's own term proves that the logs match.
     let mut solo = Solo::follower(3, 5, &[1, 5, 5]);
     solo.step(2, heartbeat(5, 2, 0));
     assert_eq!(solo.core.commit_index(), 2);
@@ -130,7 +131,7 @@ fn a_voter_that_lost_the_end_of_its_log_votes_for_nobody_without_it() {
         let answers = to(3, &solo.ready().messages);
         answers.iter().any(|answer| matches!(answer, Message::PreVoteResponse { granted: true, .. }))
     };
-    // It had acknowledged entries 1 to 6 to node 2, and holds 1 to 4 since it was restarted.
+    // This node had acknowledged entries 1 to 6 to node 2, but holds only 1 to 4 after its restart.
     let mut solo = Solo::new(3, 5, &[1, 1, 5, 5]);
     solo.step(2, heartbeat(5, 4, 0));
     let ready = solo.ready();
@@ -326,7 +327,7 @@ fn uncommitted_bytes_are_bounded_and_one_entry_is_always_admitted() {
     assert_eq!(solo.core.propose(1), Err(ProposeError::Overloaded));
 }
 
-/// A leader whose node 3 is `behind` entries of 100 bytes behind, `rate` of which come in, and are committed, in a tick.
+/// A leader whose node 3 lags by `behind` entries of 100 bytes. Each tick proposes and commits `rate` entries.
 fn leader_with_a_laggard(behind: u64, rate: u64) -> Solo {
     let mut solo = Solo::settled_leader(3, 5, &[]);
     while solo.core.last().index < behind {
@@ -335,7 +336,7 @@ fn leader_with_a_laggard(behind: u64, rate: u64) -> Solo {
     solo
 }
 
-/// Entries come in and are committed with node 2; answers how many went to node 3.
+/// Proposes entries and commits them with node 2. Returns how many entries were sent to node 3.
 fn busy_tick(solo: &mut Solo, rate: u64) -> u64 {
     (0..rate).for_each(|_| assert!(solo.core.propose(100).is_ok()));
     solo.tick(1);
@@ -349,7 +350,7 @@ fn entries_to_3(solo: &mut Solo) -> u64 {
     appends(3, &solo.ready()).iter().map(|(_, count)| u64::from(*count)).sum()
 }
 
-/// Node 3 has what it was sent.
+/// Node 3 acknowledges everything that it was sent.
 fn acknowledge(solo: &mut Solo) {
     let (_, _, next, state) = solo.core.progress().find(|(node, ..)| *node == NodeId(3)).expect("it has a node 3");
     if state == ProgressState::Replicate {

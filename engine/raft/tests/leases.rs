@@ -1,4 +1,4 @@
-//! Leader leases: one test per rule of `lease.rs` (thesis 6.4.1), and what stickiness has to keep for them.
+//! Leader leases: one test per rule of `lease.rs` (thesis 6.4.1), and the leader stickiness that leases rely on.
 
 mod common;
 
@@ -39,7 +39,7 @@ fn leader(voters: u64, drift_percent: u32) -> Solo {
     solo
 }
 
-/// Sends heartbeats at `now_us`; the time they carry.
+/// Sends heartbeats at `now_us` and returns the time that they carry.
 fn beat(solo: &mut Solo, now_us: u64) -> u64 {
     solo.core.observe_time(now_us);
     solo.tick(2);
@@ -219,7 +219,7 @@ fn the_promise_outlives_a_higher_term_and_the_own_candidacy() {
         solo.flush();
         vote(&ready.messages).is_some_and(|(_, granted)| !granted) && vote(&ready.after_flush).is_none()
     };
-    // Somebody tells it of a higher term.
+    // The follower learns of a higher term.
     let mut solo = Solo::follower(3, 5, &[1]);
     solo.tick(5);
     solo.step(3, Message::RequestVoteResponse { term: 7, granted: false });
@@ -231,7 +231,7 @@ fn the_promise_outlives_a_higher_term_and_the_own_candidacy() {
     assert!(refuses(&mut solo), "nine ticks");
     solo.tick(1);
     assert!(!refuses(&mut solo), "ten ticks");
-    // It campaigns by order of its host: nobody's pre-vote makes it a candidate, its own vote would count.
+    // The host makes it campaign. Even with all pre-votes it must not become a candidate: it would vote for itself.
     let mut solo = Solo::follower(5, 5, &[1]);
     solo.core.campaign();
     assert!(refuses(&mut solo));

@@ -1,4 +1,4 @@
-//! One test per rule that other systems got wrong; each names the issue that told of it.
+//! One test per rule that other systems got wrong; each names the issue that reported it.
 //!
 //! Deliberately absent: logs and flow control (`flow.rs`), the paper's own rules (`figure2.rs`), rules of the host.
 
@@ -78,7 +78,8 @@ fn an_append_is_never_acknowledged_before_the_flush_even_when_nothing_is_new() {
 
 #[test]
 fn a_candidate_asks_for_votes_only_when_its_own_vote_and_log_are_durable() {
-    // Otherwise it may forget the log it asked with, ask again in the same term, and win with the late answers.
+    // Otherwise it could lose the log that it campaigned with, campaign again in the same term, and win with late
+    // votes.
     let mut solo = Solo::follower(3, 5, &[1]);
     let _ = solo.append(2, 5, id(1, 1), 0, &[5]);
     solo.ready();
@@ -223,7 +224,7 @@ fn a_pre_vote_is_refused_for_an_old_log_or_term() {
 
 #[test]
 fn a_node_with_a_live_leader_refuses_pre_votes_and_ignores_votes() {
-    // thesis 4.2.3: not even the term is taken over.
+    // thesis 4.2.3: not even the term is adopted.
     let mut solo = Solo::follower(3, 5, &[1]);
     solo.tick(9);
     solo.step(3, Message::PreVote { term: 9, last: id(8, 9) });
@@ -370,7 +371,7 @@ fn etcd_20418_late_answers_of_an_old_round_confirm_no_later_one() {
 
 #[test]
 fn a_heartbeat_of_a_past_term_confirms_nothing_in_this_one() {
-    // Node 2 led term 4 and had come to round 7; it leads term 5 now, and this old heartbeat of it is late.
+    // Node 2 reached read round 7 as leader of term 4. It now leads term 5, and its old heartbeat arrives late.
     let mut solo = Solo::new(3, 5, &[1]);
     solo.step(2, heartbeat(4, 0, 7));
     let answers = to(2, &solo.ready().messages);

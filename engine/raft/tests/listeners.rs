@@ -1,4 +1,4 @@
-//! Replicas that are made for a group, or come back to one: they know no members, and what they may vote for.
+//! Newly created or recreated replicas: they know no members, and their votes may be restricted.
 
 mod common;
 
@@ -53,7 +53,7 @@ fn a_replica_without_members_never_campaigns_whatever_it_receives() {
     solo.step(3, Message::PreVoteResponse { term: 4, granted: true });
     let ready = solo.ready();
     assert_eq!((solo.core.role(), solo.core.term(), ready.messages.len()), (Role::Follower, 3, 0));
-    // Somebody counts on its vote; it does not know yet whose votes it would need itself.
+    // Another node requests this replica's vote, but the replica knows no voters and so cannot campaign.
     for _ in 0..400 {
         solo.core.tick();
         solo.step(2, Message::PreVote { term: 4, last: EntryId::ZERO });

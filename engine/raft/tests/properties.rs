@@ -23,7 +23,7 @@ enum Event {
     Flush(u64, u8),
     FlushAll,
     Propose(u16),
-    /// From now on, or not any more.
+    /// Turns quorum-first replication on or off.
     ToQuorum(Option<u8>),
     ToAll(u64),
     ProposeTo(u64, u16),
@@ -47,8 +47,8 @@ enum Event {
     Transfer(u64),
 }
 
-/// An event and how much work goes well after it: without the latter nothing would ever be committed, and without the
-/// times it is 0 nothing would ever go wrong.
+/// An event, and the number of fault-free steps after it. Without such steps nothing would ever be committed; if the
+/// number were never 0, nothing would ever go wrong.
 fn event(nodes: u64) -> impl Strategy<Value = (Event, u8)> {
     use Event::*;
     let node = 1..=nodes;
@@ -207,7 +207,8 @@ fn perform_on_live_node(cluster: &mut Cluster, event: Event) {
     cluster.run(NodeId(node));
 }
 
-/// The leader is asked for other members: bits of `pick` are the voters, at least one, the rest learners or nothing.
+/// Proposes new members. The bits of `pick` select the voters (at least one); each other node is a learner or no
+/// member.
 fn change(cluster: &mut Cluster, pick: u8) {
     let Some(leader) = cluster.leader() else { return };
     let chosen = |bits: u8| move |node: &NodeId| bits >> (node.0 - 1) & 1 == 1;
@@ -219,8 +220,8 @@ fn change(cluster: &mut Cluster, pick: u8) {
     }
 }
 
-/// The others have waited long enough and answer the node's pre-vote: it is a candidate if it can, and everything that
-/// matters about votes, flushes and crashes is still to come.
+/// Lets the other nodes time out and answer this node's pre-vote. It becomes a candidate if it can, and the votes,
+/// flushes and crashes that matter are left to later events.
 fn contest(cluster: &mut Cluster, node: NodeId) {
     for id in cluster.ids().into_iter().filter(|id| *id != node) {
         (0..10).for_each(|_| cluster.tick(id));

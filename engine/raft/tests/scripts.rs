@@ -1,4 +1,4 @@
-//! Interaction scripts: `scripts/*.txt` hold commands and everything that came of them.
+//! Interaction scripts: `scripts/*.txt` hold commands and their expected output.
 //!
 //! ```text
 //!   # a comment
@@ -6,8 +6,8 @@
 //!   n1 is pre-candidate in term 0, led by nobody
 //! ```
 //!
-//! `REWRITE=1 cargo test -p ringraft-raft --test scripts` writes what happens now in place of what was expected; the diff is
-//! then the review. Commands are those of `Script::perform`.
+//! `REWRITE=1 cargo test -p ringraft-raft --test scripts` replaces the expected output with the actual one; review the
+//! diff. Commands are those of `Script::perform`.
 //!
 //! Deliberately absent: conditions and loops; a script is one story.
 
@@ -53,8 +53,8 @@ impl Script {
         if printed.is_empty() { "ok\n".into() } else { printed }
     }
 
-    /// `elect NODE`: everyone else has waited for the shortest timeout, what is on the way is lost, the node campaigns and
-    /// all settles. Prints who became what in the end.
+    /// `elect NODE`: lets the shortest timeout pass, drops the messages in flight, makes the node campaign and lets the
+    /// cluster settle. Prints the resulting roles.
     fn elect(&mut self, node: u64) -> String {
         for id in self.cluster.membership.members() {
             let leads = self.cluster.nodes[&id].core.as_ref().is_some_and(|core| core.leader() == Some(id));
@@ -198,7 +198,7 @@ impl Script {
     }
 }
 
-/// Runs a script and returns it with what happened in place of what was expected.
+/// Runs a script and returns it with the actual output in place of the expected one.
 fn replay(text: &str) -> String {
     let mut script = Script::new();
     let mut replayed = String::new();

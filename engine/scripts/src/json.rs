@@ -5,7 +5,7 @@ use serde_json::{Map, Number, Value as Json};
 
 use super::{Deadline, word};
 
-/// Tables within tables.
+/// Maximum nesting depth of tables.
 const DEPTH_MAX: usize = 64;
 
 pub(super) fn library(lua: &Lua, deadline: Deadline) -> mlua::Result<Table> {
@@ -47,7 +47,7 @@ fn name(text: &LuaString) -> mlua::Result<String> {
     String::from_utf8(text.as_bytes().to_vec()).map_err(|_| mlua::Error::runtime("JSON has only texts in UTF-8"))
 }
 
-/// A list if its names are the numbers from 1 on, with few of them missing.
+/// A table becomes an array if its keys are integers from 1 with few gaps.
 fn json_of_table(table: &Table, depth: usize, deadline: Deadline) -> mlua::Result<Json> {
     let (mut count, mut last, mut is_list) = (0, 0_usize, true);
     for pair in table.pairs::<Value, Value>() {

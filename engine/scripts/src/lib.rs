@@ -1,12 +1,14 @@
-//! Scripts of Redis clients, in Lua 5.1.
+//! Runs the Lua 5.1 scripts of Redis clients.
 //!
 //! ```text
-//!   source, KEYS, ARGV ──▶ run ──▶ redis.call("GET", ...) ──▶ whoever runs it ──▶ the reply, as RESP2
-//!                           └────▶ what the script returns, as RESP3
+//!   source, KEYS, ARGV ──▶ run ──▶ redis.call("GET", ...) ──▶ the host ──▶ the reply, as RESP2
+//!                           └────▶ the script's return value, as RESP3
 //! ```
-//! Invariants: a script reaches nothing but the commands that its host carries out, and keeps nothing for the next one; it ends
-//! soon after its time is over, whatever it does: the loops of Lua, of patterns and of repeated strings look at the clock.
-//! What a script may do to the keys is the business of its host.
+//! Invariants: a script can only reach the commands that its host executes; no state survives between scripts; every
+//! script stops soon after its deadline, because the interpreter, pattern matching and string repetition check the
+//! clock.
+//!
+//! The host decides what a script may do to the keys.
 
 mod json;
 mod pattern;
@@ -20,15 +22,15 @@ use mlua::chunk::ChunkMode;
 use mlua::{Function, Lua, Table, Value as Lua51, Variadic};
 use ringraft_net::redis::{Value, reply};
 
-/// Longest time of a script: its node does nothing else meanwhile.
+/// Time limit of a script. It blocks its shard while it runs.
 const TIME_MAX: Duration = Duration::from_millis(20);
-/// Memory of a script. It also bounds how long a single function of Lua can take.
+/// Memory limit of a script. It also bounds how long a single Lua library call can take.
 const MEMORY_BYTES_MAX: usize = 4 << 20;
-/// Longest text of a script: compiling a long one can take very long.
+/// Maximum source size, because compiling a large script can be very slow.
 const SOURCE_BYTES_MAX: usize = 32 << 10;
 /// Longest reply.
 const REPLY_BYTES_MAX: usize = 4 << 20;
-/// Tables within tables that a script may return.
+/// Maximum nesting depth of a returned table.
 const DEPTH_MAX: usize = 8;
 
 /// The name of a script: the SHA-1 of its source, in hexadecimal.
@@ -38,10 +40,10 @@ pub fn name_of(source: &[u8]) -> String {
     digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// What a script works with.
+/// A script and its inputs.
 #[derive(Clone, Copy, Debug)]
 pub struct Script<'a> {
-    /// Its text.
+    /// The Lua source.
     pub source: &'a [u8],
     /// `KEYS`
     pub keys: &'a [&'a [u8]],
@@ -49,7 +51,7 @@ pub struct Script<'a> {
     pub arguments: &'a [&'a [u8]],
 }
 
-/// The time of its thread at which a script has to end.
+/// The thread CPU time at which a script must stop.
 #[derive(Clone, Copy, Debug)]
 struct Deadline(Duration);
 
@@ -69,7 +71,7 @@ impl Deadline {
 }
 
 impl Script<'_> {
-    /// Runs it: its reply as RESP3, and how long that took. `call` carries out a command and appends the reply as RESP2.
+    /// Runs the script and returns its RESP3 reply and CPU time. `call` executes a command and appends its RESP2 reply.
     pub fn run(self, mut call: impl FnMut(&[&[u8]], &mut Vec<u8>)) -> (Vec<u8>, Duration) {
         let (begun, mut out) = (now(), Vec::new());
         if let Err(error) = sandbox::new_state().and_then(|lua| self.run_in(&lua, &mut call, &mut out)) {
@@ -126,7 +128,7 @@ fn text_of(number: f64) -> String {
     reply::decimal(rounded)
 }
 
-/// What errors call the script.
+/// The script's name in error messages.
 const NAME: &str = "@user_script";
 
 fn first_line(error: &mlua::Error) -> String {
@@ -134,7 +136,7 @@ fn first_line(error: &mlua::Error) -> String {
     text.lines().next().unwrap_or_default().to_owned()
 }
 
-/// An error as Redis tells it. Those that a command gave begin with their own word.
+/// Formats an error as Redis does. Errors from commands keep their own prefix.
 fn error_text(error: &mlua::Error) -> String {
     match error {
         mlua::Error::CallbackError { cause, .. } => error_text(cause),
@@ -148,7 +150,7 @@ fn error_text(error: &mlua::Error) -> String {
     }
 }
 
-/// A word of a command.
+/// Converts a Lua value to a command argument.
 fn word(value: &Lua51) -> mlua::Result<Vec<u8>> {
     match value {
         Lua51::String(text) => Ok(text.as_bytes().to_vec()),
@@ -158,7 +160,7 @@ fn word(value: &Lua51) -> mlua::Result<Vec<u8>> {
     }
 }
 
-/// A reply as scripts see it.
+/// Converts a reply to a Lua value.
 fn value_of(lua: &Lua, value: Value) -> mlua::Result<Lua51> {
     let named = |name: &str, text: String| {
         let table = lua.create_table()?;
@@ -178,7 +180,7 @@ fn value_of(lua: &Lua, value: Value) -> mlua::Result<Lua51> {
     }
 }
 
-/// Appends what a script returns.
+/// Appends a script's return value as a reply.
 fn append(out: &mut Vec<u8>, value: &Lua51, depth: usize) -> mlua::Result<()> {
     if out.len() > REPLY_BYTES_MAX {
         return Err(mlua::Error::runtime("the reply of the script is too long"));

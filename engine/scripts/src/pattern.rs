@@ -1,19 +1,19 @@
-//! Patterns of Lua 5.1 (manual 5.4.1), which end: Lua's own can take longer than anybody lives.
+//! Lua 5.1 pattern matching (manual 5.4.1) with a deadline. Lua's own matcher can run practically forever.
 //!
-//! Relations: `place` is in the text, `at` in the pattern; a capture is open until its `)`.
+//! `place` is an offset in the text, and `at` is an offset in the pattern. A capture is open until its `)`.
 
 use super::Deadline;
 
-/// Captures of one pattern.
+/// Maximum captures per pattern.
 const CAPTURES_MAX: usize = 32;
-/// Parts of a pattern that wait for others to match.
+/// Maximum recursion depth of the matcher.
 const DEPTH_MAX: usize = 200;
-/// Longest pattern: each step may look through all of it.
+/// Maximum pattern length, because each step may scan the whole pattern.
 const PATTERN_BYTES_MAX: usize = 4 << 10;
-/// Steps between two looks at the clock.
+/// Steps between deadline checks.
 const STEPS: u32 = 1_024;
 
-/// What a pair of parentheses found.
+/// The state of a capture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Capture {
     Open(usize),
@@ -21,7 +21,7 @@ pub(super) enum Capture {
     Text(usize, usize),
 }
 
-/// A text that is searched, and a pattern.
+/// A search for a pattern in a text.
 pub(super) struct Search<'a> {
     pub(super) text: &'a [u8],
     pattern: &'a [u8],
@@ -44,12 +44,12 @@ impl<'a> Search<'a> {
         Self { text, pattern, is_anchored, captures: Vec::new(), deadline, steps: 0, depth: 0 }
     }
 
-    /// The same without a meaning of `^`, as `gmatch` has it.
+    /// A search in which `^` is not an anchor, as in `gmatch`.
     pub(super) fn unanchored(text: &'a [u8], pattern: &'a [u8], deadline: Deadline) -> Self {
         Self { pattern, is_anchored: false, ..Self::new(text, pattern, deadline) }
     }
 
-    /// The first match from a place on: where it begins and ends.
+    /// The start and end of the first match at or after `start`.
     pub(super) fn find(&mut self, start: usize) -> MatchResult<(usize, usize)> {
         for place in start..=self.text.len() {
             if let Some(end) = self.matches_at(place)? {
@@ -62,7 +62,7 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Where a match ends that begins at this very place.
+    /// The end of a match that starts exactly at `place`.
     pub(super) fn matches_at(&mut self, place: usize) -> MatchResult<usize> {
         if self.pattern.len() > PATTERN_BYTES_MAX {
             return Err(mlua::Error::runtime("pattern too long"));
@@ -147,7 +147,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// As many as there are, then fewer.
+    /// Greedy repetition: matches as many as possible, then backtracks.
     fn most(&mut self, place: usize, at: usize, end: usize) -> MatchResult<usize> {
         let mut count = 0;
         while self.is_single(place + count, at, end) {
@@ -165,7 +165,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// None, then more.
+    /// Lazy repetition: matches as few as possible.
     fn least(&mut self, mut place: usize, at: usize, end: usize) -> MatchResult<usize> {
         loop {
             if let Some(found) = self.matches(place, end + 1)? {
@@ -237,7 +237,7 @@ impl<'a> Search<'a> {
         Ok(self.text[place..].starts_with(captured).then_some(place + captured.len()))
     }
 
-    /// Where the class ends that begins here: `a`, `%a`, `.`, `[...]`.
+    /// The end of the character class that starts at `at`: `a`, `%a`, `.` or `[...]`.
     fn class_end(&self, at: usize) -> mlua::Result<usize> {
         match self.pattern[at] {
             b'%' if at + 1 == self.pattern.len() => malformed("ends with '%'"),

@@ -1,10 +1,10 @@
-//! What a script finds around it: the harmless part of Lua's libraries, `redis`, `cjson`.
+//! The script environment: the safe part of Lua's libraries, `redis` and `cjson`.
 
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Table, Value, VmState};
 
 use super::{Deadline, MEMORY_BYTES_MAX, json, name_of, strings};
 
-/// What would reach out of the script, or run without a look at the clock.
+/// Globals that are removed because they could escape the sandbox or run without deadline checks.
 const GONE: [&str; 15] = [
     "collectgarbage",
     "coroutine",
@@ -22,7 +22,7 @@ const GONE: [&str; 15] = [
     "setfenv",
     "debug",
 ];
-/// Instructions between two looks at the clock. Each may copy a string as long as all memory.
+/// Instructions between deadline checks. A single instruction may copy a string as large as the memory limit.
 const INSTRUCTIONS: u32 = 25;
 
 /// `redis.call`: a reply that is an error ends the script, unless it is caught.
@@ -35,8 +35,8 @@ function redis.call(...)
 end
 "#;
 
-/// Functions that could go on for ever. A script whose time is over catches no error any more, and what handles an error runs
-/// behind it: within, nothing looks at the clock.
+/// Wraps functions that could run forever. After the deadline a script cannot catch errors. Error handlers run after
+/// unwinding, because the deadline is not checked during it.
 const CATCH: &str = r##"
 local check, catch, insert, number, least = ..., pcall, table.insert, tonumber, math.min
 local function finish(...) check() return ... end
@@ -101,7 +101,7 @@ redis, cjson = readonly(redis), readonly(cjson)
 server = redis
 "#;
 
-/// An error that is a table with a text for the client is the reply.
+/// Runs the script. A raised table with an `err` field becomes the reply.
 pub(super) const MAIN: &str = r#"
 local main = ...
 local function finish(ok, result)
@@ -111,12 +111,12 @@ end
 return finish(pcall(main))
 "#;
 
-/// A state with the libraries that reach nothing outside.
+/// A Lua state with only the libraries that have no outside access.
 pub(super) fn new_state() -> mlua::Result<Lua> {
     Lua::new_with(StdLib::STRING | StdLib::TABLE | StdLib::MATH, LuaOptions::default())
 }
 
-/// Makes a new state one in which a script can run until `deadline`.
+/// Sets up the sandbox in a new state, for a script that may run until `deadline`.
 pub(super) fn prepare(lua: &Lua, deadline: Deadline) -> mlua::Result<()> {
     lua.set_memory_limit(MEMORY_BYTES_MAX)?;
     let triggers = HookTriggers::new().every_nth_instruction(INSTRUCTIONS);
@@ -134,7 +134,7 @@ pub(super) fn prepare(lua: &Lua, deadline: Deadline) -> mlua::Result<()> {
         redis.set(name, level)?;
     }
     redis.set("log", lua.create_function(|_, _: mlua::MultiValue| Ok(()))?)?;
-    // Older scripts say how they are to be replicated. Here that is always by what they change.
+    // Older scripts choose a replication mode. Ignore it: scripts are always replicated by their effects.
     redis.set("replicate_commands", lua.create_function(|_, ()| Ok(true))?)?;
     redis.set("set_repl", lua.create_function(|_, _: mlua::MultiValue| Ok(()))?)?;
     for (name, kind) in [("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3)] {
@@ -159,12 +159,12 @@ pub(super) fn prepare(lua: &Lua, deadline: Deadline) -> mlua::Result<()> {
     globals.set("redis", redis)
 }
 
-/// A wrong name is an error, as in Redis, and not nil.
+/// Makes access to an undefined global an error instead of nil, as in Redis.
 pub(super) fn protect(lua: &Lua) -> mlua::Result<()> {
     lua.load(PROTECT).set_name("=protect").call(())
 }
 
-/// Adds `redis.call` to `redis.pcall`.
+/// Defines `redis.call` on top of `redis.pcall`.
 pub(super) fn raise_errors(lua: &Lua, redis: &Table, carry_out: &Function) -> mlua::Result<()> {
     lua.load(CALL).set_name("=redis").call((redis, carry_out))
 }

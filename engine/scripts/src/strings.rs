@@ -1,11 +1,11 @@
-//! The functions of `string` that search: as Lua 5.1 has them (manual 5.4), with patterns that end.
+//! The search functions of Lua 5.1's `string` library (manual 5.4), reimplemented with a deadline.
 
 use mlua::{Lua, LuaString, MultiValue, Table, Value};
 
 use super::pattern::{Capture, Search};
 use super::{Deadline, MEMORY_BYTES_MAX, text_of, word};
 
-/// Puts them in the place of Lua's own.
+/// Replaces Lua's built-in versions.
 pub(super) fn replace(lua: &Lua, string: &Table, deadline: Deadline) -> mlua::Result<()> {
     for name in ["dump", "gfind"] {
         string.set(name, Value::Nil)?;
@@ -49,7 +49,7 @@ pub(super) fn replace(lua: &Lua, string: &Table, deadline: Deadline) -> mlua::Re
     string.set("rep", lua.create_function(rep)?)
 }
 
-/// Where a search begins that is to begin at this number; the first byte is 1, and negative ones count from the end.
+/// Converts a Lua start index to an offset. Lua counts from 1, and negative indexes count from the end.
 fn begin(start: Option<f64>, length: usize) -> usize {
     match start.unwrap_or(1.0) as i64 {
         start @ ..0 => (length as i64 + start).max(0) as usize,
@@ -68,7 +68,7 @@ enum FindMode {
     Captures,
 }
 
-/// `string.find`, which tells where, and `string.match`.
+/// Implements `string.find`, which also returns the position, and `string.match`.
 fn find(
     lua: &Lua,
     text: &[u8],
@@ -98,7 +98,7 @@ fn find(
     Ok(MultiValue::from_vec(values))
 }
 
-/// What a match captured; all of it if it captures nothing.
+/// The captures of a match, or the whole match if the pattern has none.
 fn captures(lua: &Lua, search: &Search<'_>, first: usize, end: usize) -> mlua::Result<MultiValue> {
     let whole = [Capture::Text(first, end)];
     let captures = if search.captures.is_empty() { &whole[..] } else { &search.captures };
@@ -154,7 +154,7 @@ fn check_length(out: &[u8]) -> mlua::Result<()> {
     is_short.then_some(()).ok_or_else(|| mlua::Error::runtime("the result of string.gsub is too long"))
 }
 
-/// Appends what takes the place of a match.
+/// Appends the replacement for a match.
 fn substitute(
     lua: &Lua,
     search: &Search<'_>,

@@ -1,10 +1,10 @@
-//! What scripts return, what patterns find, and that every script ends.
+//! Tests return values, pattern matching, and that every script terminates.
 
 use ringraft_net::redis::{Value, reply};
 
 use super::{Script, name_of};
 
-/// What a script returns, and the commands that it gave.
+/// Runs a script. Returns its reply and the commands that it issued.
 fn run(source: &str) -> (String, Vec<String>) {
     let mut commands = Vec::new();
     let script = Script { source: source.as_bytes(), keys: &[b"k1", b"k2"], arguments: &[b"a", b"7"] };

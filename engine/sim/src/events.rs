@@ -1,8 +1,8 @@
-//! The one queue of everything that is going to happen.
+//! The single queue of all future events.
 //!
-//! Invariants: events come out ordered by (time, order of scheduling); virtual time never goes back; what is scheduled for
-//! the past happens now.
-//! It does not know what events mean.
+//! Invariants: events come out ordered by (time, order of scheduling). Virtual time never goes back. An event scheduled
+//! for the past happens now.
+//! The queue does not interpret events.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -21,13 +21,13 @@ pub(crate) enum Event {
     Turn { node: usize, incarnation: u32, shard: usize },
     /// A shard asked for a turn at this time of its node's clock.
     Alarm { node: usize, incarnation: u32, shard: usize, alarm_us: u64 },
-    /// A disk operation comes to its end. The disk outlives the process, so the incarnation is told only to the process.
+    /// A disk operation completes. The disk outlives the process, so this event has no incarnation.
     DiskDone { node: usize, shard: usize, operation: u64 },
     /// A shard of a process has read its log.
     Opened { node: usize, incarnation: u32, shard: usize },
-    /// Somebody starts the process.
+    /// The process starts.
     Start { node: usize, attempt: u32 },
-    /// A paused process goes on.
+    /// A paused process resumes.
     Resume { node: usize, incarnation: u32 },
     /// The front of a stream is due.
     Arrive { link: LinkId, side: Side },
@@ -35,31 +35,31 @@ pub(crate) enum Event {
     Frame { to: usize, shard: usize, datagram: u64 },
     /// A sender takes its next steps.
     Link { node: usize, incarnation: u32, shard: usize, sender: SenderId },
-    /// A new connection is looked at again.
+    /// A new connection's handshake is polled again.
     Greet { node: usize, incarnation: u32, shard: usize, link: LinkId },
-    /// A connection had its time to stand and to be greeted.
+    /// The timeout for connecting and for the handshake expires.
     Patience { node: usize, incarnation: u32, shard: usize, link: LinkId },
-    /// The last replies of a client connection had their time.
+    /// The time for sending a client connection's last replies expires.
     Close { node: usize, incarnation: u32, shard: usize, link: LinkId },
-    /// The keeper of a node looks what there is to write.
+    /// A node's keeper checks whether it has something to write.
     Keeper { node: usize, incarnation: u32, round: u32 },
-    /// It is written.
+    /// The keeper's write completes.
     Kept { node: usize, incarnation: u32 },
     /// A client's timer.
     ClientTick { client: usize, generation: u32 },
-    /// A client thinks of something to ask.
+    /// A client generates a request.
     ClientAsk { client: usize, generation: u32 },
     /// The nemesis draws its next action.
     Nemesis,
-    /// The operator looks what there is to do.
+    /// The operator checks for work.
     Operator,
-    /// Somebody looks at the users and their rights.
+    /// The administrator of users and rights takes a step.
     Users,
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.
     Undo { undo: Undo, epoch: u32 },
-    /// Everything is compared.
+    /// The periodic comparison of all replicas.
     Check,
 }
 
@@ -85,7 +85,7 @@ impl PartialOrd for Scheduled {
 }
 
 impl Ord for Scheduled {
-    /// The earliest is the greatest: the heap gives the greatest first.
+    /// Reversed, so that the max-heap returns the earliest event first.
     fn cmp(&self, other: &Self) -> Ordering {
         (other.at_us, other.order).cmp(&(self.at_us, self.order))
     }
@@ -100,18 +100,18 @@ pub(crate) struct EventQueue {
 }
 
 impl EventQueue {
-    /// The moment it is.
+    /// The current virtual time.
     pub(crate) fn now_us(&self) -> u64 {
         self.now_us
     }
 
-    /// Lets `event` happen at `at_us`, now at the earliest.
+    /// Schedules `event` for `at_us`, or for now if that is in the past.
     pub(crate) fn at(&mut self, at_us: u64, event: Event) {
         self.order += 1;
         self.heap.push(Scheduled { at_us: at_us.max(self.now_us), order: self.order, event });
     }
 
-    /// Lets `event` happen after a while.
+    /// Schedules `event` after a delay.
     pub(crate) fn after(&mut self, delay_us: u64, event: Event) {
         self.at(self.now_us.saturating_add(delay_us), event);
     }
@@ -126,7 +126,7 @@ impl EventQueue {
         Some(next.event)
     }
 
-    /// Nothing more happens before this moment.
+    /// Advances the clock: no further event happens before `at_us`.
     pub(crate) fn advance_to(&mut self, at_us: u64) {
         self.now_us = self.now_us.max(at_us);
     }

@@ -20,11 +20,12 @@ pub struct History {
 pub struct ClientCall {
     /// Which client, from 0.
     pub client: u32,
-    /// When it was handed to the client library, on the one clock of the run (microseconds, or finer: only the order counts).
+    /// When the client library got the request, on the run's single clock (microseconds or finer: only the order
+    /// matters).
     pub invoked: u64,
-    /// The operations, all or nothing, all of one group.
+    /// The operations. They are atomic and belong to one group.
     pub operations: Vec<Operation>,
-    /// What a read asked for.
+    /// The consistency level of a read.
     pub consistency: Consistency,
     /// How it ended; `None`: the run was over first, so the outcome is unknown.
     pub ended: Option<Ended>,
@@ -33,9 +34,9 @@ pub struct ClientCall {
 /// The end of a call.
 #[derive(Clone, Debug)]
 pub struct Ended {
-    /// When.
+    /// The time of the return.
     pub returned: u64,
-    /// How.
+    /// The result.
     pub outcome: CallOutcome,
 }
 
@@ -44,13 +45,13 @@ pub struct Ended {
 pub enum CallOutcome {
     /// It took effect exactly once, between invocation and return.
     Done {
-        /// The place in the group's log that the answer named.
+        /// The position in the group's log, according to the reply.
         position: Position,
         /// One for each operation.
         results: Vec<OperationResult>,
     },
     /// It certainly had no effect.
     Failed,
-    /// It may have taken effect, once, at any time after its invocation, also after the return.
+    /// It may have taken effect once, at any time after its invocation, even after the return.
     Unknown,
 }

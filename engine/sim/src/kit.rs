@@ -1,7 +1,7 @@
-//! Production shards for tests that need no virtual world: over a disk in memory, with one client each, and whoever drives
-//! them passes the bytes on.
+//! Production shards for tests that need no virtual world. Each has an in-memory disk and one client. The test forwards
+//! the bytes between them.
 //!
-//! Invariant: nothing happens but what is asked for; the same calls give the same result.
+//! Invariant: nothing happens unless the test asks for it, and the same calls give the same result.
 
 use std::collections::BTreeMap;
 
@@ -22,15 +22,15 @@ pub struct TestShard {
     pub shard: Shard<MemDisk>,
     /// Its client.
     pub client: ConnectionId,
-    /// Disk operations end by themselves in the next turn.
+    /// If set, disk operations complete automatically in the next turn.
     pub flushing: bool,
 }
 
 impl TestShard {
-    /// Starts a shard over what its disk holds.
+    /// Starts a shard from the contents of its disk.
     ///
     /// # Errors
-    /// The disk is damaged, or the settings are out of their bounds.
+    /// The disk is damaged, or the settings are out of bounds.
     pub fn start(settings: ShardSettings, config: &ValidConfig, disk: MemDisk) -> Result<Self, String> {
         let recovered = disk.recover(config).map_err(|error| error.to_string())?;
         let read = |name, loader: &mut FileLoader| {
@@ -46,10 +46,10 @@ impl TestShard {
         Ok(Self { shard, client, flushing: true })
     }
 
-    /// Ends disk operations and takes a turn. Whether anything moved.
+    /// Completes disk operations and takes a turn. Returns whether there was progress or work remains.
     ///
     /// # Errors
-    /// Why the shard cannot go on.
+    /// The shard hit a fatal error.
     pub fn turn(&mut self) -> Result<bool, String> {
         let mut moved = false;
         while self.flushing && !self.shard.disk().pending().is_empty() {
@@ -94,21 +94,21 @@ impl TestShard {
     }
 }
 
-/// What clients were told, by the numbers of their questions.
+/// The replies that clients received, by correlation number.
 #[derive(Debug, Default)]
 pub struct Answers {
-    /// The newest number.
+    /// The last correlation number used.
     pub correlation: u32,
-    /// Of requests.
+    /// Replies to requests.
     pub replies: BTreeMap<u32, Reply>,
-    /// Of operators' questions.
+    /// Replies to admin requests.
     pub admin_replies: BTreeMap<u32, AdminReply>,
-    /// Of watches, in their order.
+    /// Watch events, in order.
     pub watch_events: BTreeMap<u32, Vec<WatchEvent>>,
 }
 
 impl Answers {
-    /// A question, which `write` appends as a frame with the number that it is given.
+    /// Builds a request: `write` appends its frame with the given correlation number. Returns number and frame.
     pub fn ask(&mut self, write: impl FnOnce(&mut Vec<u8>, u32)) -> (u32, Vec<u8>) {
         self.correlation += 1;
         let mut frame = Vec::new();
@@ -116,10 +116,10 @@ impl Answers {
         (self.correlation, frame)
     }
 
-    /// Takes whole frames.
+    /// Parses complete reply frames.
     ///
     /// # Errors
-    /// They are no answers, or a question is answered twice.
+    /// A frame is not a valid reply, or a request is answered twice.
     pub fn take(&mut self, mut bytes: &[u8]) -> Result<(), String> {
         let text = |error: &dyn std::fmt::Display| error.to_string();
         while let Some(parsed) = frame::parse(bytes, &Limits::CLIENT).map_err(|error| text(&error))? {

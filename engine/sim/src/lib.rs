@@ -1,24 +1,27 @@
 //! The simulator: production shards, WAL writer and WAL recovery over a virtual disk, network and clock.
 //!
-//! A run is a function of one number, its seed: cluster, load, timing and faults are drawn from it, and two runs of a seed
-//! do the same to the last event (`trace_hash`). What runs is the production code from the frame to the flush: `Shard` with
-//! its groups, cores, log writer, state machine and queues, the recovery, the handshakes, the client core with its retries
-//! and sessions. What is simulated is what these are driven by:
+//! A run is a function of its seed, which determines cluster, load, timing and faults. Two runs of a seed are
+//! identical, event for event (`trace_hash`). Production code runs from the frame to the flush: `Shard` with its
+//! groups, cores, log writer, state machine and queues, the recovery, the handshakes, and the client core with its
+//! retries and sessions. Their environment is simulated:
 //!
 //! | simulated | how it fails |
 //! |---|---|
-//! | process | killed or without power at any event, inside a write or the making of a segment; paused; stopped |
-//! | disk | slow, stalled for a while or for ever, failing, full; unfinished blocks survive a crash in part; damage, wipe |
+//! | process | killed or without power at any event, even during a write or a segment creation; paused; stopped |
+//! | disk | slow, stalled briefly or forever, failing, full; unfinished blocks partly survive a crash; damage, wipe |
 //! | network | streams that break and lose a suffix, late, blocked one or both ways, flipped bits; loose frames |
 //! | clock | ticks up to 10% too long or too short; none while paused |
 //! | clients | reads, writes, compare-and-set, several at once, retries, overload, restarts |
-//! | operator | adds, removes and replaces nodes, running or burnt down, in a third of the seeds; asks for other leaders |
+//! | operator | adds, removes and replaces running or destroyed nodes in a third of the seeds; transfers leadership |
 //!
-//! What is not simulated: the kernel's scheduling within one executor (a turn is one event), glommio and io_uring
-//! themselves (`engine/tests`, `tools/tests` run those), memory that runs out, and damage of the very last batch of a log
-//! that no later one calls durable (`wal/FORMAT.md`, row 27), which no single disk can notice.
+//! Not simulated:
+//! - the kernel's scheduling within one executor (a turn is one event);
+//! - glommio and io_uring (`engine/tests` and `tools/tests` run those);
+//! - running out of memory;
+//! - damage to a log's last batch, which no later batch declares durable (`wal/FORMAT.md`, row 27) and which cannot be
+//!   detected from a single disk.
 //!
-//! The checkers and the properties they hold the run to are listed in `checkers/mod.rs`.
+//! `checkers/mod.rs` lists the checkers and their properties.
 
 mod checkers;
 mod disk;

@@ -1,7 +1,7 @@
-//! The mutation score: historic bugs put back one at a time, and how many seeds it takes until a checker sees each.
+//! The mutation score: reintroduces historic bugs one at a time and counts the seeds until a checker catches each.
 //!
-//! Only in a build with the feature `mutants`.
-//! Invariant: one mutant is active at a time, for all threads; the code without any must survive the very same seeds.
+//! It needs a build with the feature `mutants`.
+//! Invariant: one mutant is active at a time, for all threads. The unmutated code must pass the same seeds.
 
 pub use ringraft_mutants::Mutant;
 use ringraft_mutants::activate;
@@ -14,7 +14,7 @@ use crate::trace::TraceMode;
 /// Where the searches for one mutant start: far apart, so that they share no seed.
 const STARTS: [u64; 3] = [1, 1_000_001, 2_000_001];
 
-/// What became of one mutant.
+/// The result for one mutant.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Score {
     /// The mutant.
@@ -23,7 +23,7 @@ pub struct Score {
     pub origin: &'static str,
     /// Properties that caught it, one for each start; empty: it survived everywhere.
     pub caught_by: Vec<String>,
-    /// Median over the starts of the seeds needed; `None`: it survived from most starts.
+    /// The median number of seeds needed per start; `None` if the mutant survived most searches.
     pub seeds_median: Option<u64>,
     /// Seeds run in all.
     pub seeds: u64,
@@ -53,7 +53,7 @@ pub fn score(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
     Score { mutant: mutant.name(), origin: mutant.origin(), caught_by, seeds_median, seeds }
 }
 
-/// Runs the code without mutants over the seeds of the searches; what it finds, which should be nothing.
+/// Runs the same seeds without mutants and returns the violations. There should be none.
 #[must_use]
 pub fn unmutated(seeds_max: u64, jobs: usize) -> Vec<(u64, Violation)> {
     activate(None);

@@ -1,34 +1,35 @@
 //! The nemesis: draws faults for as long as faults are allowed.
 //!
-//! What a fault does is in `faults.rs`; scenarios name the same actions by hand.
-//! Invariant: nothing here looks at anything but the plan, its own stream and who leads: two runs of a seed draw alike.
+//! `faults.rs` carries out the actions; scenarios script the same actions by hand.
+//! Invariant: draws depend only on the plan, the nemesis's random stream and the current leaders, so two runs of a seed
+//! draw the same faults.
 
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::plan::{Fault, RunPlan};
 use crate::random::Random;
 
-/// A crash that waits for something to happen in a node.
+/// An event in a node that triggers a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trap {
     /// A write was handed to the disk.
     WriteSubmitted,
-    /// A write ended, and the process was not told.
+    /// A write finished, but the process has not received the completion.
     WriteDone,
     /// A segment is being made.
     SegmentStarted,
-    /// A segment is there, and the process was not told.
+    /// A segment was created, but the process has not received the completion.
     SegmentDone,
     /// A snapshot's file is about to be written, finished or removed.
     SnapshotSubmitted,
-    /// It was, and the process was not told.
+    /// Such a snapshot operation finished, but the process has not received the completion.
     SnapshotDone,
-    /// It gave a vote, or took over a term, that is not on disk yet.
+    /// The node has a new vote or term that is not on disk yet.
     Voted,
-    /// It became leader of a group.
+    /// The node became leader of a group.
     Elected,
-    /// It is about to send to its peers.
+    /// The node is about to send to its peers.
     BeforeSend,
-    /// It is opening its data folder.
+    /// The node is opening its data folder.
     Opening,
 }
 
@@ -47,31 +48,31 @@ impl Trap {
     ];
 }
 
-/// What the operator may be told to do.
+/// A task for the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OperatorTask {
     Add,
     Remove,
     Replace,
-    /// A machine burns down and is replaced.
+    /// A machine is destroyed and replaced.
     ReplaceBurnt,
 }
 
 /// Which node an action is meant for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FaultTarget {
-    /// This one, from 0.
+    /// The node with this index, from 0.
     Node(usize),
-    /// Whoever leads the group now.
+    /// The group's current leader.
     Leader(u32),
     /// Some other member of the group.
     Follower(u32),
-    /// Whoever a change of members depends on now: the leader of a group that changes, a node that joins, the leader of
-    /// group 0.
+    /// A node that a membership change depends on: the leader of a changing group, a node that joins or leaves, or the
+    /// leader of group 0.
     Changing,
 }
 
-/// Who cannot reach whom.
+/// The shape of a network partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cut {
     /// Two sides; the node's own side is the minority.
@@ -84,9 +85,9 @@ pub(crate) enum Cut {
     Bridge(FaultTarget),
     /// Nothing reaches the node; what it sends arrives.
     Deaf(FaultTarget),
-    /// Nothing the node sends arrives; it hears everybody.
+    /// Nothing that the node sends arrives, but it still receives.
     Mute(FaultTarget),
-    /// One way between two nodes.
+    /// One direction between two nodes is blocked.
     OneWay(usize, usize),
     /// The clients do not reach the node, the other nodes do.
     Clients(FaultTarget),
@@ -140,8 +141,8 @@ pub(crate) enum FaultAction {
         slow_us: u64,
         for_us: u64,
     },
-    /// What others send to the leader of a group takes longer and longer, for `for_us`; then what it sends is lost. It goes on
-    /// hearing old answers for as long again, while others elect the next leader.
+    /// For `for_us`, messages to a group's leader are delayed more and more. Then its outgoing messages are lost. It
+    /// keeps receiving old replies for another `for_us`, while the others elect a new leader.
     LateAnswers {
         group: u32,
         for_us: u64,
@@ -208,28 +209,28 @@ pub(crate) enum FaultAction {
     RestartClient {
         client: usize,
     },
-    /// An operator asks the group's leader to hand over to this node; 0: to whoever it likes.
+    /// An operator asks the group's leader to hand over to this node; 0 lets the leader choose.
     Transfer {
         group: u32,
         to: u64,
     },
-    /// A node hears nothing of the leader of group 0 for so long, and so of no new topology. Meanwhile it is to lead whatever it
-    /// can.
+    /// For `for_us`, a node receives nothing from the leader of group 0, and so no new topology. Meanwhile it is asked
+    /// to lead all groups that it can.
     Mislead {
         for_us: u64,
     },
-    /// An operator asks for this node to lead whatever it can.
+    /// An operator asks for this node to lead all groups that it can.
     LeadAll {
         node: usize,
     },
-    /// The node's disk lies: the power fails, and the end of the log was only in its cache. `aside_us`: so long the disks of
-    /// some others stand still before, so that they do not have what is lost.
+    /// The node's disk lies: the power fails while the tail of the log is only in its cache. Up to `aside_us` earlier,
+    /// the disks of some other nodes stall, so that they lack the lost entries.
     Lie {
         target: FaultTarget,
         aside_us: u64,
         down_us: u64,
     },
-    /// The same, of this node now.
+    /// This node loses power and the tail of its log now.
     LoseTail {
         node: usize,
         down_us: u64,
@@ -238,7 +239,7 @@ pub(crate) enum FaultAction {
     Change(OperatorTask),
 }
 
-/// What happens to frames between peers that travel on their own.
+/// Faults for peer frames that are sent as separate datagrams.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Hazard {
     pub(crate) lost_per_million: u32,
@@ -250,7 +251,7 @@ pub(crate) struct Hazard {
 /// The end of a fault.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Undo {
-    /// The ways of this cut (by its number) are free again.
+    /// The partition with this number heals.
     Cut(u64),
     CorruptBytes,
     Datagrams,
@@ -325,7 +326,7 @@ pub(crate) fn draw(fault: Fault, plan: &RunPlan, random: &mut Random) -> FaultAc
     }
 }
 
-/// Draws what happens to somebody on whom a change of members depends.
+/// Draws a fault for a node that a membership change depends on.
 pub(crate) fn draw_inside_change(target: FaultTarget, plan: &RunPlan, random: &mut Random) -> FaultAction {
     let down_us = random.magnitude(plan.away_us.0, plan.away_us.1);
     let for_us = random.magnitude(50_000, 6_000_000);
@@ -367,7 +368,7 @@ fn draw_disk_fault(fault: Fault, target: FaultTarget, for_us: u64, random: &mut 
             ];
             FaultAction::Damage { target, damage: *random.pick(&kinds) }
         }
-        // What a leader that is cut off adds to its log is replaced later, which a disk may lose (`lies.rs`).
+        // An isolated leader's new entries are replaced later, and a disk may lose the replacement (`lies.rs`).
         Fault::LyingDisk if random.chance(400_000) => {
             let for_us = random.magnitude(1_000_000, 4_000_000);
             FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Leader(0)), for_us }

@@ -1,18 +1,18 @@
-//! The virtual network: byte streams between clients and shards, and what can go wrong between two hosts.
+//! The virtual network: byte streams between clients and shards, and faults between hosts.
 //!
-//! A link is a connection as TCP makes them: bytes of one direction arrive in order, what was sent may be lost only as a
-//! suffix, and then the connection is gone. Between two hosts the way can be blocked in either direction (bytes wait and
-//! are sent again), slow, or corrupting.
+//! A link behaves like a TCP connection. Bytes arrive in order in each direction. Only a suffix can be lost, and then
+//! the connection ends. The path between two hosts can be blocked in either direction (bytes wait and are
+//! retransmitted), be slow, or corrupt data.
 //!
-//! Invariants: the moments at which the parts of one stream arrive never decrease; a link that both sides have left is
-//! forgotten. It schedules nothing itself: every call returns when the front of a stream is due, if that is new.
-//! It does not know frames.
+//! Invariants: arrival times within a stream never decrease. A link is removed once both sides have left it.
+//! The network schedules no events: calls return the new due time of a stream's front, if any. It does not parse
+//! frames.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::random::Random;
 
-/// Names a connection; never used twice in a run.
+/// Identifies a connection; never reused within a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct LinkId(pub(crate) u64);
 
@@ -32,19 +32,19 @@ impl Side {
     }
 }
 
-/// Who stands at an end.
+/// The owner of one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Party {
     Client { client: usize, generation: u32 },
     Shard { node: usize, incarnation: u32, shard: usize },
 }
 
-/// What comes out of a stream.
+/// One item of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Delivery {
     /// The dialer wants a connection.
     Open,
-    /// The acceptor takes it.
+    /// The acceptor accepts the connection.
     Opened,
     /// Bytes.
     Bytes(Vec<u8>),
@@ -58,10 +58,10 @@ struct SimStream {
     parts: VecDeque<(u64, Delivery)>,
     last_us: u64,
     bytes: usize,
-    /// Bytes that arrived and nobody has read.
+    /// Bytes that have arrived but are unread.
     unread: usize,
     scheduled: bool,
-    /// Since when nobody acknowledges what is sent.
+    /// The time since which sent data has gone unacknowledged.
     unacknowledged_since_us: Option<u64>,
 }
 
@@ -69,7 +69,7 @@ struct SimStream {
 #[derive(Debug)]
 pub(crate) struct SimLink {
     pub(crate) dialer: Party,
-    /// Where it was dialed to; the incarnation is filled in when it is accepted.
+    /// The dialed shard. Its incarnation is filled in when it accepts.
     pub(crate) acceptor: Party,
     dialer_left: bool,
     acceptor_left: bool,
@@ -100,34 +100,34 @@ impl SimLink {
     }
 }
 
-/// How long bytes take.
+/// One-way network latency.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NetworkLatency {
-    /// At least.
+    /// The minimum delay.
     pub(crate) min_us: u64,
-    /// And so much more on average.
+    /// The mean extra delay.
     pub(crate) jitter_us: u64,
 }
 
-/// The way from one host to another.
+/// The path from one host to another.
 #[derive(Clone, Copy, Debug, Default)]
 struct NetworkPath {
     /// Number of faults that block it now.
     blocked: u32,
     slow_until_us: u64,
     slow_us: u64,
-    /// Between these moments a queue grows on it: what is sent takes as much longer as the first one is past.
+    /// Start and end of congestion. In this interval, the extra delay equals the time since its start.
     congested_us: (u64, u64),
 }
 
-/// What the front of a stream did when it was due.
+/// The result of trying to deliver the front of a stream.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
-    /// It is there.
+    /// The part has arrived.
     Part(Delivery),
-    /// The way is blocked; look again then.
+    /// The path is blocked; retry at this time.
     Later(u64),
-    /// Nobody acknowledged for too long: the sender's system gives the connection up.
+    /// Data went unacknowledged for too long: the sender's kernel drops the connection.
     GivenUp,
     /// Nothing is due.
     Nothing,
@@ -138,12 +138,12 @@ pub(crate) type Due = (LinkId, Side, u64);
 
 /// How long sent bytes may stay unacknowledged (`TCP_USER_TIMEOUT` of the production sockets).
 const USER_TIMEOUT_US: u64 = 10_000_000;
-/// How long an idle connection to a host without power stays: keepalive probes of the production sockets.
+/// How long an idle connection to a powered-off host survives, given the keepalive probes of the production sockets.
 const KEEPALIVE_US: u64 = 15_000_000;
 /// Bytes a socket takes before a write has to wait.
 pub(crate) const SOCKET_BYTES: usize = 128 << 10;
 
-/// All connections and ways.
+/// All connections and paths.
 #[derive(Debug)]
 pub(crate) struct Network {
     links: BTreeMap<LinkId, SimLink>,
@@ -175,7 +175,7 @@ impl Network {
         self.links.get(&link)
     }
 
-    /// The connections an end of which is this party, or any incarnation of it.
+    /// The open connection ends whose owner satisfies `of`.
     pub(crate) fn links_of(&self, of: impl Fn(Party) -> bool) -> Vec<(LinkId, Side)> {
         let sides = |(id, link): (&LinkId, &SimLink)| {
             let ends = [(Side::Dialer, link.dialer), (Side::Acceptor, link.acceptor)];
@@ -201,7 +201,7 @@ impl Network {
         (id, due)
     }
 
-    /// The listening side takes a connection under its present incarnation.
+    /// The listening side accepts a connection with its current incarnation.
     pub(crate) fn accept(&mut self, link: LinkId, acceptor: Party, now_us: u64) -> Option<Due> {
         self.links.get_mut(&link)?.acceptor = acceptor;
         self.push(link, Side::Dialer, Delivery::Opened, now_us)
@@ -215,34 +215,34 @@ impl Network {
         self.push(link, from.other(), Delivery::Bytes(bytes), now_us)
     }
 
-    /// How many of so many bytes the socket takes at once.
+    /// How many of `bytes` bytes fit into the socket now.
     pub(crate) fn takes(&mut self, link: LinkId, from: Side, bytes: usize) -> usize {
         let stream = self.links.get_mut(&link).map(|link| link.stream(from.other()));
         bytes.min(SOCKET_BYTES.saturating_sub(stream.map_or(0, |stream| stream.bytes + stream.unread)))
     }
 
-    /// So many bytes that arrived wait until they are read.
+    /// Counts `bytes` as arrived but unread.
     pub(crate) fn wait(&mut self, link: LinkId, receiver: Side, bytes: usize) {
         if let Some(link) = self.links.get_mut(&link) {
             link.stream(receiver).unread += bytes;
         }
     }
 
-    /// All that waited is read.
+    /// Marks all arrived bytes as read.
     pub(crate) fn read(&mut self, link: LinkId, receiver: Side) {
         if let Some(link) = self.links.get_mut(&link) {
             link.stream(receiver).unread = 0;
         }
     }
 
-    /// One side closes: the other reads what was sent before, then the end. What was on its way here is lost.
+    /// One side closes: the other reads the data sent so far, then the end. Data in flight to the closing side is lost.
     pub(crate) fn leave(&mut self, link: LinkId, side: Side, now_us: u64) -> Option<Due> {
         let due = self.push(link, side.other(), Delivery::End, now_us);
         self.vanish(link, side);
         due
     }
 
-    /// One side is gone without a word.
+    /// Removes one side without notifying the other.
     pub(crate) fn vanish(&mut self, id: LinkId, side: Side) {
         let Some(link) = self.links.get_mut(&id) else { return };
         match side {
@@ -257,8 +257,8 @@ impl Network {
         }
     }
 
-    /// One side lost its power: some of what it sent was already on the wire, nothing more arrives, and the other side learns
-    /// of it by its keepalive probes.
+    /// One side loses power. Only a prefix of its in-flight data arrives. The other side finds out through its
+    /// keepalive probes.
     pub(crate) fn fall_silent(&mut self, id: LinkId, side: Side, now_us: u64) -> Option<Due> {
         let link = self.links.get_mut(&id)?;
         if !link.has_left(side.other()) {
@@ -271,7 +271,7 @@ impl Network {
         self.leave(id, side, now_us)
     }
 
-    /// Loses a suffix of what is on the way in both directions, and with it the connection.
+    /// Breaks the connection and loses a suffix of the in-flight data in both directions.
     pub(crate) fn sever(&mut self, id: LinkId, now_us: u64) -> Vec<Due> {
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         for side in [Side::Dialer, Side::Acceptor] {
@@ -291,7 +291,7 @@ impl Network {
         let delay_us = self.delay_us(from, to, now_us);
         let link = self.links.get_mut(&id)?;
         if link.has_left(receiver) {
-            // Its system answers with a reset, which the sender reads as the end.
+            // The receiver's kernel answers with a reset, which the sender reads as the end.
             let sender = receiver.other();
             if link.has_left(sender) || part == Delivery::End {
                 return None;
@@ -337,8 +337,8 @@ impl Network {
         delay_us
     }
 
-    /// The front of a stream is due. The caller must ask [`Network::next_due`] afterwards. `unreachable`: one of the hosts
-    /// has no power. Where only the way back is blocked bytes arrive, but nobody hears that they did.
+    /// Tries to deliver the front of a stream. Call [`Network::next_due`] afterwards. `unreachable` means that one host
+    /// has no power. If only the return path is blocked, bytes arrive but are not acknowledged.
     pub(crate) fn arrive(&mut self, id: LinkId, receiver: Side, unreachable: bool, now_us: u64) -> Arrival {
         let Some((from, to)) = self.hosts_of(id, receiver) else { return Arrival::Nothing };
         let blocked = unreachable || self.is_blocked(from, to);
@@ -367,7 +367,7 @@ impl Network {
         Arrival::Part(part)
     }
 
-    /// The sender's system gave a stream up: what waits is lost, and the receiver learns it in its own time.
+    /// The sender's kernel drops a stream: queued data is lost, and the receiver finds out after its own timeout.
     pub(crate) fn give_up(&mut self, id: LinkId, receiver: Side, now_us: u64) -> Option<Due> {
         let stream = self.links.get_mut(&id)?.stream(receiver);
         let at_us = now_us + USER_TIMEOUT_US;
@@ -395,30 +395,30 @@ impl Network {
         self.ways[from * self.hosts + to].blocked > 0
     }
 
-    /// Adds or takes away one reason for the way to be blocked.
+    /// Adds or removes one fault that blocks the path.
     pub(crate) fn block(&mut self, from: usize, to: usize, blocked: bool) {
         let way = self.way(from, to);
         way.blocked = if blocked { way.blocked + 1 } else { way.blocked.saturating_sub(1) };
     }
 
-    /// Makes a way slow for a while.
+    /// Makes a path slow for a while.
     pub(crate) fn slow(&mut self, from: usize, to: usize, slow_us: u64, until_us: u64) {
         let way = self.way(from, to);
         way.slow_us = slow_us;
         way.slow_until_us = until_us;
     }
 
-    /// Lets a queue grow on a way from now on: it takes half of what is sent, and the rest waits.
+    /// Congests a path from now on: it carries half of the traffic, and the rest queues up.
     pub(crate) fn congest(&mut self, from: usize, to: usize, now_us: u64, until_us: u64) {
         self.way(from, to).congested_us = (now_us, until_us);
     }
 
-    /// Everything goes through again.
+    /// Clears the faults on all paths.
     pub(crate) fn heal(&mut self) {
         self.ways.fill(NetworkPath::default());
     }
 
-    /// Keeps a frame that travels on its own and says when it arrives.
+    /// Stores a frame sent as a datagram. Returns its id and arrival time.
     pub(crate) fn datagram(
         &mut self,
         from: usize,
@@ -434,7 +434,7 @@ impl Network {
         (name, now_us + delay_us)
     }
 
-    /// A frame that travelled on its own has arrived; `None` when the way is blocked: it is lost.
+    /// Takes a datagram that is due. Returns `None` if the path is blocked: the datagram is lost.
     pub(crate) fn take_datagram(&mut self, name: u64, to: usize) -> Option<(usize, Vec<u8>)> {
         let (from, bytes) = self.datagrams.remove(&name)?;
         (!self.is_blocked(from, to)).then_some((from, bytes))

@@ -36,10 +36,10 @@ pub(crate) enum SimNodeState {
     Paused,
 }
 
-/// Why a node will not come back: within the fault budget, and only a minority of the nodes.
+/// Why a node is lost for good. The fault budget allows this only for a minority of the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Lost {
-    /// Bytes it had been told to be durable were damaged.
+    /// Durable bytes were damaged.
     Damaged,
     /// All its files are gone.
     Wiped,
@@ -51,14 +51,14 @@ pub(crate) enum Lost {
     DeadDisk,
 }
 
-/// What is wrong with a node's disk at the moment.
+/// The current faults of a node's disk.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DiskTrouble {
-    /// Nothing ends before this moment; `u64::MAX` is never.
+    /// No operation completes before this time; `u64::MAX` means never.
     pub(crate) stalled_until_us: u64,
-    /// Every operation takes so much longer.
+    /// The maximum extra delay per operation.
     pub(crate) slow_us: u64,
-    /// So many of the next writes, reads, makings of segments or writes of snapshots fail.
+    /// How many of the next writes, reads, segment creations and snapshot writes fail.
     pub(crate) failing_writes: u32,
     pub(crate) failing_reads: u32,
     pub(crate) failing_creates: u32,
@@ -73,11 +73,11 @@ pub(crate) struct SetTrap {
     pub(crate) trap: Trap,
     pub(crate) ending: ProcessEnding,
     pub(crate) down_us: u64,
-    /// What it waits for has happened.
+    /// The triggering event has happened.
     pub(crate) tripped: bool,
 }
 
-/// What happened to a paused process and waits for it.
+/// Input that is queued for a paused process.
 #[derive(Debug)]
 pub(crate) enum Deferred {
     Part(LinkId, Side, Delivery),
@@ -94,11 +94,11 @@ pub(crate) struct SimNode {
     pub(crate) powered: bool,
     /// Length of its tick in true time: its clock runs fast or slow.
     pub(crate) tick_us: u64,
-    /// What its clock takes that for.
+    /// Length of a tick according to its own clock.
     nominal_tick_us: u64,
     /// When its machine was switched on.
     pub(crate) booted_us: u64,
-    /// What its clock shows then: those of two machines have nothing in common.
+    /// The clock's value at boot. The clocks of different machines are unrelated.
     pub(crate) first_us: u64,
     pub(crate) lost: Option<Lost>,
     /// The process was given an injected disk error, so it may stop.
@@ -116,9 +116,9 @@ pub(crate) struct SimNode {
     pub(crate) being_made: bool,
     /// Its process may make logs that are missing.
     pub(crate) makes_logs: bool,
-    /// It was there when the cluster was made.
+    /// It is one of the cluster's initial nodes.
     pub(crate) founder: bool,
-    /// Tells its data folder from any other.
+    /// Distinguishes its data folder from all others.
     pub(crate) instance: u64,
     /// It is a founder that has not met enough of the others yet (`identity.json`).
     pub(crate) newcomer: bool,
@@ -171,17 +171,17 @@ impl SimNode {
         }
     }
 
-    /// What its clock shows at a moment of true time: it drifts, goes on in pauses, and starts anew with the machine.
+    /// The node's clock at a given true time. It drifts, keeps running during pauses, and resets on reboot.
     pub(crate) fn clock_us(&self, now_us: u64) -> u64 {
         self.first_us + (now_us - self.booted_us) * self.nominal_tick_us / self.tick_us
     }
 
-    /// When its clock shows that, in true time; not before.
+    /// The earliest true time at which the node's clock reaches `clock_us`.
     pub(crate) fn true_us(&self, clock_us: u64) -> u64 {
         self.booted_us + (clock_us.saturating_sub(self.first_us) * self.tick_us).div_ceil(self.nominal_tick_us)
     }
 
-    /// Whether this is the process an event was meant for, and it can take it.
+    /// Whether the process of this incarnation is alive.
     pub(crate) fn is(&self, incarnation: u32) -> bool {
         self.incarnation == incarnation && self.process.is_some()
     }
@@ -200,14 +200,14 @@ impl SimNode {
         Some((process.hosts[shard].as_mut()?, &mut process.board))
     }
 
-    /// Something happened that a trap may wait for.
+    /// Reports an event that may trigger the trap.
     pub(crate) fn trip(&mut self, happened: Trap) {
         if let Some(set) = &mut self.trap {
             set.tripped |= set.trap == happened;
         }
     }
 
-    /// Whether a trap closes now.
+    /// Whether the trap has been triggered.
     pub(crate) fn is_tripped(&self) -> bool {
         self.trap.is_some_and(|set| set.tripped)
     }
@@ -217,12 +217,12 @@ impl SimNode {
         self.lost == Some(Lost::Burnt)
     }
 
-    /// Whether it may be started: it has a folder, and the cluster has not told it to go.
+    /// Whether it may be started: it has a folder, and the cluster has not removed it.
     pub(crate) fn may_start(&self) -> bool {
         self.born && !self.removed
     }
 
-    /// Whether it runs, is not paused and its disk moves.
+    /// Whether it is running, not paused, and its disk is not stalled forever.
     pub(crate) fn is_well(&self) -> bool {
         self.state == SimNodeState::Running && self.trouble.stalled_until_us != u64::MAX
     }
@@ -230,10 +230,10 @@ impl SimNode {
 
 /// A process: its shards' executors.
 pub(crate) struct Process {
-    /// By shard; none that is still opened, or has ended.
+    /// By shard; `None` while a shard is opening or after it has ended.
     pub(crate) hosts: Vec<Option<SimHost>>,
     pub(crate) board: NodeBoard,
-    /// Somebody starts it again so long after its end.
+    /// The delay between the end of the process and its restart.
     pub(crate) restart_us: Option<u64>,
     pub(crate) keeper: Keeper,
 }
@@ -244,23 +244,23 @@ impl Process {
         self.hosts.iter().flatten().map(|host| host.server.shard())
     }
 
-    /// One of them.
+    /// One running shard.
     pub(crate) fn shard(&self, shard: usize) -> Option<&Shard<SimDisk>> {
         Some(self.hosts[shard].as_ref()?.server.shard())
     }
 }
 
-/// What a node is to remember: who introduced itself, the topology, who may do what; `None`: the file stays as it is.
+/// The state that a node persists: introductions, topology and access rights. `None` leaves the file unchanged.
 pub(crate) type Remembered = (Option<Kept>, Arc<Topology>, Option<Arc<Access>>);
 
-/// The thread that writes what a node is to remember.
+/// The thread that persists the node's introductions, topology and access rights.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Keeper {
-    /// Its present sleep; woken up it begins another one.
+    /// Numbers the current sleep. An early wake-up raises it, which cancels the old timer.
     pub(crate) round: u32,
-    /// What is being written.
+    /// The write in flight.
     pub(crate) writes: Option<Remembered>,
-    /// Somebody waits for the next round.
+    /// The keeper was woken during a write, so the next round starts at once.
     pub(crate) woken: bool,
 }
 
@@ -268,23 +268,23 @@ pub(crate) struct Keeper {
 pub(crate) struct SimHost {
     pub(crate) server: ShardServer<SimDisk, LinkId>,
     pub(crate) turn_scheduled: bool,
-    /// A tick came due while the process stood still.
+    /// A tick came due while the process was paused.
     pub(crate) tick_missed: bool,
-    /// The shard wants a turn then, by the node's clock.
+    /// When the shard wants its next turn, on the node's clock.
     pub(crate) alarm_us: Option<u64>,
     pub(crate) completions: Vec<DiskCompletion<Buffer>>,
     pub(crate) accepted: BTreeMap<LinkId, InboundLink>,
     pub(crate) dialed: BTreeMap<LinkId, Dialed>,
-    /// Of connections whose sockets had no room for all that was to be sent.
+    /// The writers of connections whose sockets were full.
     pub(crate) writers: BTreeMap<LinkId, Writer>,
-    /// What writers had in hand when their connections ended; they notice a little later.
+    /// Parcels that writers held when their connections ended. They are reported as unsent a little later.
     pub(crate) lost: Vec<Parcel<LinkId>>,
 }
 
-/// Sends on a connection what its socket did not take at once.
+/// Sends the bytes that a socket did not accept at once.
 #[derive(Debug, Default)]
 pub(crate) struct Writer {
-    /// What it has in hand, and how much of that was sent.
+    /// The current parcel, and how many of its bytes were sent.
     pub(crate) parcel: Option<(Parcel<LinkId>, usize)>,
 }
 
@@ -309,13 +309,13 @@ impl SimHost {
         self.writers.keys().map(|link| (*link, side(link))).collect()
     }
 
-    /// A connection is over.
+    /// Removes the writer of a closed connection.
     pub(crate) fn end_writer(&mut self, link: LinkId) {
         let writer = self.writers.remove(&link);
         self.lost.extend(writer.and_then(|writer| writer.parcel).map(|(parcel, _)| parcel));
     }
 
-    /// Who is at the other end of a connection that can be sent on.
+    /// The peer or client at the other end of a writable connection.
     pub(crate) fn other_end(&self, link: LinkId) -> Option<To> {
         match self.dialed.get(&link) {
             Some(dialed) => Some(To::Peer(dialed.sender)),
@@ -324,7 +324,7 @@ impl SimHost {
     }
 }
 
-/// A connection that somebody made.
+/// An incoming connection.
 pub(crate) struct InboundLink {
     pub(crate) guest: Guest<LinkId>,
     pub(crate) received: ReceiveBuffer,
@@ -333,16 +333,16 @@ pub(crate) struct InboundLink {
     pub(crate) reading: Reading,
 }
 
-/// What the reader of a connection does.
+/// The state of a connection's reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reading {
     /// It waits for the first frames.
     First,
-    /// It hands over what comes.
+    /// It passes incoming bytes to the server.
     On,
-    /// It waits for the next look at clients.
+    /// It waits until the clients are polled again.
     Resting,
-    /// It waits until replies are taken.
+    /// It waits until queued replies drain (back-pressure).
     Full,
     /// It waits for the last replies to go out.
     Over,

@@ -1,9 +1,9 @@
-//! What a seed stands for: the cluster's shape, how fast network and disks are, what clients do, which faults there are.
+//! The plan that a seed determines: cluster shape, network and disk speed, client load and faults.
 //!
-//! Swarm testing: each seed switches every class of fault on or off and draws how strong it is, so that one class does not
-//! hide behind another. A scenario writes its plan by hand.
-//! Invariants: sizes keep the proportions that the production configuration demands (an append fits in a segment many
-//! times, a request in a record); the plan is a function of the seed.
+//! Swarm testing: each seed switches every fault class on or off and draws its strength, so that one class does not
+//! mask another. A scenario writes its plan by hand.
+//! Invariants: sizes keep the proportions that the production configuration requires (an append fits in a segment many
+//! times, a request fits in a record). The plan is a function of the seed.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -29,13 +29,13 @@ pub(crate) fn address(node: usize, shard: usize) -> String {
     format!("10.0.0.{}:{}", node + 1, 7_000 + shard)
 }
 
-/// The shard of an address: its node, its place there.
+/// The node index and shard index of an address.
 pub(crate) fn shard_at(address: SocketAddr) -> Option<(usize, usize)> {
     let IpAddr::V4(host) = address.ip() else { return None };
     Some((usize::from(host.octets()[3]).checked_sub(1)?, usize::from(address.port()).checked_sub(7_000)?))
 }
 
-/// What the clients do.
+/// The client workload.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientLoad {
     pub(crate) clients: usize,
@@ -48,22 +48,22 @@ pub(crate) struct ClientLoad {
     pub(crate) cold_tags: u64,
     pub(crate) hot_per_million: u32,
     pub(crate) value_bytes_max: u64,
-    /// Weights of a fresh read's kinds: linearizable, by lease, at a follower.
+    /// Weights of the kinds of fresh reads: linearizable, lease, follower.
     pub(crate) reads: [u32; 3],
-    /// How old what a stale read returns may be, one of these in milliseconds; 0 is as old as it is.
+    /// A stale read uses one of these age bounds, in milliseconds; 0 means unbounded.
     pub(crate) bounds_ms: [u32; 2],
     /// Weights: get, stale get, put, delete, compare-and-set, several operations, several gets.
     pub(crate) mix: [u32; 7],
     pub(crate) request_timeout_us: u64,
 }
 
-/// What the calendars of the machines show.
+/// The wall clocks of the machines.
 #[derive(Clone, Debug)]
 pub(crate) struct Calendar {
     seed: u64,
-    /// No two differ by more, unless they jump.
+    /// The maximum skew between two clocks, unless they jump.
     pub(crate) apart_ms: u64,
-    /// Each shows another time every few seconds.
+    /// Each clock jumps every few seconds.
     pub(crate) jumps: bool,
 }
 
@@ -77,7 +77,7 @@ impl Calendar {
         Self { seed, apart_ms: *random.pick(&[0, 20, 500]), jumps: random.chance(300_000) }
     }
 
-    /// What the one of a node shows, in milliseconds since 1970.
+    /// A node's wall-clock time, in milliseconds since 1970.
     pub(crate) fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
         const START_MS: u64 = 1_700_000_000_000;
         const JUMP_MS: u64 = 10_000;
@@ -100,11 +100,11 @@ pub(crate) struct DiskPace {
 #[derive(Clone, Debug)]
 pub(crate) struct RunPlan {
     pub(crate) seed: u64,
-    /// Nodes there ever are: those that found the cluster, then those that may join it.
+    /// The total number of nodes: first the founders, then those that may join.
     pub(crate) nodes: usize,
     pub(crate) founders: usize,
     pub(crate) replication_factor: u32,
-    /// How nodes come and go; none: they do not.
+    /// The plan for membership changes; `None` if there are none.
     pub(crate) members: Option<MembershipChurn>,
     /// Time between two reports of nodes to each other.
     pub(crate) report_us: u64,
@@ -113,11 +113,11 @@ pub(crate) struct RunPlan {
     pub(crate) tick_us: u64,
     /// Length of each node's tick.
     pub(crate) node_tick_us: Vec<u64>,
-    /// What every group's core is made of.
+    /// The configuration of every group's Raft core.
     pub(crate) consensus: Config,
     /// Bytes of requests in one entry.
     pub(crate) entry_bytes_max: usize,
-    /// When snapshots are taken, and how fast they move.
+    /// When snapshots are taken, and how fast they are written and sent.
     pub(crate) snapshots: SnapshotSettings,
     pub(crate) wal: WalConfig,
     pub(crate) limits: Limits,
@@ -127,20 +127,20 @@ pub(crate) struct RunPlan {
     pub(crate) peer_queue_bytes_max: usize,
     pub(crate) latency: NetworkLatency,
     pub(crate) disk: DiskPace,
-    /// How long each node's disk takes, in hundredths of that.
+    /// The latency of each node's disk, in percent of `disk`.
     pub(crate) disk_percent: Vec<u64>,
-    /// A start takes so long at most.
+    /// The maximum duration of a start.
     pub(crate) open_us: u64,
-    /// Shortest and longest time a crashed node is away.
+    /// Minimum and maximum downtime of a crashed node.
     pub(crate) away_us: (u64, u64),
-    /// A turn starts so long after there is work, on average.
+    /// The mean delay between new work and the turn that handles it.
     pub(crate) turn_us: u64,
-    /// A write waits so long for others at most.
+    /// The maximum time that a write waits to be batched with others.
     pub(crate) commit_delay_max_us: u64,
     pub(crate) large_round: LargeRound,
     pub(crate) load: ClientLoad,
     pub(crate) calendar: Calendar,
-    /// So many of a million requests are followed by a command.
+    /// How many requests per million are followed by a command.
     pub(crate) commands_per_million: u32,
     /// Clients have certificates, and one of them has rights that change.
     pub(crate) users: bool,
@@ -155,7 +155,7 @@ pub(crate) struct RunPlan {
 
 const MILLISECOND_US: u64 = 1_000;
 const SECOND_US: u64 = 1_000_000;
-/// Groups of a plan with many: most of them sleep, and their heartbeats share frames.
+/// The number of groups in a plan with many. Most of them are quiesced, and their heartbeats share frames.
 const MANY_GROUPS: u32 = 40;
 
 impl RunPlan {
@@ -220,7 +220,7 @@ impl RunPlan {
         plan
     }
 
-    /// A cluster without faults: what scenarios start from.
+    /// A cluster without faults, as a base for scenarios.
     pub(crate) fn calm(seed: u64, nodes: usize, shards: u16, groups: u32) -> Self {
         let tick_us = 25 * MILLISECOND_US;
         Self {
@@ -285,7 +285,7 @@ impl RunPlan {
         }
     }
 
-    /// What the cluster has at first.
+    /// The cluster's initial topology.
     ///
     /// # Panics
     /// When the plan makes no valid topology.
@@ -300,7 +300,7 @@ impl RunPlan {
         (0..usize::from(self.shards)).map(|shard| address(node, shard)).collect()
     }
 
-    /// The cluster every node and client means.
+    /// The cluster id that all nodes and clients use.
     pub(crate) fn cluster(&self) -> [u8; 16] {
         let mut cluster = [0x51; 16];
         cluster[..8].copy_from_slice(&self.seed.to_le_bytes());
@@ -316,19 +316,19 @@ impl RunPlan {
         self.wal.clone().validate(identity).expect("the plan keeps the bounds of the log")
     }
 
-    /// Ticks without progress of the own disk after which a leader gives up.
+    /// Ticks without disk progress after which a leader steps down.
     pub(crate) fn disk_stall_ticks(&self) -> u32 {
         self.ticks(2 * SECOND_US)
     }
 
-    /// What the rates of two clocks differ by at most, rounded up.
+    /// The maximum difference between two clock rates, in percent, rounded up.
     fn drift_percent(&self) -> u32 {
         let slowest = self.node_tick_us.iter().max().copied().unwrap_or(1);
         let fastest = self.node_tick_us.iter().min().copied().unwrap_or(1);
         (100 * (slowest - fastest)).div_ceil(slowest) as u32
     }
 
-    /// A time of the slowest clock takes so many hundredths of it in truth, rounded up.
+    /// The true length of an interval on the slowest clock, in percent, rounded up.
     pub(crate) fn slowest_clock_percent(&self) -> u64 {
         let slowest = self.node_tick_us.iter().max().copied().unwrap_or(self.tick_us);
         (100 * slowest).div_ceil(self.tick_us) + 1
@@ -341,7 +341,7 @@ impl RunPlan {
         config.segment_takes(bytes, self.groups.div_ceil(u32::from(self.shards)) as usize)
     }
 
-    /// In every fourth run nodes differ in it.
+    /// A node's leader priority. Nodes have different priorities in every fourth run.
     pub(crate) fn leader_priority(&self, node: usize) -> u32 {
         if self.seed.is_multiple_of(4) { 100 + node as u32 % 3 } else { 100 }
     }
@@ -353,7 +353,7 @@ impl RunPlan {
 }
 
 fn draw_wal(random: &mut Random) -> WalConfig {
-    // At least 64 blocks: of fewer not enough are kept for hard states while a file is made on a slow disk.
+    // At least 64 blocks: with fewer, the reserve for hard states runs out while a slow disk creates a file.
     let (block_bytes, segment_bytes, batch_bytes_max) = *random.pick(&[
         (512, 32 << 10, 8 << 10),
         (512, 64 << 10, 16 << 10),
@@ -401,7 +401,7 @@ fn draw_load(random: &mut Random) -> ClientLoad {
     }
 }
 
-/// Leases are held where they allow for the drift of the clocks; elsewhere reads that ask for them ask a majority.
+/// Draws the kinds of reads. Leases either allow for the clock drift or are off; then lease reads ask a majority.
 fn draw_reads(plan: &mut RunPlan) {
     let random = &mut Random::stream(plan.seed, "reads");
     plan.load.reads = *random.pick(&[[1, 0, 0], [1, 1, 1], [1, 1, 1], [0, 1, 0], [0, 3, 1], [0, 0, 1]]);
@@ -435,7 +435,7 @@ fn draw_consensus(plan: &mut RunPlan, random: &mut Random) {
     if random.chance(500_000) {
         plan.tick_us = *random.pick(&[10 * MILLISECOND_US, 25 * MILLISECOND_US, 50 * MILLISECOND_US]);
         plan.consensus.election_ticks_min = random.between(8, 20) as u32;
-        // A narrow spread makes several replicas stand for one term.
+        // A narrow spread makes several replicas campaign in the same term.
         let shortest = plan.consensus.election_ticks_min;
         let spread = *random.pick(&[(shortest / 2).max(4), shortest, 2 * shortest]);
         plan.consensus.election_ticks_max = plan.consensus.election_ticks_min + spread;

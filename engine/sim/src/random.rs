@@ -1,7 +1,7 @@
-//! Seeded generators, one independent stream for each part of the world.
+//! Seeded generators, with one independent stream for each part of the world.
 //!
-//! Invariants: a stream is a function of (seed, name) alone and never changes with a release of a library; no floating
-//! point, whose last digit could differ between machines; what one part draws does not disturb another.
+//! Invariants: a stream depends only on (seed, name) and does not change with library releases. There is no floating
+//! point, whose last digit could differ between machines. Draws by one part do not affect another.
 
 use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{RngCore, SeedableRng};
@@ -45,20 +45,20 @@ impl Random {
         self.between(low, ceiling.max(low))
     }
 
-    /// True so many times in a million.
+    /// Returns true with a probability of `per_million` in a million.
     pub(crate) fn chance(&mut self, per_million: u32) -> bool {
         self.below(1_000_000) < u64::from(per_million)
     }
 
-    /// One of them.
+    /// A random element.
     ///
     /// # Panics
-    /// When there are none.
+    /// When `choices` is empty.
     pub(crate) fn pick<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         &choices[self.below(choices.len() as u64) as usize]
     }
 
-    /// A place drawn by weight; `None` when all weights are 0.
+    /// An index drawn by weight; `None` when all weights are 0.
     pub(crate) fn weighted(&mut self, weights: &[u32]) -> Option<usize> {
         let total: u64 = weights.iter().map(|weight| u64::from(*weight)).sum();
         if total == 0 {
@@ -72,7 +72,7 @@ impl Random {
         })
     }
 
-    /// Puts the items in any order.
+    /// Puts the items in random order.
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for place in (1..items.len()).rev() {
             items.swap(place, self.below(place as u64 + 1) as usize);

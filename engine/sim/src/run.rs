@@ -26,28 +26,28 @@ use crate::trace::TraceMode;
 use crate::world::World;
 use crate::world::load::{self, Freshness};
 
-/// What a run found.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct RunOutcome {
-    /// What does not hold, if anything.
+    /// The violated property, if any.
     pub violation: Option<Violation>,
     /// Hash of everything that happened.
     pub trace_hash: u64,
-    /// The last things that happened, if lines were kept.
+    /// The last trace lines, if lines were kept.
     pub lines: Vec<String>,
     /// Counts.
     pub statistics: Statistics,
 }
 
-/// Load without faults before the clients stop asking.
+/// How long the load continues after the faults end.
 const CALM_US: u64 = 3_000_000;
-/// Replicas must agree so long after faults and load are over.
+/// Replicas must agree within this time after faults and load end.
 const CONVERGE_US: u64 = 30_000_000;
 /// New writes and reads must succeed within this.
 const PROBE_US: u64 = 15_000_000;
 /// Rounds of probes.
 const PROBES_MAX: usize = 3;
-/// Between two looks at whether a phase is over.
+/// The interval between checks for the end of a phase.
 const STEP_US: u64 = 50_000;
 
 /// Runs a plan with the nemesis, or with the actions of a scenario.
@@ -128,8 +128,8 @@ fn end_of_calls(world: &mut World) -> Checked {
     Ok(())
 }
 
-/// All replicas that live agree, and every group has a leader. Before every group was `written` to, the leader may be one
-/// whose disk stands still: with nothing to write it cannot know.
+/// Waits until all live replicas agree and every group has a leader. Until every group was `written` to, a leader may
+/// have a stalled disk: it cannot notice that without a write.
 fn converge(world: &mut World, written: bool) -> Checked {
     let until_us = world.now_us() + CONVERGE_US;
     loop {
@@ -144,7 +144,7 @@ fn converge(world: &mut World, written: bool) -> Checked {
 }
 
 impl World {
-    /// What is missing for all replicas to agree.
+    /// Why the replicas do not agree yet, if they do not.
     fn why_not_converged(&self, written: bool) -> Option<String> {
         for (place, node) in self.nodes.iter().enumerate() {
             let excused = node.lost.is_some() || !node.may_start();
@@ -201,8 +201,8 @@ impl World {
     }
 }
 
-/// One write in every group and a read of every key, by a client of its own. A write of unknown outcome is asked for again,
-/// as a client would: a leader whose slow disk stands still for too long may give up with it.
+/// A separate client writes once to every group and reads every key. It retries writes with an unknown outcome, as a
+/// real client would: a leader with a slow disk may step down during the write.
 fn probe(world: &mut World) -> Checked {
     let mut asked = Vec::new();
     for group in 0..world.plan.groups {
@@ -223,7 +223,7 @@ fn probe(world: &mut World) -> Checked {
     })
 }
 
-/// The same for the next round: values tell calls apart.
+/// The operation to retry in the next round. It gets a new value, because values identify calls.
 fn marked(operation: &Operation) -> Operation {
     let mut operation = operation.clone();
     if let Operation::Put { value, .. } = &mut operation {
@@ -232,7 +232,7 @@ fn marked(operation: &Operation) -> Operation {
     operation
 }
 
-/// Asks for all of it, and waits; what has an unknown outcome.
+/// Submits all requests and waits. Returns those with an unknown outcome.
 fn probe_once(world: &mut World, asked: Vec<Vec<Operation>>) -> Result<Vec<Vec<Operation>>, Violation> {
     let client = world.plan.load.clients;
     let deadline_us = world.now_us() + PROBE_US;
@@ -259,7 +259,7 @@ fn probe_once(world: &mut World, asked: Vec<Vec<Operation>>) -> Result<Vec<Vec<O
     Ok(again)
 }
 
-/// Reads the logs back from the disks, replays what was committed and compares everything that was said with it.
+/// Reads the logs back from the disks, replays the committed entries and checks all replies against them.
 fn compare(world: &mut World) -> Checked {
     let archive = world.checkers.archive();
     let sound = |node: &crate::node::SimNode| node.is_well() && node.lost != Some(Lost::Damaged);
@@ -289,8 +289,8 @@ fn compare(world: &mut World) -> Checked {
     check_linearizability(world, &logs)
 }
 
-/// The last reads of every key give what the log says at their place; a call of unknown outcome may still have written
-/// behind it.
+/// Checks the final read of every key against the log at the read's position. A call with an unknown outcome may still
+/// have written after that.
 fn compare_reads(world: &World, logs: &BTreeMap<u32, Replayed>) -> Checked {
     let prober = world.plan.load.clients as u32;
     for call in world.history.calls.iter().filter(|call| call.client == prober) {

@@ -1,7 +1,7 @@
-//! Many runs: seeds shared out over threads, what they found summed up.
+//! Runs many seeds on several threads and sums up the results.
 //!
-//! Invariants: a run is alone in its thread and shares nothing; a panic of the code under test is a violation of the run;
-//! the first violation by seed number is reported, whatever thread met it.
+//! Invariants: a run has its thread to itself and shares nothing. A panic in the code under test counts as a violation.
+//! The violation with the lowest seed is reported, whichever thread found it.
 
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe};
@@ -14,7 +14,7 @@ use crate::run::RunOutcome;
 use crate::statistics::Statistics;
 
 thread_local! {
-    /// Message and place of the panic under way, kept for the report.
+    /// Message and location of the current panic, kept for the report.
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
     static QUIET: RefCell<bool> = const { RefCell::new(false) };
 }
@@ -52,7 +52,7 @@ pub(crate) fn caught(run: impl FnOnce() -> RunOutcome) -> RunOutcome {
 pub struct Campaign {
     /// The first seed.
     pub first: u64,
-    /// Behind the last seed.
+    /// One past the last seed.
     pub behind: u64,
     /// No new seed is begun after this time.
     pub within: Option<Duration>,
@@ -62,12 +62,12 @@ pub struct Campaign {
     pub keep_going: bool,
 }
 
-/// What a campaign found.
+/// The results of a campaign.
 #[derive(Clone, Debug, Default)]
 pub struct CampaignSummary {
     /// Seeds run.
     pub seeds: u64,
-    /// Seeds that found something, in order.
+    /// The failing seeds, in order.
     pub violations: Vec<(u64, Violation)>,
     /// Counts over all seeds.
     pub statistics: Statistics,
@@ -75,7 +75,7 @@ pub struct CampaignSummary {
     pub elapsed: Duration,
 }
 
-/// Runs the seeds of a campaign; `run` is one run of a seed, `progress` hears of every seed that ended.
+/// Runs the seeds of a campaign. `run` runs one seed; `progress` is called after each seed.
 pub fn campaign(
     campaign: &Campaign,
     run: impl Fn(u64) -> RunOutcome + Sync,

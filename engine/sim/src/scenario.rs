@@ -1,7 +1,8 @@
-//! Hand-written schedules: the situations that broke other systems, each with a name.
+//! Named, hand-written schedules for situations that broke other systems.
 //!
-//! A scenario is a calm plan and a few actions at given moments; its seed decides only timing and load. It ends with the
-//! same phases and checks as a drawn run, and must besides have served a given share of its calls, with so many snapshots.
+//! A scenario is a fault-free plan plus a few timed actions; its seed decides only timing and load. It ends with the
+//! same phases and checks as a random run. It must also complete a given share of its calls and install at most a given
+//! number of snapshots.
 
 use crate::checkers::Violation;
 use crate::disk::{BlockDamage, ProcessEnding};
@@ -21,9 +22,9 @@ pub struct Scenario {
     pub name: &'static str,
     /// What it does.
     pub about: &'static str,
-    /// So many of a hundred calls must be done.
+    /// The minimum percentage of calls that must succeed.
     pub done_percent_min: u64,
-    /// So many snapshots of leaders may be installed at most.
+    /// The maximum number of leader snapshots that may be installed.
     pub installed_max: u64,
     plan: fn(u64) -> RunPlan,
     script: fn() -> Vec<(u64, FaultAction)>,
@@ -44,7 +45,7 @@ fn skewed(seed: u64) -> RunPlan {
     plan
 }
 
-/// Clocks at the drift that leases allow for, elections in quick succession, everybody reads what is written most.
+/// Clocks drift as much as leases allow, elections follow quickly, and all clients read the hot keys.
 fn leased(seed: u64) -> RunPlan {
     let mut plan = skewed(seed);
     plan.consensus.lease_drift_percent = 19;
@@ -57,7 +58,7 @@ fn leased(seed: u64) -> RunPlan {
     plan
 }
 
-/// Everybody writes a few keys and reads them from whoever leads, or believes to.
+/// All clients write a few keys and read them from any node that believes it is leader.
 fn watched(seed: u64) -> RunPlan {
     let mut plan = leased(seed);
     plan.load.reads = [1, 0, 0];
@@ -69,7 +70,7 @@ fn with_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 1, 5).with_spares(3)
 }
 
-/// Machines to replace every founder, and the first one of those again.
+/// Enough spares to replace every founder, and then one node more.
 fn with_many_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 2, 4).with_spares(4)
 }
@@ -97,7 +98,7 @@ fn slow_reads(seed: u64) -> RunPlan {
     plan
 }
 
-/// A state that takes half a second to send, and a log that is gone sooner unless somebody keeps it.
+/// A snapshot takes half a second to send, and the log is compacted sooner unless it is retained.
 fn snapshots_under_load(seed: u64) -> RunPlan {
     let mut plan = RunPlan::calm(seed, 3, 1, 1);
     plan.snapshots.log_bytes = 8 << 10;
@@ -112,7 +113,7 @@ fn snapshots_under_load(seed: u64) -> RunPlan {
     plan
 }
 
-/// `count` times the same, `gap_us` apart, from `from_us` on.
+/// Repeats an action `count` times, `gap_us` apart, starting at `from_us`.
 fn again(from_us: u64, gap_us: u64, count: u64, action: FaultAction) -> Vec<(u64, FaultAction)> {
     (0..count).map(|time| (from_us + time * gap_us, action)).collect()
 }
@@ -232,14 +233,14 @@ fn graceful_stops() -> Vec<(u64, FaultAction)> {
     again(3 * SECOND_US, 4 * SECOND_US, 2, FaultAction::Stop { target: LEADER, down_us: 100 * MILLISECOND_US })
 }
 
-/// Leadership is asked for by every node in turn.
+/// Transfers leadership to each node in turn.
 fn transfers() -> Vec<(u64, FaultAction)> {
     let ask =
         |turn: u64| (2 * SECOND_US + turn * 250 * MILLISECOND_US, FaultAction::Transfer { group: 0, to: turn % 4 });
     (0..36).map(ask).collect()
 }
 
-/// The node that is to lead is killed: before it hears of it, with its vote half written, when it has just won.
+/// Kills the target of a transfer: before the request arrives, with its vote half written, or just after it wins.
 fn transfers_to_a_node_that_dies() -> Vec<(u64, FaultAction)> {
     let (ending, down_us) = (ProcessEnding::Killed, 100 * MILLISECOND_US);
     let mut script = Vec::new();
@@ -272,7 +273,7 @@ fn replace_everybody() -> Vec<(u64, FaultAction)> {
     (1..=4).map(|turn| at(2 * turn, FaultAction::Change(OperatorTask::Replace))).collect()
 }
 
-/// Machines burn while others lose their power.
+/// Machines are destroyed while others lose power.
 fn replace_burnt_nodes() -> Vec<(u64, FaultAction)> {
     let mut script: Vec<(u64, FaultAction)> =
         (1..=3).map(|turn| at(4 * turn - 2, FaultAction::Change(OperatorTask::ReplaceBurnt))).collect();
@@ -281,7 +282,7 @@ fn replace_burnt_nodes() -> Vec<(u64, FaultAction)> {
     script
 }
 
-/// Whoever a change depends on is killed or cut off, again and again.
+/// Repeatedly kills or isolates a node that a membership change depends on.
 fn faults_inside_changes() -> Vec<(u64, FaultAction)> {
     let target = FaultTarget::Changing;
     let crash = FaultAction::Crash { target, ending: ProcessEnding::PowerLost, down_us: 300 * MILLISECOND_US };

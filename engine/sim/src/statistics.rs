@@ -10,7 +10,7 @@ use crate::plan::Fault;
 
 macro_rules! counters {
     ($($(#[$doc:meta])* $name:ident;)+) => {
-        /// What happened in a run, or in many.
+        /// The counters of one run or of many.
         #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
         pub struct Statistics {
             $($(#[$doc])* pub $name: u64,)+
@@ -37,7 +37,7 @@ macro_rules! counters {
 }
 
 impl Statistics {
-    /// Adds what a shard counted itself.
+    /// Adds a shard's own counters.
     pub(crate) fn count(&mut self, counters: &Counters) {
         self.lease_reads += counters.lease_reads;
         self.follower_reads += counters.follower_reads;
@@ -51,7 +51,7 @@ impl Statistics {
 counters! {
     /// Calls handed to clients' cores.
     calls;
-    /// Calls that were done.
+    /// Calls that succeeded.
     done;
     /// Calls that certainly had no effect.
     failed;
@@ -69,13 +69,13 @@ counters! {
     elections;
     /// Leaders asked to hand over.
     transfers;
-    /// Nodes that were granted to join.
+    /// Nodes that were admitted to the cluster.
     nodes_added;
     /// Nodes that were told to leave.
     nodes_removed;
-    /// Changes of users that were asked for.
+    /// Requested changes of users.
     users_changed;
-    /// Nodes whose machine burnt down.
+    /// Nodes whose machine was destroyed.
     nodes_burnt;
     /// Changes of the topology.
     topologies;
@@ -85,7 +85,7 @@ counters! {
     replicas_created;
     /// Replicas that nodes gave up.
     replicas_dropped;
-    /// Snapshots of leaders that took the place of a replica's log.
+    /// Leader snapshots that replaced a replica's log.
     snapshots_installed;
     /// Processes that recovered and served.
     starts;
@@ -93,7 +93,7 @@ counters! {
     refused_starts;
     /// Founders started as new ones over a disk that was wiped.
     founders_wiped;
-    /// Starts that failed for a passing reason.
+    /// Starts that failed with a transient error.
     failed_starts;
     /// Writes that reached a disk after their process was killed.
     late_writes;
@@ -107,13 +107,13 @@ counters! {
     disk_operations;
     /// Disk operations that failed.
     disk_errors;
-    /// Times that a disk lost what it had called flushed.
+    /// Times that a disk lost flushed writes.
     lies;
-    /// Times that a node learnt of that.
+    /// Times that a node learnt of such a loss.
     losses_told;
-    /// Places damaged behind the program's back.
+    /// Injected silent corruptions.
     damages;
-    /// Links between nodes that came to stand.
+    /// Links established between nodes.
     links;
     /// Links closed because of damaged or foreign frames.
     links_refused;
@@ -121,7 +121,7 @@ counters! {
     corrupted_parts;
     /// Sends that travelled frame by frame, outside of a connection.
     datagrams;
-    /// Times that a client's requests were left, since it did not read.
+    /// Times that back-pressure held a client's requests because it did not read its replies.
     full_connections;
     /// Connections closed because the client did not read.
     overflowed_connections;
@@ -129,9 +129,9 @@ counters! {
     entries;
     /// Turns of shards.
     turns;
-    /// Times that writes waited for others.
+    /// Times that writes were delayed for batching.
     rounds_held;
-    /// Looks at clients that were not read for a while.
+    /// Polls of client connections that were left unread for a while.
     looks;
     /// Events.
     events;

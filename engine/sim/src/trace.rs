@@ -1,7 +1,7 @@
-//! What happened: all of it as one 64-bit hash, the last of it as lines to read.
+//! The trace of a run: a 64-bit hash of all events, and the latest events as readable lines.
 //!
 //! Invariant: two runs of one seed have the same hash, whether lines are kept or not.
-//! It formats a line only when somebody may read it.
+//! A line is formatted only if it is kept or printed.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -12,13 +12,13 @@ use xxhash_rust::xxh3::Xxh3Default;
 /// Lines kept for the report of a failure.
 const LINES_KEPT: usize = 200;
 
-/// How much of it is written down.
+/// How much of a run is recorded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TraceMode {
     /// Only the hash: the fast way through many seeds.
     #[default]
     Hash,
-    /// Hash, and the last lines: how a failing seed is run again.
+    /// The hash and the last lines; used to rerun a failing seed.
     Last,
     /// Hash, and every line to standard output.
     Print,
@@ -53,7 +53,7 @@ impl Trace {
         match self.mode {
             TraceMode::Hash => {}
             TraceMode::Print => {
-                // Nobody reads any more: the run goes on, which has no part in it.
+                // If the output is closed, stop printing. The run is not affected.
                 if writeln!(io::stdout(), "{}", format_line(now_us, text)).is_err() {
                     self.mode = TraceMode::Hash;
                 }

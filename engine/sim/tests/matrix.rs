@@ -1,4 +1,4 @@
-//! The matrix of storage faults, a sample of it: every damage, some of the pairs.
+//! Runs a sample of the storage fault matrix: every single fault and some of the pairs.
 
 use ringraft_sim::matrix::{ClusterEnding, MatrixOptions, run};
 
@@ -15,7 +15,7 @@ fn storage_faults_are_survived_or_stop_the_node() {
         assert!(rows().map(|(_, counts)| counts.total()).sum::<u64>() > 1_000, "{report}");
         assert!(rows().map(|(_, counts)| counts.stopped + counts.serves).sum::<u64>() > 100, "{report}");
     }
-    // One damage on each disk of an idle cluster loses nothing.
+    // One fault on each disk of an idle cluster loses nothing.
     let singles =
         report.rows.iter().filter(|(row, _)| row.ending == ClusterEnding::Idle && !row.damage.starts_with("pair"));
     assert_eq!(singles.map(|(_, counts)| counts.lost).sum::<u64>(), 0, "{report}");

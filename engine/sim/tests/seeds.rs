@@ -1,4 +1,4 @@
-//! A seed is one run, for ever; the seeds that once found something find nothing any more; fresh ones find nothing either.
+//! A seed always gives the same run. Seeds that once found a bug now pass, and so do fresh seeds.
 
 use std::time::SystemTime;
 
@@ -7,7 +7,7 @@ use ringraft_sim::scenario::{SCENARIOS, run_scenario};
 use ringraft_sim::{TraceMode, run_seed};
 
 const JOBS: usize = 2;
-/// The seed with which every scenario that once failed did fail.
+/// This seed reproduced every past failure of a scenario.
 const SCENARIO_SEED: u64 = 4;
 
 #[track_caller]

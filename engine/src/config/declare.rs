@@ -1,6 +1,6 @@
-//! The macro behind the one declaration of all settings: flags, file keys, environment, defaults and bounds from it.
+//! The macro that generates flags, file keys, environment variables, defaults and bounds from one list of settings.
 //!
-//! Invariant: a setting cannot have a flag without a file key, an environment variable, a default, bounds and a text.
+//! Invariant: every setting has a flag, a file key, an environment variable, a default, bounds and a help text.
 
 /// One setting, for help texts, documents and error messages.
 #[derive(Clone, Copy, Debug)]
@@ -9,17 +9,17 @@ pub struct SettingInfo {
     pub key: &'static str,
     /// The environment variable.
     pub environment: &'static str,
-    /// What it is.
+    /// The help text.
     pub text: &'static str,
     /// The unit of a number, or the form of a text.
     pub unit: &'static str,
-    /// The default as one would write it.
+    /// The default, as a user would write it.
     pub default: &'static str,
-    /// What is allowed.
+    /// The allowed values.
     pub bounds: &'static str,
     /// Whether every node of a cluster must have the same value.
     pub shared: bool,
-    /// Whether a running node takes a new value; the others need a restart.
+    /// Whether the setting can be reloaded without a restart.
     pub reload: bool,
 }
 
@@ -72,7 +72,7 @@ macro_rules! is_reloaded {
 
 /// `numbers`: `name: type = default, lowest..=highest, "unit", "ENVIRONMENT", shared or own;`
 /// `texts`: `name: type = "default", "form", "ENVIRONMENT", shared or own;` with a type that implements `SettingText`.
-/// Behind `own` may stand `+ reload` (a running node takes a new value) and other spellings of the flag: `| "node-id"`.
+/// `own` may be followed by `+ reload` (a change needs no restart) and by aliases of the flag: `| "node-id"`.
 macro_rules! settings {
     (
         numbers { $( $(#[doc = $doc:literal])+
@@ -149,7 +149,7 @@ macro_rules! settings {
         }
 
         impl NodeArgs {
-            /// What flags and environment say about a setting.
+            /// The value given by the setting's flag or environment variable.
             fn given(&self, key: &str) -> Option<&str> {
                 match key {
                     $( stringify!($text_name) => self.$text_name.as_deref(), )+
@@ -180,7 +180,7 @@ macro_rules! settings {
                 ]
             }
 
-            /// The first number out of its bounds: a program may have set any.
+            /// Reports the first number that is out of bounds. Code may have set the fields directly.
             fn check_bounds(&self) -> Result<(), NodeConfigError> {
                 $( values::within(u64::from(self.$name), $low, $high, $unit).map_err(|problem| {
                     NodeConfigError::value(stringify!($name), &self.$name.to_string(), "the program", problem)

@@ -1,24 +1,24 @@
-//! How many connections the limit of open files leaves room for.
+//! Fits the connection limits into the process's limit of open files.
 //!
-//! Invariant: whatever connects, the log can open the files it needs: their descriptors are set aside first.
+//! Invariant: connections cannot use up the file descriptors that the log needs, because those are reserved first.
 
 use super::NodeConfig;
 use crate::node::HANDSHAKES_MAX;
 
-/// Of the process: standard streams, locks, listeners, the gateway's own connections.
+/// Descriptors reserved per process: standard streams, locks, listeners, the gateway's own connections.
 const PROCESS: u64 = 32;
-/// Of a shard: rings, timers, folders, snapshots on their way.
+/// Descriptors reserved per shard: rings, timers, directories, snapshots in progress.
 const SHARD: u64 = 16;
 
 impl NodeConfig {
-    /// Descriptors of everything but clients; the log keeps the files open that it usually has.
+    /// Descriptors reserved for everything except clients, assuming the usual number of open log files.
     fn descriptors_set_aside(&self) -> u64 {
         let files = (2 * self.snapshot_segments + self.segment_pool).min(self.segments_max);
         let links = 2 * self.peers.0.len() as u64;
         PROCESS + u64::from(self.shards) * (SHARD + u64::from(files) + HANDSHAKES_MAX as u64 + links)
     }
 
-    /// Lowers the bounds on connections to what `open_files` leaves room for; says so if it had to.
+    /// Lowers the connection limits to fit into `open_files`. Returns a warning if it lowered one.
     pub(super) fn keep_within(&mut self, open_files: u64) -> Option<String> {
         let aside = self.descriptors_set_aside();
         let room = open_files.saturating_sub(aside);

@@ -1,14 +1,14 @@
-//! Names that other programs give to settings: the `APP_*` environment, `raft.yaml`, `cluster.json`, and some flags.
+//! Translates the settings of other programs: the `APP_*` environment, `raft.yaml`, `cluster.json`, and some flags.
 //!
-//! Invariants: a name is taken only where it means the same here; what cannot be honoured is an error, what is honoured in
-//! another way is a warning, and both name it; nothing is ignored in silence.
+//! Invariants: a foreign setting is accepted only if it means the same here. One that cannot be honoured is an error,
+//! and one that is honoured differently is a warning. Both messages name the setting. None is ignored silently.
 //!
 //! ```text
 //!   APP_PEERS=node-1=:8081,node-2=:8082   raft.yaml: cluster.nodes[{id,address}]   cluster.json: nodes{"1":{id,rpc_addr}}
 //!                    └───────────────────────────────┬───────────────────────────────────────┘
 //!                                    peers = 1=127.0.0.1:8081,2=...     cluster_id, if none is given: follows from peers
 //! ```
-//! A table row more is all that a new name costs.
+//! To support a new name, add a table row.
 
 use std::path::Path;
 
@@ -20,25 +20,25 @@ use super::file::plain_text;
 use super::resolved::{Environment, Resolved};
 use super::values::node_number;
 
-/// The node's id in the environment of such programs.
+/// The foreign environment variable that holds the node's id.
 pub(super) const NODE_ID: &str = "APP_NODE_ID";
 
-/// How a value becomes one of ours.
+/// How a foreign value is converted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
-    /// As it is.
+    /// The value is used unchanged.
     Same,
     /// `:8081` is every address of this machine.
     Listen,
     /// See [`peers`].
     Peers,
-    /// A number of entries; 0: never by their number.
+    /// A number of entries; 0 means that the entry count never triggers a snapshot.
     Entries,
-    /// Nothing but `raft`.
+    /// Only the value `raft` is accepted.
     Raft,
 }
 
-/// Variable, setting, form. `APP_GRPC_ADDR` comes before `APP_PEERS`, which looks at it.
+/// Variable, setting, form. `APP_GRPC_ADDR` must come before `APP_PEERS`, whose conversion depends on it.
 const ENVIRONMENT: &[(&str, &str, Form)] = &[
     (NODE_ID, "id", Form::Same),
     ("APP_GRPC_ADDR", "listen", Form::Listen),
@@ -54,7 +54,7 @@ const ENVIRONMENT: &[(&str, &str, Form)] = &[
     ("APP_PPROF_ADDR", "pprof_address", Form::Listen),
 ];
 
-/// Takes the `APP_*` variables; an empty one says nothing. `id`: this node's, as far as known.
+/// Applies the `APP_*` variables and ignores empty ones. `id` is this node's id, if known.
 pub(super) fn take_environment(
     resolved: &mut Resolved,
     environment: Environment<'_>,
@@ -84,7 +84,7 @@ pub(super) fn take_environment(
     Ok(())
 }
 
-/// `id=host:port` or `host:port`, the latter numbered by their place; without a host: this machine.
+/// Converts a list of `id=host:port`, or of `host:port` numbered by position. A missing host means this machine.
 fn peers(resolved: &mut Resolved, text: &str, id: u64) -> Result<String, String> {
     let parts: Vec<&str> = text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
     let named = parts.iter().filter(|part| part.contains('=')).count();
@@ -114,14 +114,14 @@ fn peers(resolved: &mut Resolved, text: &str, id: u64) -> Result<String, String>
         lists_own |= node_number(name) == Some(id);
         all.push(format!("{name}={}", with_host(address, "127.0.0.1")));
     }
-    // A list of the others is as good, when this node says where it is reached.
+    // The list may omit this node if its listen address names a specific host.
     if let Some(own) = listen.filter(|own| !lists_own && id != 0 && own.host != "0.0.0.0") {
         all.push(format!("{id}={}", own.of_shard(0)));
     }
     Ok(all.join(","))
 }
 
-/// `:8081` with a host.
+/// Prepends `host` to an address that has none, such as `:8081`.
 fn with_host(address: &str, host: &str) -> String {
     let address = address.trim();
     if address.starts_with(':') { format!("{host}{address}") } else { address.to_owned() }
@@ -132,7 +132,7 @@ fn foreign(name: &str, origin: &str, problem: &str) -> NodeConfigError {
 }
 
 impl Resolved {
-    /// Peers that a foreign name brought.
+    /// Sets the peers from a foreign setting.
     fn set_founders(&mut self, peers: &str, origin: &str) -> Result<(), NodeConfigError> {
         self.set("peers", peers, origin)?;
         self.founders = Some(origin.to_owned());
@@ -156,7 +156,7 @@ pub(super) fn is_foreign(key: &str) -> bool {
     matches!(key, "cluster" | "raft" | "storage" | "api" | "nodes")
 }
 
-/// Takes the keys of `raft.yaml` and `cluster.json`; `id`: this node's, as far as known.
+/// Applies the keys of `raft.yaml` and `cluster.json`. `id` is this node's id, if known.
 pub(super) fn take_file(
     resolved: &mut Resolved,
     path: &Path,
@@ -198,7 +198,7 @@ pub(super) fn take_file(
     timing.apply(resolved, &file)
 }
 
-/// `cluster.nodes` of `raft.yaml` as `--peers` takes them.
+/// Converts `cluster.nodes` of `raft.yaml` to the format of `--peers`.
 fn listed(value: &Value) -> Result<String, String> {
     let nodes = value.as_array().ok_or("it must be a list of nodes, each with `id` and `address`")?;
     let peer = |node: &Value| {
@@ -209,7 +209,7 @@ fn listed(value: &Value) -> Result<String, String> {
     Ok(peers.ok_or("each node must have `id` and `address`, and nothing else")?.join(","))
 }
 
-/// `nodes` of `cluster.json`: `rpc_addr` is where peers meet, `http_addr` where this node has its HTTP.
+/// Applies `nodes` of `cluster.json`: `rpc_addr` is the address for peers, `http_addr` this node's HTTP address.
 fn take_nodes(
     resolved: &mut Resolved,
     file: &str,
@@ -249,7 +249,7 @@ fn synchronous(text: &str) -> Result<(), String> {
     }
 }
 
-/// The log keeps the entries from the second newest snapshot on, which is a bound of its own.
+/// Warns if the log can exceed the compaction threshold: it keeps all entries since the second newest snapshot.
 fn note_compaction(resolved: &mut Resolved, text: &str, origin: &str) -> Result<(), NodeConfigError> {
     let threshold: u64 =
         text.trim().parse().map_err(|_| foreign(origin, "the file", "it must be a number of entries"))?;
@@ -263,18 +263,18 @@ fn note_compaction(resolved: &mut Resolved, text: &str, origin: &str) -> Result<
     Ok(())
 }
 
-/// Protocol times as `raft.yaml` has them.
+/// The election timeout and heartbeat interval of `raft.yaml`.
 #[derive(Clone, Copy, Debug, Default)]
 struct Timing {
     election_ms: Option<u64>,
     heartbeat_ms: Option<u64>,
 }
 
-/// Ticks to count times in, the longest that fits first.
+/// Candidate tick lengths, longest first. The first one that divides both times is used.
 const TICKS_MS: [u64; 5] = [25, 10, 5, 2, 1];
 
 impl Timing {
-    /// Times in ticks; elections wait for one to two times the election timeout.
+    /// Converts the times to ticks. An election starts after one to two times the election timeout.
     fn apply(self, resolved: &mut Resolved, file: &str) -> Result<(), NodeConfigError> {
         let (election, heartbeat) = match (self.election_ms, self.heartbeat_ms) {
             (None, None) => return Ok(()),
@@ -295,7 +295,7 @@ impl Timing {
     }
 }
 
-/// Whole milliseconds of `150ms`, `1s` or `1.5s`.
+/// Parses `150ms`, `1s` or `1.5s` into whole milliseconds.
 fn milliseconds(text: &str) -> Result<u64, String> {
     let problem = || format!("`{text}` is not a time in whole milliseconds, such as 150ms or 2s");
     let text = text.trim();
@@ -328,7 +328,7 @@ pub struct DocumentFlags {
 }
 
 impl DocumentFlags {
-    /// Takes the flags, after those of the settings, which win.
+    /// Applies the foreign flags. The native flags were applied before, and take precedence.
     pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         if let Some(seed) = &self.join_addr {
             let problem = format!(
@@ -355,7 +355,7 @@ impl DocumentFlags {
     }
 }
 
-/// Gives a cluster without an id the one that follows from its peers: programs without such a setting agree on it.
+/// Derives a missing cluster id from the peers. Foreign configurations have no id, and all nodes must agree on one.
 pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
     if resolved.is_set("cluster_id") || !resolved.has_foreign_peers() {
         return Ok(());

@@ -1,7 +1,7 @@
-//! Configuration files: TOML, YAML and JSON as one table of texts, and the file that `ringraft config default` prints.
+//! Parses configuration files (TOML, YAML, JSON) into a table, and generates the output of `ringraft config default`.
 //!
-//! Invariant: what [`default_file`] writes is read back as the defaults.
-//! It does not know what a key means; `load.rs` does.
+//! Invariant: parsing the output of [`default_file`] yields the defaults.
+//! The keys are interpreted in `load.rs`.
 
 use std::fmt::Write as _;
 use std::io;
@@ -27,7 +27,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// The format that the extension of a file names; TOML without a known one.
+    /// The format for a file's extension; TOML if the extension is unknown.
     #[must_use]
     pub fn of(path: &Path) -> Self {
         match path.extension().and_then(|extension| extension.to_str()) {
@@ -46,7 +46,7 @@ impl Format {
     }
 }
 
-/// The table a file holds; `path` is for messages and for its format.
+/// Parses a file into a table. `path` selects the format and appears in messages.
 pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeConfigError> {
     let format = Format::of(path);
     let value = match format {
@@ -80,7 +80,7 @@ pub(super) fn plain_text(value: &Value) -> String {
     }
 }
 
-/// The default of this setting follows from others, so a file that named it would change it.
+/// This setting's default is derived from other settings, so writing it to the default file would change its value.
 const DERIVED: &str = "groups";
 
 /// A configuration file with every setting at its default, each explained where the format has comments.
@@ -104,7 +104,7 @@ pub fn default_file(format: Format) -> String {
             Format::Yaml => format!("{key}: {}", json_of(key, &value)),
             _ => format!("{key} = {}", json_of(key, &value)),
         };
-        // What has no default must be filled in.
+        // The user must fill in the settings that have no default.
         let mark = if required.contains(&key) {
             "# required: "
         } else if key == DERIVED {
@@ -137,7 +137,7 @@ pub fn complete_file(resolved: &Resolved) -> io::Result<String> {
     Ok(text)
 }
 
-/// Comment lines of readable length.
+/// Wraps a text into comment lines.
 fn comment(text: &str) -> String {
     let (mut comment, mut width) = (String::from("#"), 1);
     for word in text.split_whitespace() {

@@ -1,6 +1,6 @@
-//! How many groups a cluster has if the configuration does not say.
+//! The default number of groups.
 //!
-//! Invariant: a node that exists keeps its number, whatever the default was when it was created.
+//! Invariant: an existing node keeps the number that it was created with, even if the default has changed since.
 
 use std::path::Path;
 use std::{fs, io};

@@ -1,7 +1,7 @@
-//! From flags, environment and file to one configuration, and where each of its values comes from.
+//! Merges flags, environment and file into one configuration, and records the origin of each value.
 //!
-//! Invariant: flag > environment > the documents' environment > file > default; a key the file has and nobody knows is
-//! an error, never ignored.
+//! Invariant: the precedence is flag > environment > foreign environment (`APP_*`) > file > default. An unknown key in
+//! the file is an error.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use super::resolved::{Environment, Resolved};
 use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, documents, groups, values};
 
 impl Resolved {
-    /// Takes every key of a configuration file; `path` is for messages.
+    /// Applies every key of a configuration file. `path` selects the format and appears in messages.
     fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), NodeConfigError> {
         let table = file::parse(path, text)?;
         let origin = path.display().to_string();
@@ -38,7 +38,7 @@ impl NodeArgs {
         self.resolve_in(&|name| std::env::var(name).ok())
     }
 
-    /// The file alone, in no environment.
+    /// Resolves the configuration file with an empty environment.
     ///
     /// # Errors
     /// See [`NodeArgs::resolve`].
@@ -46,7 +46,7 @@ impl NodeArgs {
         self.resolve_in(&|_| None)
     }
 
-    /// The same in another environment, as far as clap has not read it.
+    /// Like `resolve`, but with the given environment. Variables that clap has already read still apply.
     pub(super) fn resolve_in(&self, environment: Environment<'_>) -> Result<Resolved, NodeConfigError> {
         let mut resolved = Resolved::default();
         resolved.config.init = self.init;
@@ -73,15 +73,15 @@ impl NodeArgs {
         Ok(resolved)
     }
 
-    /// [`NodeArgs::resolve`] and [`NodeConfig::validate`]; the second value is what the operator should hear.
+    /// Runs [`NodeArgs::resolve`] and [`NodeConfig::validate`]. Also returns the warnings for the operator.
     ///
     /// # Errors
-    /// See there.
+    /// The errors of those two functions.
     pub fn load(&self) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         self.load_within(u64::MAX)
     }
 
-    /// The same for a process that may have so many open files: it takes no more connections than leave room for its log.
+    /// Like `load`, but lowers the connection limits so that `open_files` leaves enough descriptors for the log.
     ///
     /// # Errors
     /// See [`NodeArgs::load`].
@@ -94,7 +94,7 @@ impl NodeArgs {
 }
 
 impl NodeConfig {
-    /// Takes every key of a configuration file; `path` is for messages and for its format.
+    /// Applies every key of a configuration file. `path` selects the format and appears in messages.
     ///
     /// # Errors
     /// See [`NodeArgs::resolve`].
@@ -107,10 +107,10 @@ impl NodeConfig {
 }
 
 impl NodeConfig {
-    /// The settings that all nodes of a cluster share, as a data directory names them. What is no setting is passed over.
+    /// Builds a configuration from the shared settings stored in a data directory. Skips all other keys.
     ///
     /// # Errors
-    /// A value is none.
+    /// A value is invalid.
     pub(crate) fn of_shared(shared: &[(String, String)]) -> Result<Self, NodeConfigError> {
         let mut resolved = Resolved::default();
         for (key, value) in shared {
@@ -122,7 +122,7 @@ impl NodeConfig {
     }
 }
 
-/// What may have been meant by an unknown key.
+/// Suggests a correction for an unknown key.
 fn hint(key: &str) -> String {
     if key == "init" {
         return String::from("; use the flag --init, at the first start only");

@@ -1,10 +1,12 @@
 //! The configuration of a node: every setting with its unit, default and bounds, declared once.
 //!
-//! Invariants: a flag wins over its environment variable, that over the configuration file, the file over the default;
-//! whatever takes a [`ValidNodeConfig`] may rely on every bound and relation; the values that all nodes of a cluster must
-//! share (`shared` below, and the ids of the nodes) make the cluster digest; a running node takes new values of the
-//! settings marked `reload`, all others need a restart.
-//! It reads the configuration file and touches nothing else; the data directory is `identity.rs`'s.
+//! Invariants:
+//! - The precedence is flag > environment variable > configuration file > default.
+//! - Code that receives a [`ValidNodeConfig`] may rely on every bound and relation.
+//! - The cluster digest covers the values that all nodes must share: the `shared` settings and the node ids.
+//! - Settings marked `reload` can change while the node runs. All others need a restart.
+//!
+//! This module writes no files. The data directory is managed by `identity.rs`.
 
 mod declare;
 mod descriptors;
@@ -247,13 +249,13 @@ pub enum NodeConfigError {
     Value {
         /// The setting.
         key: &'static str,
-        /// What was given.
+        /// The rejected value.
         value: String,
-        /// Who gave it.
+        /// Where the value came from.
         origin: String,
         /// What is wrong with it.
         problem: String,
-        /// What is allowed.
+        /// The allowed values.
         bounds: &'static str,
         /// The setting's environment variable.
         environment: &'static str,
@@ -267,9 +269,9 @@ pub enum NodeConfigError {
     Missing {
         /// The setting.
         key: &'static str,
-        /// What it is.
+        /// The setting's help text.
         text: &'static str,
-        /// What is allowed.
+        /// The allowed values.
         bounds: &'static str,
         /// The setting's environment variable.
         environment: &'static str,
@@ -281,10 +283,10 @@ pub enum NodeConfigError {
         path: PathBuf,
         /// The key.
         key: String,
-        /// What may have been meant.
+        /// A suggested correction.
         hint: String,
     },
-    /// The file cannot be read or is not in its format.
+    /// The file cannot be read or parsed.
     #[error("cannot read the configuration file {path}: {problem}", path = path.display())]
     File {
         /// The file.
@@ -292,17 +294,17 @@ pub enum NodeConfigError {
         /// What is wrong.
         problem: String,
     },
-    /// A setting of another program that has no truthful meaning here.
+    /// A setting of another program that cannot be honoured here.
     #[error("{name} (from {origin}): {problem}")]
     Foreign {
-        /// What it is called there.
+        /// The setting's name in the other program.
         name: String,
-        /// Who gave it.
+        /// Where the setting came from.
         origin: String,
         /// Why it cannot be honoured, and what to do.
         problem: String,
     },
-    /// Two values that do not go together.
+    /// Two values conflict.
     #[error("{0}")]
     Relation(String),
 }

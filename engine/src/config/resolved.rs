@@ -1,22 +1,22 @@
-//! Values of a configuration in the making, and where each of them comes from.
+//! A configuration under construction, with the origin of each value.
 
 use std::collections::BTreeMap;
 
 use super::{NodeConfig, NodeConfigError, values};
 
-/// What the environment says; a parameter, so that a test has one of its own.
+/// Looks up an environment variable. It is a parameter so that tests can supply their own environment.
 pub(super) type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// A configuration that is not yet checked, and how it came about.
+/// A configuration that is not yet validated, with the origins of its values.
 #[derive(Clone, Debug, Default)]
 pub struct Resolved {
     /// The values.
     pub config: NodeConfig,
-    /// Where those come from that are not defaults: a flag, an environment variable, a file, or what they follow from.
+    /// The origin of each non-default value: a flag, an environment variable, a file, or another setting.
     pub origins: BTreeMap<&'static str, String>,
-    /// What was taken otherwise than it was meant, for people.
+    /// Warnings for the operator about settings that do not take effect as given.
     pub warnings: Vec<String>,
-    /// The foreign name that brought the peers.
+    /// The foreign setting that supplied the peers.
     pub(super) founders: Option<String>,
 }
 
@@ -31,22 +31,22 @@ impl Resolved {
         Ok(())
     }
 
-    /// Whether somebody set it.
+    /// Whether the setting was given a value instead of its default.
     pub(super) fn is_set(&self, key: &str) -> bool {
         self.origins.contains_key(key)
     }
 
-    /// Whether the peers come from a name of the reference documents.
+    /// Whether the peers come from a foreign setting.
     pub(super) fn has_foreign_peers(&self) -> bool {
         self.founders.is_some() && self.origins.get("peers") == self.founders.as_ref()
     }
 
-    /// Says something to the operator.
+    /// Adds a warning for the operator.
     pub(super) fn warn(&mut self, text: String) {
         self.warnings.push(text);
     }
 
-    /// Checks values and relations, with stand-ins for what is missing: a file need not say what flags say.
+    /// Checks values and relations. Missing settings get placeholders, because flags may supply them later.
     ///
     /// # Errors
     /// See [`NodeConfig::validate`].

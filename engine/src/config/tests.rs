@@ -148,7 +148,7 @@ fn every_number_at_either_bound_is_a_valid_log_and_core_configuration_or_a_typed
             let flag = format!("--{}={bound}", info.key.replace('_', "-"));
             let required = REQUIRED.into_iter().filter(|given| info.key != "id" || !given.starts_with("--id"));
             let arguments: Vec<&str> = required.chain([flag.as_str()]).collect();
-            // Neither a panic here nor, when valid, in the conversions.
+            // Loading must not panic, and neither must the conversions of a valid configuration.
             if let Ok((config, _)) = args(&arguments).load() {
                 is_usable(&config);
             }
@@ -229,7 +229,7 @@ fn connections_leave_descriptors_to_the_log() {
     assert_eq!(within(0, &http).0, 1, "a node without room says so and tries");
 }
 
-/// What a node makes of a valid configuration when it starts.
+/// Runs the conversions that a node applies to a valid configuration at startup.
 #[track_caller]
 fn is_usable(config: &ValidNodeConfig) {
     let Ok(topology) = config.initial_topology() else { return }; // it says why
@@ -243,7 +243,7 @@ fn complete() -> NodeConfig {
     with_required(&[]).resolve().unwrap().config
 }
 
-/// Valid and usable, or refused with a reason.
+/// Checks that the configuration is either valid and usable, or refused with a reason.
 fn check(config: NodeConfig) {
     match config.validate() {
         Ok(config) => is_usable(&config),
@@ -251,7 +251,7 @@ fn check(config: NodeConfig) {
     }
 }
 
-/// Values as people write them, and others.
+/// Generates both plausible and malformed values.
 fn value() -> impl Strategy<Value = String> {
     prop_oneof![
         any::<u64>().prop_map(|number| number.to_string()),

@@ -1,6 +1,6 @@
-//! A configuration whose bounds and relations hold, and what the parts of a node take from it.
+//! Validates a configuration, and derives the settings of each part of a node from it.
 //!
-//! Invariant: only [`NodeConfig::validate`] makes a [`ValidNodeConfig`], so constructors that require one need no checks.
+//! Invariant: only [`NodeConfig::validate`] creates a [`ValidNodeConfig`], so code that receives one needs no checks.
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::PathBuf;
@@ -23,13 +23,13 @@ use crate::topology::{NODES_MAX, Topology, TopologyError};
 /// Time between two reports to other nodes.
 const REPORT_MS: u64 = 1_000;
 
-/// A follower that does not answer a chunk of a snapshot for so long is given up for a while.
+/// If a follower does not acknowledge a snapshot chunk within this time, the leader backs off from it for a while.
 const SNAPSHOT_PATIENCE_MS: u64 = 10_000;
 
-/// What an archived request takes beside keys and values.
+/// Overhead of an archived request, in addition to its keys and values.
 const REQUEST_OVERHEAD_BYTES: u32 = 1024;
 
-/// What a record takes beside its requests.
+/// Overhead of a record, in addition to its requests.
 const RECORD_OVERHEAD_BYTES: usize = 4096;
 
 /// A checked configuration.
@@ -67,7 +67,7 @@ impl NodeConfig {
     /// Checks every bound and every relation between settings.
     ///
     /// # Errors
-    /// The first that does not hold, with the remedy.
+    /// The first violation, with its remedy.
     pub fn validate(self) -> Result<ValidNodeConfig, NodeConfigError> {
         self.check_bounds()?;
         self.check_required()?;
@@ -107,7 +107,7 @@ impl NodeConfig {
         self.missing().first().map_or(Ok(()), |key| Err(NodeConfigError::missing(key)))
     }
 
-    /// The settings without a default that nobody gave.
+    /// The required settings that were not given.
     #[must_use]
     pub fn missing(&self) -> Vec<&'static str> {
         let required = [
@@ -158,7 +158,7 @@ impl NodeConfig {
         })
     }
 
-    /// HTTP, gRPC, metrics and profiles have ports of their own, away from each other's and from the shards' on this host.
+    /// Checks that the ports for HTTP, gRPC, metrics and profiles differ from each other and from the shards' ports.
     fn check_services(&self) -> Result<(), NodeConfigError> {
         let own = self.listen.as_ref().unwrap_or(&self.peers.0[&self.id]).port;
         let given = [
@@ -221,13 +221,13 @@ impl NodeConfig {
         })
     }
 
-    /// The shortest time without a leader's word after which an election starts, in milliseconds.
+    /// The shortest election timeout, in milliseconds.
     #[must_use]
     pub fn election_timeout_min_ms(&self) -> u64 {
         u64::from(self.election_ticks_min) * self.tick_ms
     }
 
-    /// The longest, in milliseconds.
+    /// The longest election timeout, in milliseconds.
     #[must_use]
     pub fn election_timeout_max_ms(&self) -> u64 {
         u64::from(self.election_ticks_max) * self.tick_ms
@@ -253,14 +253,14 @@ impl ValidNodeConfig {
         self.peers.nodes().filter(|node| node.0 != self.id).collect()
     }
 
-    /// Where others reach the shards of each node.
+    /// The advertised addresses of each node's shards.
     #[must_use]
     pub fn addresses(&self) -> Vec<(NodeId, Vec<String>)> {
         let shards = |address: &Address| (0..self.shards).map(|shard| address.of_shard(shard)).collect();
         self.peers.0.iter().map(|(id, address)| (NodeId(*id), shards(address))).collect()
     }
 
-    /// The new address in place of each old one, of all shards.
+    /// Maps each old shard address to its new one.
     #[must_use]
     pub fn moved_addresses(&self) -> BTreeMap<String, String> {
         let of_shards = |(old, new): &(Address, Address)| {
@@ -269,15 +269,15 @@ impl ValidNodeConfig {
         self.moved.0.iter().flat_map(of_shards).collect()
     }
 
-    /// The topology of a cluster that is made of these nodes now.
+    /// The initial topology of a new cluster of these nodes.
     ///
     /// # Errors
-    /// More groups or nodes than a topology can hold, or addresses that are none.
+    /// There are more groups or nodes than a topology can hold, or an address is invalid.
     pub fn initial_topology(&self) -> Result<Topology, TopologyError> {
         Topology::initial(self.addresses(), self.groups, self.shards, self.replication_factor)
     }
 
-    /// Where others reach a shard of a node.
+    /// The advertised address of a node's shard.
     #[must_use]
     pub fn address(&self, node: NodeId, shard: u16) -> Option<String> {
         self.peers.0.get(&node.0).map(|address| address.of_shard(shard))
@@ -290,8 +290,8 @@ impl ValidNodeConfig {
         address.of_shard(shard)
     }
 
-    /// Where strangers could connect to the data of this node: the first address that is not loopback, unless TLS is required. A
-    /// name other than `localhost` is not looked up, and counts as one of the network.
+    /// The first address that exposes this node's data to the network; `None` if TLS is required. Names are not
+    /// resolved: every name except `localhost` counts as a network address.
     #[must_use]
     pub fn open_address(&self) -> Option<String> {
         if self.tls == Mode::Require {
@@ -302,10 +302,10 @@ impl ValidNodeConfig {
         given.into_iter().flatten().find(|address| !address.is_loopback()).map(|address| address.of_shard(0))
     }
 
-    /// The certificates of this node; `None`: TLS is off.
+    /// Loads the certificates of this node; `None` if TLS is off.
     ///
     /// # Errors
-    /// They cannot be used, or are of another node.
+    /// The certificates are unusable or belong to another node.
     pub fn tls_keys(&self) -> Result<Option<Keys>, String> {
         let files = (&self.tls_certificate, &self.tls_key, &self.tls_authorities);
         let (Some(certificate), Some(key), Some(authorities)) = files else { return Ok(None) };
@@ -324,7 +324,7 @@ impl ValidNodeConfig {
         ))
     }
 
-    /// Where others reach this node besides its shards: where it listens, under its own name if it listens everywhere.
+    /// The advertised HTTP and gRPC addresses. A wildcard listen address is replaced by this node's host in `peers`.
     #[must_use]
     pub fn services(&self) -> Services {
         let own = &self.peers.0[&self.id].host;
@@ -389,8 +389,8 @@ impl ValidNodeConfig {
         }
     }
 
-    /// What a shard runs with. `topology` and `initial` are what the data directory says of the cluster, `incarnation` names
-    /// this run of the process.
+    /// The settings of one shard. `topology` and `initial` come from the data directory. `incarnation` identifies this
+    /// run of the process.
     #[must_use]
     pub fn shard_settings(
         &self,
@@ -424,10 +424,10 @@ impl ValidNodeConfig {
         }
     }
 
-    /// This configuration with the new values of those settings that a running node takes, and what differs.
+    /// Returns this configuration with the reloadable settings taken from `new`, and a list of the differences.
     ///
     /// # Errors
-    /// The new values do not go together with those that stay.
+    /// The new values conflict with settings that cannot be reloaded.
     pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), NodeConfigError> {
         let mut next = self.0.clone();
         let mut reloaded = Reloaded::default();
@@ -446,7 +446,7 @@ impl ValidNodeConfig {
         Ok((next.validate()?, reloaded))
     }
 
-    /// What the core of every group is made of.
+    /// The configuration of every group's Raft core.
     fn consensus(&self) -> Config {
         let per_tick = self.catch_up_bytes_per_second.saturating_mul(self.tick_ms) / 1_000;
         Config {
@@ -464,7 +464,7 @@ impl ValidNodeConfig {
         }
     }
 
-    /// The request that changes the topology: the value before and the one after.
+    /// Maximum size of a request that changes the topology. It holds both the old and the new value.
     fn topology_bytes_max(&self) -> u32 {
         2 * self.value_bytes_max + REQUEST_OVERHEAD_BYTES
     }
@@ -496,7 +496,7 @@ impl ValidNodeConfig {
         self.wal_config().validate(self.wal_identity(shard)).expect("checked by validate()")
     }
 
-    /// What every node of the cluster must have the same, in a fixed order: written to the data directory.
+    /// The values that must be equal on all nodes, in a fixed order. They are stored in the data directory.
     #[must_use]
     pub fn shared_values(&self) -> Vec<(&'static str, String)> {
         let is_shared = |key: &str| SETTINGS.iter().any(|info| info.shared && info.key == key);

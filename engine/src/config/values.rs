@@ -1,6 +1,6 @@
-//! Values of settings: from text and back.
+//! Parses and formats the values of settings.
 //!
-//! Invariant: what `show` writes `read` reads as the same value.
+//! Invariant: `read` applied to the output of `show` returns the same value.
 
 use ringraft_net::tls::Mode;
 use std::collections::BTreeMap;
@@ -137,7 +137,7 @@ impl SettingText for Peers {
     }
 }
 
-/// Addresses that have changed, of first shards: the old one and the new one.
+/// Changed addresses, as pairs of the old and the new address of shard 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Moved(pub Vec<(Address, Address)>);
 
@@ -196,13 +196,13 @@ impl SettingText for FlushMethod {
     }
 }
 
-/// Whether something is allowed.
+/// A setting that is on or off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Switch {
-    /// It is not.
+    /// Disabled.
     #[default]
     Off,
-    /// It is.
+    /// Enabled.
     On,
 }
 
@@ -303,7 +303,7 @@ impl SettingText for Collector {
     }
 }
 
-/// A name in traces.
+/// The service name in traces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceName(pub String);
 
@@ -322,10 +322,10 @@ impl SettingText for ServiceName {
     }
 }
 
-/// A share.
+/// A ratio from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ratio {
-    /// Of a million.
+    /// The ratio in parts per million.
     pub millionths: u32,
 }
 

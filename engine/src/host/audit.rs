@@ -1,8 +1,8 @@
-//! The audit log: a file of JSON lines, as `engine/access/src/audit.rs` shows them.
+//! The audit log: a file of JSON lines in the format of `engine/access/src/audit.rs`.
 //!
-//! Shards and the gateway leave lines here, and the keeper writes them.
-//! Invariants: nobody waits for the file; lines that wait are bounded, and those that are left out are counted in the log; the
-//! file is opened anew each time, so that it can be moved away at any moment.
+//! Shards and the gateway queue lines here, and the keeper thread writes them.
+//! Invariants: queuing never waits for the file. The queue is bounded, and the log reports how many lines were dropped.
+//! The file is reopened for each write, so it can be rotated at any time.
 
 use std::collections::VecDeque;
 use std::fs::OpenOptions;
@@ -20,7 +20,7 @@ use crate::config::ValidNodeConfig;
 
 const LINES_MAX: usize = 16_384;
 
-/// Where lines wait for the keeper.
+/// The queue of lines for the keeper thread.
 pub(super) struct AuditLog {
     file: Option<PathBuf>,
     node: u64,
@@ -51,7 +51,7 @@ impl AuditLog {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something happened.
+    /// Queues a line for the event, or counts it as dropped if the queue is full.
     pub(super) fn note(&self, event: &AuditEvent) {
         if self.file.is_none() {
             return;
@@ -65,7 +65,7 @@ impl AuditLog {
         }
     }
 
-    /// The node ends: writes what waits, and says what could not be written.
+    /// Writes the queued lines at shutdown, and logs how many were lost.
     pub(super) fn end(&self) {
         self.write();
         let lost = self.waiting().lines.len();
@@ -74,7 +74,7 @@ impl AuditLog {
         }
     }
 
-    /// Writes what waits; on the keeper's thread.
+    /// Writes the queued lines. Runs on the keeper thread.
     pub(super) fn write(&self) {
         let Some(file) = &self.file else { return };
         let lines = std::mem::take(&mut self.waiting().lines);
@@ -102,7 +102,7 @@ impl AuditLog {
     }
 }
 
-/// Nobody else may read it.
+/// Appends and flushes. A new file is readable only by its owner.
 fn append(file: &Path, text: &str) -> io::Result<()> {
     let mut file = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
     let length = file.metadata()?.len();

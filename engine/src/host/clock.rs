@@ -1,10 +1,8 @@
-//! The clock of a node: what leases and the age of reads are counted by.
+//! The clock of a node, which measures leases and the staleness of reads. The host reads it before every event.
 //!
-//! It is read before every event.
-//! Invariants: it never goes back and never shows 0; it goes on while the process is stopped (SIGSTOP) and while the
-//! machine is suspended, which is why it is CLOCK_BOOTTIME. A virtual machine that is paused with its clock cannot see it:
-//! leases are not for such hosts.
-//! It decides nothing.
+//! Invariants: it never goes back and is never 0. It is CLOCK_BOOTTIME, so it keeps running while the process is
+//! stopped (SIGSTOP) or the machine is suspended. A virtual machine whose clock is paused with it cannot detect the
+//! pause, so leases are unsafe on such hosts.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -19,13 +17,13 @@ pub(super) fn now_us() -> u64 {
     seconds * 1_000_000 + nanoseconds / 1_000 + 1
 }
 
-/// What this clock and the machine's calendar show.
+/// Reads both this clock and the wall clock.
 pub(super) fn now() -> Now {
     let unix_ms = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
     Now { clock_us: now_us(), unix_ms }
 }
 
-/// Tells the runs of a node's process apart: the time of its start.
+/// Identifies this run of the process by its start time.
 pub(super) fn incarnation() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
 }

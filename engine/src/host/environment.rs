@@ -1,7 +1,7 @@
-//! Whether this process may do what an executor needs, found out before the first one starts.
+//! Checks that the process has the permissions that an executor needs, before the first executor starts.
 //!
-//! The executors' library panics where io_uring is refused or a core is forbidden, partly in threads of its own. What an
-//! operator has to allow is no bug, and must not look like one.
+//! glommio panics if io_uring or a core is not allowed, sometimes in its own threads. A missing permission is not a
+//! bug, and must not look like one.
 
 use std::fs;
 use std::thread;
@@ -12,16 +12,16 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use super::{HostError, executor_builder};
 use crate::config::ValidNodeConfig;
 
-/// The thread that may panic.
+/// Name of the thread that probes io_uring. It is allowed to panic.
 const TRIAL: &str = "io_uring-trial";
-/// The smallest rings and buffers: on old kernels they count as locked memory for a while.
+/// The probe uses the smallest rings and buffers, because old kernels count them as locked memory for a while.
 const TRIAL_ENTRIES: usize = 128;
 const TRIAL_BYTES: usize = 64 << 10;
 
-/// Tries the cores and io_uring.
+/// Probes the cores and io_uring.
 ///
 /// # Errors
-/// What is not allowed, with the remedy.
+/// Names the missing permission and the remedy.
 pub(super) fn check(config: &ValidNodeConfig) -> Result<(), HostError> {
     let setup = |error: std::io::Error| HostError::Setup { what: "a thread", reason: error.to_string() };
     let cores: Vec<usize> = (0..config.shards).filter_map(|shard| config.cpu(shard)).collect();
@@ -30,10 +30,11 @@ pub(super) fn check(config: &ValidNodeConfig) -> Result<(), HostError> {
     try_io_uring()
 }
 
-/// Tries io_uring on a thread whose panic is an answer: whoever has a hook for panics should not tell it.
+/// Probes io_uring on a separate thread. A panic there means that io_uring is refused, so panic hooks should not report
+/// it.
 ///
 /// # Errors
-/// Why it cannot be used, with the remedy.
+/// The reason why io_uring cannot be used, with the remedy.
 pub fn try_io_uring() -> Result<(), HostError> {
     let tried = thread::Builder::new().name(String::from(TRIAL)).spawn(io_uring);
     let tried = tried.map_err(|error| HostError::Setup { what: "a thread", reason: error.to_string() })?;
@@ -46,7 +47,7 @@ pub fn try_io_uring() -> Result<(), HostError> {
     }
 }
 
-/// Who refuses io_uring, by the value of `kernel.io_uring_disabled`, and the remedy.
+/// Explains why io_uring is refused and how to allow it, given the value of `kernel.io_uring_disabled`.
 fn refusal(setting: &str) -> String {
     match setting {
         "" | "0" => String::from(
@@ -61,12 +62,12 @@ fn refusal(setting: &str) -> String {
     }
 }
 
-/// Whether a panic of this thread is an answer.
+/// Whether this is the probe thread, whose panic is an expected result.
 pub(super) fn is_trial() -> bool {
     thread::current().name() == Some(TRIAL)
 }
 
-/// Moves this thread to a core.
+/// Pins this thread to a core.
 fn core(core: usize) -> Result<(), HostError> {
     let allowed = sched_getaffinity(None).unwrap_or_default();
     let refused = |reason: String| {

@@ -36,11 +36,11 @@ pub(super) struct ConnectionHandle(Rc<ConnectionEnds>);
 
 struct ConnectionEnds {
     stream: Connection,
-    /// Its writer has something to send.
+    /// Raised when the writer task has bytes to send.
     writable: Signal,
-    /// Some of what was to be sent was taken: requests that waited for that may come in.
+    /// Raised when queued output was sent, so that requests held by back-pressure may proceed.
     relieved: Signal,
-    /// What it sent since the last look may be read.
+    /// Raised when a client whose reads are deferred may be read again.
     looked_at: Signal,
     ended: Cell<bool>,
 }
@@ -55,7 +55,7 @@ impl ConnectionHandle {
         &self.0.stream
     }
 
-    /// Closes it; its tasks find the end.
+    /// Closes the connection and wakes its tasks so that they end.
     pub(super) fn hang_up(&self) {
         self.0.ended.set(true);
         self.0.stream.close();
@@ -68,18 +68,18 @@ impl ConnectionHandle {
         self.0.ended.get()
     }
 
-    /// Waits until some of what was to be sent was taken, or until it is closed.
+    /// Waits until some queued output was sent or the connection is closed.
     pub(super) async fn relieved(&self) {
         self.0.relieved.wait().await;
     }
 
-    /// Waits until clients are looked at, or until it is closed.
+    /// Waits until the next poll of the clients or until the connection is closed.
     pub(super) async fn looked_at(&self) {
         self.0.looked_at.wait().await;
     }
 }
 
-/// What the tasks of one executor share.
+/// State shared by the tasks of one executor.
 pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
@@ -87,7 +87,7 @@ pub(super) struct ShardHost {
     pub(super) failed: RefCell<Option<Fatal>>,
     pub(super) finished: Signal,
     counter: Arc<AtomicU64>,
-    /// The disk was full, and did not answer, at the last tick.
+    /// Whether the disk was full, and whether it was stalled, at the last tick.
     disk: Cell<(bool, bool)>,
     pub(super) node: Arc<NodeContext>,
 }
@@ -112,7 +112,7 @@ impl ShardHost {
         })
     }
 
-    /// The shard meets the others of this node.
+    /// Exchanges state with the node's other shards through the board.
     pub(super) fn exchange(self: &Rc<Self>) {
         let is_ending = {
             let mut board = self.node.board();
@@ -129,7 +129,7 @@ impl ShardHost {
         self.obey();
     }
 
-    /// Does what the server wants done.
+    /// Executes the server's pending commands.
     fn obey(self: &Rc<Self>) {
         loop {
             let next = self.server.borrow_mut().next_command();
@@ -175,7 +175,7 @@ impl ShardHost {
         }
     }
 
-    /// When a look is due, whatever resting clients sent comes in before the turn. The time of that turn.
+    /// If a poll of the clients is due, runs their deferred reads before the turn. Returns the time for that turn.
     async fn look_at_clients(&self) -> Now {
         let before = now();
         if !self.wake_resting(before.clock_us) {
@@ -186,7 +186,7 @@ impl ShardHost {
         now()
     }
 
-    /// Lets the readers of resting clients go on if a look is due; whether there are any.
+    /// Wakes the deferred readers if a poll is due. Returns whether it woke any.
     fn wake_resting(&self, now_us: u64) -> bool {
         let resting = self.server.borrow_mut().clients_to_read(now_us);
         resting.iter().for_each(|link| link.0.looked_at.raise());
@@ -216,7 +216,7 @@ impl ShardHost {
         self.server.borrow_mut().not_sent(parcel);
     }
 
-    /// Writes what a connection's socket does not take at once, until it is closed.
+    /// Writes the bytes that the socket did not accept immediately. Runs until the connection is closed.
     pub(super) async fn write_forever(self: Rc<Self>, link: ConnectionHandle, to: To) {
         loop {
             link.0.writable.wait().await;

@@ -1,9 +1,10 @@
-//! The keeper thread: writes what the node is to remember into the data directory (the newest topology, who introduced
-//! itself, that this node takes part, who may do what, the audit log), reads the configuration again when it is told to, and tells when the certificate is
-//! about to end.
+//! The keeper thread does a node's blocking housekeeping. It persists the newest topology, the introductions of other
+//! nodes, this node's own admission, the access rights and the audit log. It also reloads the configuration on request
+//! and warns before the certificate expires.
 //!
-//! It only reads the board and never wakes an executor; the disk may take its time.
-//! Invariant: losing the newest topology loses nothing, since group 0 has it: a write that fails is tried again.
+//! It communicates through the board and never wakes an executor, so it may wait for a slow disk.
+//! Invariant: losing the newest topology file is harmless, because group 0 stores the topology. A failed write is
+//! retried.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -60,11 +61,11 @@ pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader:
     Ok(())
 }
 
-/// The end of a certificate is told from so long before, once a day.
+/// The daily warnings start this long before the certificate expires.
 const ENDS_SOON: Duration = Duration::from_secs(30 * 86_400);
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// Tells when the node's certificate is about to end.
+/// Warns when the node's certificate is about to expire.
 #[derive(Default)]
 struct CertificateKeeper {
     warned_at: Option<Instant>,
@@ -99,21 +100,21 @@ impl CertificateKeeper {
     }
 }
 
-/// A founder that others have not let in names them after this time, and again and again.
+/// After this time, and periodically from then on, a new founder logs which founders have not admitted it.
 const MISSING_AFTER: Duration = Duration::from_secs(3);
 const MISSING_AGAIN: Duration = Duration::from_secs(30);
 
-/// Longer than the longest pause between two attempts to reach a lost node (`PAUSE_MAX` of `node/dialed.rs`), from when its logs
-/// are there.
+/// How long a sole founder waits for nodes that know it, counted from the creation of its logs. Longer than the longest
+/// reconnect pause (`PAUSE_MAX` in `node/dialed.rs`).
 const ALONE_PATIENCE: Duration = Duration::from_millis(1_500);
 
-/// Makes introductions durable: those of others, and that this node is no newcomer any more.
+/// Persists the introductions of other nodes, and the fact that this node is no longer a newcomer.
 #[derive(Default)]
 struct IntroductionsKeeper {
     failed: bool,
-    /// When the founders that are missing are to be named.
+    /// When to log the missing founders next.
     next_line: Option<Instant>,
-    /// Since when a node that founds a cluster alone waits for others that know it.
+    /// When a sole founder began to wait for nodes that know it.
     alone_since: Option<Instant>,
 }
 
@@ -142,7 +143,7 @@ impl IntroductionsKeeper {
     }
 
     fn take_part(&mut self, node: &NodeContext) -> Result<(), String> {
-        // Its identity is written by one thread at a time, and one that ends as wiped is no member.
+        // Only one thread at a time may write the identity, and a node that stops as wiped must not become a member.
         if node.stop.load(Ordering::Relaxed) || node.logs_to_make.load(Ordering::Acquire) > 0 {
             return Ok(());
         }

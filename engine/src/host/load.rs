@@ -1,6 +1,6 @@
-//! Loading the snapshots of a shard's groups at the start of a node.
+//! Loads the snapshots of a shard's groups when the node starts.
 //!
-//! Invariants: see [`load_newest`]; the watchdog is told that the shard lives, since a large state takes a while.
+//! Invariants: see [`load_newest`]. Loading reports progress to the watchdog, because a large state takes a while.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -19,12 +19,13 @@ use crate::snapshot::{FileLoader, Loaded, load_newest};
 
 const READ_BYTES: usize = 1 << 20;
 
-/// For the log.
+/// Throughput for a log message.
 pub(super) fn gigabytes_per_second(bytes: u64, seconds: f64) -> f64 {
     bytes as f64 / seconds.max(1e-9) / 1e9
 }
 
-/// Loads what the marks of the recovered log name. When `stop` is raised it ends soon, and its result has no meaning.
+/// Loads the snapshots that the marks in the recovered log name. If `stop` is set, it returns early with a meaningless
+/// result.
 pub(super) fn load_snapshots(
     shard: u16,
     config: &ValidNodeConfig,

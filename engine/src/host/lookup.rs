@@ -1,7 +1,6 @@
-//! Finds the addresses of a name, on a thread of its own: a name server may take as long as it likes, and a shard must not
-//! wait for it.
+//! Resolves a host name on a separate thread, because a shard must not block on a slow name server.
 //!
-//! The shard looks now and then whether the answer is there: nothing wakes it from that thread.
+//! The shard polls for the result. The resolver thread never wakes it.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, OnceLock};
@@ -12,10 +11,10 @@ use glommio::timer::sleep;
 
 type LookupResult = Result<Vec<SocketAddr>, String>;
 
-/// Between two looks.
+/// Polling interval for the result.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// One question to the system's resolver.
+/// One query to the system's resolver.
 pub(super) struct Lookup(Arc<OnceLock<LookupResult>>);
 
 impl Lookup {
@@ -33,7 +32,7 @@ impl Lookup {
         Self(answer)
     }
 
-    /// The answer, when it comes within `patience`. The question stays, and may be waited for again.
+    /// Waits up to `patience` for the result. After a timeout the query continues and can be awaited again.
     pub(super) async fn answer(&self, patience: Duration) -> Option<LookupResult> {
         let deadline = Instant::now() + patience;
         while self.0.get().is_none() && Instant::now() < deadline {

@@ -65,10 +65,10 @@ pub enum HostError {
     /// The data directory cannot be used.
     #[error("{0}")]
     Identity(#[from] crate::identity::IdentityError),
-    /// io_uring is not there or not allowed.
+    /// io_uring is unavailable or not allowed.
     #[error("the system does not let this process use io_uring: {cause}")]
     Refused {
-        /// Who refuses it, and the remedy.
+        /// The cause and the remedy.
         cause: String,
     },
     /// The executor cannot be built.
@@ -79,7 +79,7 @@ pub enum HostError {
     Executor {
         /// The shard.
         shard: u16,
-        /// What glommio said.
+        /// The error from glommio.
         reason: String,
     },
     /// A core that the configuration names cannot be used.
@@ -90,9 +90,9 @@ pub enum HostError {
     Core {
         /// The core.
         core: usize,
-        /// What the system said.
+        /// The error from the operating system.
         reason: String,
-        /// Those that can be used.
+        /// The cores that this process may use.
         allowed: String,
     },
     /// A shard could not start.
@@ -102,18 +102,18 @@ pub enum HostError {
         shard: u16,
         /// What is wrong and what to do.
         reason: String,
-        /// The exit code that tells scripts what it was.
+        /// The process exit code for this failure.
         exit_code: i32,
     },
-    /// A shard stopped because going on would be wrong.
+    /// A shard stopped because it could not continue safely.
     #[error("shard {shard} stopped: {fatal}")]
     Fatal {
         /// The shard.
         shard: u16,
-        /// Why.
+        /// The cause.
         fatal: Fatal,
     },
-    /// The topology this node kept cannot be used.
+    /// The stored topology cannot be used.
     #[error("{directory}: {reason}", directory = directory.display())]
     Topology {
         /// The data directory.
@@ -121,7 +121,7 @@ pub enum HostError {
         /// What is wrong.
         reason: String,
     },
-    /// Users have limited rights, and this node would not know who they are.
+    /// Access control is enforced, but this node's TLS setting does not let it authenticate users.
     #[error(
         "the users of this cluster have limited rights, but tls is `{tls}` on this node, so that it cannot tell who they are: set \
          tls = require. If you want to go back, run `ringraft access off` at another node first, and then remove access.json \
@@ -140,7 +140,7 @@ pub enum HostError {
         /// This node.
         node: u64,
     },
-    /// The node is new, and the cluster knows it with other data.
+    /// The data directory is new, but the cluster knows this node with a different one.
     #[error(
         "node {node} ran before, with other data than {directory} holds, which is new: what it acknowledged then is not here. \
          If its old data directory still exists, start it with that one. If it is lost, empty {directory} and let a new node \
@@ -156,9 +156,9 @@ pub enum HostError {
     /// A thread or signal handler could not be set up.
     #[error("cannot set up {what}: {reason}")]
     Setup {
-        /// What.
+        /// The component that failed.
         what: &'static str,
-        /// Why not.
+        /// The cause.
         reason: String,
     },
 }
@@ -182,7 +182,7 @@ impl HostError {
     }
 }
 
-/// The executor every shard runs on, with the preemption timer out of reach. `cpu` pins it to one core.
+/// Builds the executor of a shard. Its preemption timer is too long to matter. `cpu` pins it to one core.
 #[must_use]
 pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Duration) -> LocalExecutorBuilder {
     let placement = cpu.map_or(Placement::Unbound, Placement::Fixed);
@@ -194,11 +194,11 @@ pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Durati
         .io_memory(1 << 20)
 }
 
-/// Runs a node until it is told to stop by SIGTERM or SIGINT. `tls` has its certificates; `reload` is used at SIGHUP and when
-/// an operator asks, `observer` shows the node to other threads.
+/// Runs a node until SIGTERM or SIGINT. `tls` holds its certificates. `reload` is called at SIGHUP and on an operator's
+/// request. `observer` gives other threads a view of the node.
 ///
 /// # Errors
-/// Whatever keeps the node from starting or going on; [`HostError::exit_code`] is meant for the process.
+/// The node cannot start or continue. The process should exit with [`HostError::exit_code`].
 pub fn run(config: ValidNodeConfig, tls: Tls, reload: Reload, observer: &Observer) -> Result<(), HostError> {
     let identity = NodeIdentity::open(&config)?;
     if config.init && !identity.is_being_made() {
@@ -267,14 +267,15 @@ pub fn run_as(
     }
 }
 
-/// What the executors of a node share, off the data path.
+/// State shared by the executors of a node. It is not on the data path.
 struct NodeContext {
-    /// One more than there are shards whose logs are still to be made; 0 for a node that exists. None listens before that.
+    /// The number of shards that still have to create their logs, plus one. It is 0 once the node is created, and no
+    /// shard listens before then.
     logs_to_make: AtomicU16,
     /// Shards that do not listen yet.
     shards_to_listen: AtomicU16,
     data_directory: PathBuf,
-    /// The members that every group began with; none if this node joined later.
+    /// The initial members of every group; empty if this node joined later.
     initial: Vec<Membership>,
     /// See [`NodeIdentity::shared`].
     shared: Arc<Vec<(String, String)>>,
@@ -284,16 +285,16 @@ struct NodeContext {
     instance: u64,
     /// See [`ValidNodeConfig::moved_addresses`].
     moved: BTreeMap<String, String>,
-    /// How it connects, and who may connect.
+    /// TLS for outgoing and incoming connections.
     tls: Tls,
-    /// Who may do what, as shard 0 knows it.
+    /// The access rights, as shard 0 knows them.
     access: RwLock<Arc<Access>>,
     audit: AuditLog,
-    /// Writes what is to be kept; woken when somebody waits for that.
+    /// The keeper thread. It is woken when a shard waits for one of its writes.
     keeper: OnceLock<Thread>,
     /// Locked by each shard once a tick, never across an await.
     board: Mutex<NodeBoard>,
-    /// The node is to end; signals set it.
+    /// Set when the node should stop, for example by a signal.
     stop: Arc<AtomicBool>,
 }
 
@@ -374,12 +375,12 @@ impl NodeContext {
         })
     }
 
-    /// Who may do what.
+    /// The current access rights.
     fn access(&self) -> Arc<Access> {
         Arc::clone(&self.access.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Others than the shards go by what the board says too. It is written only when that has changed.
+    /// Publishes the board's access rights to threads other than the shards. Takes the write lock only on a change.
     fn follow_access(&self, newest: &Arc<Access>) {
         if !Arc::ptr_eq(&self.access(), newest) {
             *self.access.write().unwrap_or_else(PoisonError::into_inner) = Arc::clone(newest);
@@ -387,12 +388,12 @@ impl NodeContext {
         }
     }
 
-    /// The board, for as long as the guard lives: a panic elsewhere ends the process anyway.
+    /// Locks the board. Poisoning is ignored, because any panic ends the process.
     fn board(&self) -> MutexGuard<'_, NodeBoard> {
         self.board.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Somebody waits for what the keeper writes.
+    /// Wakes the keeper thread because a shard waits for one of its writes.
     fn wake_keeper(&self) {
         if let Some(keeper) = self.keeper.get() {
             keeper.unpark();
@@ -400,7 +401,7 @@ impl NodeContext {
     }
 }
 
-/// Nodes whose first address in the configuration is not the one that the topology has: id, the former, the latter.
+/// Nodes whose configured first address differs from the topology's: (id, configured address, topology's address).
 fn not_taken(config: &ValidNodeConfig, topology: &Topology) -> Vec<(u64, String, String)> {
     let differs = |(id, configured): (NodeId, Vec<String>)| {
         let (configured, kept) = (configured.first()?.clone(), topology.node(id)?.addresses.first()?.clone());
@@ -409,7 +410,7 @@ fn not_taken(config: &ValidNodeConfig, topology: &Topology) -> Vec<(u64, String,
     config.addresses().into_iter().filter_map(differs).collect()
 }
 
-/// A panic anywhere is a bug: the process ends at once, nothing goes on with half a state.
+/// Makes any panic end the process at once, so that no thread continues with inconsistent state.
 fn end_on_panic() {
     std::panic::set_hook(Box::new(|panic| {
         if environment::is_trial() {
@@ -423,7 +424,7 @@ fn end_on_panic() {
     }));
 }
 
-/// Of a panic. Who writes them looks up the names of the functions, which takes a while.
+/// The final message of a panic. Formatting it resolves the backtrace's symbols, which is slow.
 struct LastWords {
     panic: String,
     backtrace: Backtrace,
@@ -457,7 +458,7 @@ fn join_all(executors: Vec<start::ShardThread>) -> Result<(), HostError> {
     result
 }
 
-/// Ends the process: a shard has not turned for too long and nothing in here can help it.
+/// Ends the process because a shard is stalled, which only a restart can fix.
 fn hang(shard: usize, limit: Duration) {
     let code = exit::SHARD_STALLED;
     let words = format!(

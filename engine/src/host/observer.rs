@@ -1,7 +1,7 @@
-//! What other threads of the process may read of a running node.
+//! A view of a running node for the other threads of the process.
 //!
 //! It reads the board and never wakes an executor.
-//! Invariant: a shard waits for a reader no longer than copying one pointer per shard takes.
+//! Invariant: a reader blocks a shard only for the time it takes to copy one pointer per shard.
 
 use std::fs;
 use std::sync::{Arc, OnceLock};
@@ -17,16 +17,16 @@ use crate::config::ValidNodeConfig;
 use crate::metrics::record::Transition;
 use crate::metrics::{NodeSample, ProcessSample, render};
 
-/// A view of a node that is made before the node runs, and shows it once it does.
+/// A view of a node. It is created before the node runs, and attached to it at startup.
 #[derive(Clone, Default)]
 pub struct Observer {
     node: Arc<OnceLock<Arc<NodeContext>>>,
-    /// Until there is a node.
+    /// The access rights that apply until the node runs.
     access: Arc<Access>,
 }
 
 impl Observer {
-    /// Of a node with this configuration.
+    /// Creates an observer for a node with this configuration.
     #[must_use]
     pub fn new(config: &ValidNodeConfig) -> Self {
         let is_open = config.tls == Mode::Off;
@@ -34,12 +34,12 @@ impl Observer {
         Self { access: Arc::new(access), ..Self::default() }
     }
 
-    /// The node runs.
+    /// Attaches the running node.
     pub(super) fn attach(&self, node: &Arc<NodeContext>) {
         let _ = self.node.set(Arc::clone(node)); // one process runs one node
     }
 
-    /// The metrics of the node as OpenMetrics text ([`crate::metrics::CONTENT_TYPE`]); they are as old as a second.
+    /// The node's metrics as OpenMetrics text ([`crate::metrics::CONTENT_TYPE`]). They are up to a second old.
     #[must_use]
     pub fn metrics(&self) -> String {
         let Some(node) = self.node.get() else { return render(NodeSample::new(Vec::new(), process())) };
@@ -50,20 +50,20 @@ impl Observer {
         render(NodeSample::new(samples, process))
     }
 
-    /// Who may do what; before the node runs: only nodes anything, if connections show certificates.
+    /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.
     #[must_use]
     pub fn access(&self) -> Arc<Access> {
         self.node.get().map_or_else(|| Arc::clone(&self.access), |node| node.access())
     }
 
-    /// Something for the audit log.
+    /// Records an event in the audit log.
     pub fn audit(&self, event: &AuditEvent) {
         if let Some(node) = self.node.get() {
             node.audit.note(event);
         }
     }
 
-    /// What replicas have become since the last call, the last thousand changes at most; each is told once, within a
+    /// The replicas' transitions since the last call, at most the latest thousand. Each is reported once, within a
     /// second or two.
     #[must_use]
     pub fn changes(&self) -> Vec<RoleChange> {
@@ -73,19 +73,19 @@ impl Observer {
     }
 }
 
-/// Role, leader or term of a replica became others, told in the time of day.
+/// A change of a replica's role, leader or term, with wall-clock times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoleChange {
-    /// What it became.
+    /// The new role, leader and term.
     pub transition: Transition,
-    /// When the change before this one was; this one's time if there was none.
+    /// The time of the previous change; equal to `at` if there was none.
     pub since: SystemTime,
     /// When it changed.
     pub at: SystemTime,
 }
 
 impl RoleChange {
-    /// The host's clock shows `now_us` at `now`.
+    /// Converts to wall-clock time. `now` and `now_us` are the same instant on the wall clock and the host's clock.
     fn new(transition: Transition, now: SystemTime, now_us: u64) -> Self {
         let time_of = |us: u64| now.checked_sub(Duration::from_micros(now_us.saturating_sub(us))).unwrap_or(now);
         let since_us = if transition.since_us == 0 { transition.at_us } else { transition.since_us };
@@ -93,8 +93,8 @@ impl RoleChange {
     }
 }
 
-/// When the machine was started, in microseconds since 1970. Each look gives another value, since two clocks are read one
-/// after the other and one of them is set now and then: so there is one look, and what is counted from it never changes.
+/// The machine's boot time, in microseconds since 1970. It is computed once, so that values derived from it are stable:
+/// the two clocks are not read atomically, and the wall clock is sometimes adjusted.
 fn booted_us() -> u64 {
     static BOOTED_US: OnceLock<u64> = OnceLock::new();
     *BOOTED_US.get_or_init(|| {
@@ -105,7 +105,7 @@ fn booted_us() -> u64 {
     })
 }
 
-/// What `/proc` says of this process; 0 where it does not say.
+/// Reads this process's statistics from `/proc`. Missing values are 0.
 fn process() -> ProcessSample {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let ticks_per_second = rustix::param::clock_ticks_per_second().max(1);
@@ -117,7 +117,7 @@ fn process() -> ProcessSample {
     ProcessSample { cpu_us, resident_bytes, open_fds, start_us, lines_left_out, ..ProcessSample::default() }
 }
 
-/// Processor time, start after boot, both in microseconds, and memory in bytes, of a line as in proc(5).
+/// Parses a `stat` line (proc(5)) into CPU time and start time after boot, in microseconds, and resident bytes.
 fn of_stat(stat: &str, ticks_per_second: u64, page_bytes: u64) -> Option<(u64, u64, u64)> {
     // The second field is the name in parentheses, which may hold anything.
     let (_, behind_name) = stat.rsplit_once(')')?;

@@ -1,8 +1,9 @@
-//! The configuration, read again: at SIGHUP and when an operator asks for it.
+//! Reloads the configuration at SIGHUP and on an operator's request.
 //!
-//! On the keeper's thread: it reads a file and writes to the board, shards come by after their ticks.
-//! Invariants: a configuration that is not valid changes nothing; a setting that needs a restart keeps its value and is
-//! named; what is told as changed is on the board already.
+//! The keeper thread reads the file and puts the new settings on the board. Each shard picks them up after its next
+//! tick.
+//! Invariants: an invalid configuration changes nothing. A setting that needs a restart keeps its value and is
+//! reported. A setting that is reported as changed is already on the board.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,16 +17,16 @@ use super::{HostError, NodeContext};
 use crate::config::ValidNodeConfig;
 use crate::shard::board::Reloaded;
 
-/// How a process reads its configuration again, and what it does itself with it.
+/// The process's callbacks for reloading the configuration.
 pub struct Reload {
     /// Reads flags, environment and file as at the start.
     pub read: Box<dyn Fn() -> Result<ValidNodeConfig, String> + Send>,
-    /// Takes what is not the shards' business: how much is logged.
+    /// Applies the settings that do not belong to the shards: the log level.
     pub take: Box<dyn Fn(&ValidNodeConfig) + Send>,
 }
 
 impl Reload {
-    /// Nothing is read again.
+    /// Callbacks that refuse every reload.
     #[must_use]
     pub fn never() -> Self {
         let read = || Err(String::from("this process cannot read its configuration again: restart it"));
@@ -38,7 +39,7 @@ pub(super) fn renewal(node: u64) -> String {
     format!("`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority")
 }
 
-/// The state between two readings.
+/// The state kept between reloads.
 pub(super) struct Reloader {
     source: Reload,
     current: ValidNodeConfig,
@@ -46,7 +47,7 @@ pub(super) struct Reloader {
 }
 
 impl Reloader {
-    /// Listens to SIGHUP from now on.
+    /// Installs the SIGHUP handler.
     pub(super) fn new(source: Reload, current: ValidNodeConfig) -> Result<Self, HostError> {
         let signalled = Arc::new(AtomicBool::new(false));
         signal_hook::flag::register(signal_hook::consts::SIGHUP, Arc::clone(&signalled))
@@ -54,12 +55,12 @@ impl Reloader {
         Ok(Self { source, current, signalled })
     }
 
-    /// Whose configuration it is.
+    /// The id of this node.
     pub(super) fn node_id(&self) -> u64 {
         self.current.id
     }
 
-    /// Reads the configuration if somebody wants it.
+    /// Reloads the configuration if a signal or an operator has requested it.
     pub(super) fn round(&mut self, node: &NodeContext) {
         let signalled = self.signalled.swap(false, Ordering::Relaxed);
         let asked = node.board().reload_asked();

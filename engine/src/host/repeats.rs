@@ -1,22 +1,22 @@
-//! Equal lines, of which only the first of a round are written.
+//! Suppresses repeated log lines: only the first few equal lines of each round are written.
 //!
-//! Invariants: lines that differ in more than their time are all written; how many were left out is told with the last
-//! of them; what is remembered has a bound.
+//! Invariants: lines that differ in more than their timestamp are all written. The last suppressed line is written with
+//! the number of suppressed lines. Memory use is bounded.
 
 use std::collections::BTreeMap;
 
-/// Equal lines in one round.
+/// Equal lines that are written per round.
 const EQUAL_MAX: u32 = 10;
-/// Different lines that are remembered; others are written as they come.
+/// Distinct lines that are tracked. Further ones are never suppressed.
 const DIFFERENT_MAX: usize = 512;
-/// Longer lines are written as they come.
+/// Longer lines are never suppressed.
 const LINE_BYTES_MAX: usize = 1 << 10;
 
 #[derive(Default)]
 pub(super) struct Repeats {
-    /// By the text behind the time: how often it came.
+    /// How often each line occurred, keyed by its text after the timestamp.
     seen: BTreeMap<Vec<u8>, u32>,
-    /// The last of the equal lines that were left out.
+    /// The last suppressed line for each text.
     last: BTreeMap<Vec<u8>, Vec<u8>>,
 }
 
@@ -40,12 +40,12 @@ impl Repeats {
         *count <= EQUAL_MAX
     }
 
-    /// Whether the end of the round has something to tell.
+    /// Whether any line was suppressed in this round.
     pub(super) fn are_left_out(&self) -> bool {
         !self.last.is_empty()
     }
 
-    /// Begins a new round; what is to be written of the old one.
+    /// Starts a new round. Returns the summary lines of the old one.
     pub(super) fn end_round(&mut self) -> Vec<Vec<u8>> {
         let seen = std::mem::take(&mut self.seen);
         let lines = std::mem::take(&mut self.last).into_iter().map(|(text, mut line)| {
@@ -58,7 +58,7 @@ impl Repeats {
     }
 }
 
-/// A line begins with its time, up to the first space.
+/// Strips the timestamp, which ends at the first space.
 fn behind_time(line: &[u8]) -> &[u8] {
     line.iter().position(|byte| *byte == b' ').map_or(line, |space| &line[space..])
 }

@@ -1,12 +1,15 @@
-//! A new cluster out of a backup, or of several that complete each other: makes the data of its first node, which others join.
+//! Restores one backup, or several partial ones, as the first node of a new cluster. The other nodes join it.
 //!
 //! ```text
 //!   backups ─ read once: count ── read again: copy ──> a snapshot of each new group ──> a mark for each in the log
-//!             beside a file RESTORING, which goes when everything is durable
+//!             the file RESTORING exists until everything is durable
 //! ```
-//! Invariants: keys keep their versions, and new ones are higher than any in the backup, so that whoever holds one from before
-//! cannot take another state for his; sessions and the cluster's own keys stay behind; memory does not grow with the backup; what
-//! was interrupted is no node.
+//! Invariants:
+//! - Keys keep their versions, and new versions are higher than any in the backup. So a version that a client still
+//!   holds never matches a different value.
+//! - Sessions and the cluster's own keys are not restored.
+//! - Memory use does not grow with the backup.
+//! - No node starts from an interrupted restore.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -31,17 +34,17 @@ use crate::snapshot::{
 use crate::state_machine::{KeyRecord, KeysDigest, RESERVED};
 
 const READ_BYTES: usize = 1 << 20;
-/// Chunks of all new groups that are under way take so much together.
+/// Total memory for the unfinished chunks of all new groups.
 const CHUNKS_BYTES_MAX: u32 = 64 << 20;
 /// Entries that the old cluster may have written after the backup: some days' worth at the highest rate.
 const INDEX_GAP: u64 = 1 << 30;
-/// Between two looks at the disk.
+/// Polling interval for disk completions.
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// What was restored.
 #[derive(Clone, Debug)]
 pub struct Restored {
-    /// What the backup says of itself.
+    /// The backup's header.
     pub backup: BackupHead,
     /// Live keys.
     pub keys: u64,
@@ -50,18 +53,18 @@ pub struct Restored {
 /// Why a backup was not restored. There is no new node then.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    /// Other nodes would have nothing.
+    /// `peers` names other nodes, which would have no data.
     #[error(
         "a backup is restored to one node, and the others join it (ringraft join): `peers` must name this node only"
     )]
     Peers,
-    /// Something is there already.
+    /// The target directory is not empty.
     #[error("{path} is not empty: choose another folder, or remove what is in it", path = path.display())]
     NotEmpty {
         /// The folder.
         path: PathBuf,
     },
-    /// The command runs twice.
+    /// Another restore is writing to the directory.
     #[error("another `ringraft restore` is writing to {path}: let it finish", path = path.display())]
     Busy {
         /// The folder.
@@ -75,51 +78,51 @@ pub enum RestoreError {
         /// What is wrong.
         error: BackupError,
     },
-    /// Clients and nodes could take the new cluster for the old one.
+    /// The cluster id is unchanged, so clients and nodes could mistake the new cluster for the old one.
     #[error("the backup is of this very cluster ({0}): give the new one another cluster_id")]
     SameCluster(String),
-    /// They do not belong together.
+    /// The backups come from different clusters.
     #[error("{path} is a backup of another cluster than the first one", path = path.display())]
     Stranger {
         /// The second backup.
         path: PathBuf,
     },
-    /// Nobody could tell which one counts.
+    /// Two backups contain the same group, so it is unclear which one to use.
     #[error("group {group} is in {path} and in a backup before it: give one backup, or those of one `ringraft recover plan`", path = path.display())]
     Twice {
         /// The group.
         group: u32,
-        /// The second backup with it.
+        /// The second backup that contains the group.
         path: PathBuf,
     },
-    /// They are of different recoveries.
+    /// The backups belong to different recovery plans.
     #[error("{path} and the first backup belong to different recovery plans: give those of one plan", path = path.display())]
     OtherPlan {
         /// The second backup.
         path: PathBuf,
     },
-    /// What a surviving node has would be missing, or would count less than older data.
+    /// A surviving node's backup is missing. Its data would be lost, or older data would be used instead.
     #[error(
         "the backup of {} is missing: run `ringraft recover backup` there too, even if the node gives no group, and give all files",
         nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
     )]
     PartMissing {
-        /// The nodes that gave none.
+        /// The nodes whose backups are missing.
         nodes: Vec<u64>,
     },
-    /// Keys would be missing.
+    /// No backup contains this group, so keys would be missing.
     #[error("group {group} is in none of these backups: give those of all nodes that `ringraft recover plan` named")]
     Incomplete {
         /// The group.
         group: u32,
     },
-    /// It is read twice.
+    /// The backup is not a regular file, so it cannot be read twice.
     #[error("{path} is no file: write the backup to one first, since it is read twice", path = path.display())]
     NoFile {
         /// The path.
         path: PathBuf,
     },
-    /// The file was written to meanwhile.
+    /// The file changed during the restore.
     #[error("the backup has changed while it was read: try again")]
     Changed,
     /// A key or value does not fit.
@@ -130,23 +133,23 @@ pub enum RestoreError {
         /// Its length.
         bytes: usize,
     },
-    /// The operating system refuses.
+    /// An I/O error.
     #[error("{path}: {error}", path = path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The cause.
         error: io::Error,
     },
-    /// The node cannot be made.
+    /// The node cannot be created.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// Its log cannot be made.
+    /// The node's log cannot be created.
     #[error("cannot make the write-ahead log of shard {shard}: {reason}")]
     Log {
         /// The shard.
         shard: u16,
-        /// Why not.
+        /// The cause.
         reason: String,
     },
 }
@@ -172,8 +175,8 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
     |error| RestoreError::Io { path: path.to_owned(), error }
 }
 
-/// Makes the first node of a new cluster. There is one backup with all groups, or several that have each group once. `tell` hears how
-/// many bytes of one were read, of how many.
+/// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `tell` receives
+/// the progress in the current file: bytes read and total bytes.
 ///
 /// # Errors
 /// [`RestoreError`]
@@ -189,7 +192,7 @@ pub fn restore(
     let folders = [wal_dir.as_path(), data_dir];
     let made = folders.map(|folder| !folder.exists());
     fs::create_dir_all(data_dir).map_err(io_error(data_dir))?;
-    // Whoever runs the command again while the first one lives would else clear what that one writes.
+    // Without the lock, a second restore would delete the files that a running one is writing.
     let lock = File::open(data_dir).map_err(io_error(data_dir))?;
     lock.try_lock().map_err(|_| RestoreError::Busy { path: data_dir.to_owned() })?;
     let restored = copy_alone(config, folders, backups, &mut tell);
@@ -201,7 +204,7 @@ pub fn restore(
     restored
 }
 
-/// The number of groups of the cluster that a backup is from; `None`: the file does not tell, and [`restore`] says why.
+/// The number of groups in a backup. `None` if its header cannot be read; [`restore`] then reports why.
 #[must_use]
 pub fn groups_of(backup: &Path) -> Option<u32> {
     let (mut begin, mut reader) = (Vec::new(), BackupReader::default());
@@ -210,7 +213,7 @@ pub fn groups_of(backup: &Path) -> Option<u32> {
     Some(reader.head()?.groups)
 }
 
-/// Restores, while nobody else does it. `folders`: of the log, and of the data.
+/// Restores while the lock is held. `folders` are the log directory and the data directory.
 fn copy_alone(
     config: &ValidNodeConfig,
     folders: [&Path; 2],
@@ -219,7 +222,7 @@ fn copy_alone(
 ) -> Result<Restored, RestoreError> {
     let [wal_dir, data_dir] = folders;
     if data_dir.join(RESTORING).exists() {
-        // The log may be elsewhere now, and what is there another node's.
+        // `wal_dir` may have changed since the interrupted attempt, and may hold another node's log.
         if is_of_one_node(data_dir, wal_dir)? {
             clear(wal_dir)?;
         }
@@ -238,7 +241,7 @@ fn copy_alone(
     restored
 }
 
-/// Does it, beside the mark that it is not done.
+/// Does the actual restore, while the `RESTORING` file exists.
 fn copy(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
@@ -267,7 +270,7 @@ fn copy(
     Ok(Restored { backup: head, keys: plan.groups.iter().map(|group| group.keys).sum() })
 }
 
-/// What is in a folder, but for what a file system puts there itself.
+/// The entries of a directory, except `lost+found`.
 fn contents(folder: &Path) -> Result<Vec<PathBuf>, RestoreError> {
     let found = match fs::read_dir(folder) {
         Ok(found) => found,
@@ -279,7 +282,7 @@ fn contents(folder: &Path) -> Result<Vec<PathBuf>, RestoreError> {
     Ok(paths.into_iter().filter(|path| !path.ends_with("lost+found")).collect())
 }
 
-/// Removes what an attempt has left, the mark last.
+/// Removes the files of a failed attempt, the `RESTORING` file last.
 fn clear(folder: &Path) -> Result<(), RestoreError> {
     let mut found = contents(folder)?;
     found.sort_by_key(|path| path.ends_with(RESTORING));
@@ -323,7 +326,7 @@ fn read(
     if let Some(group) = lasts.iter().position(|last| *last == EntryId::ZERO) {
         return Err(RestoreError::Incomplete { group: group as u32 });
     }
-    // Above every place in the old logs, also of what was written there after the backup: versions go on rising.
+    // Start above every index of the old logs, including entries written after the backup, so versions keep rising.
     let last = lasts.iter().fold(EntryId { term: 1, index: 1 }, |highest, last| EntryId {
         term: highest.term.max(last.term),
         index: highest.index.max(last.index),
@@ -358,10 +361,10 @@ fn read_one(
     }
 }
 
-/// What the new groups are to hold.
+/// The expected content of the new groups.
 struct RestorePlan {
     groups: Vec<KeysDigest>,
-    /// What all of them begin with.
+    /// The last entry of every new snapshot. All logs start after it.
     last: EntryId,
 }
 
@@ -386,7 +389,7 @@ impl RestorePlan {
         Ok((Self { groups, last }, head))
     }
 
-    /// Writes the snapshot of each group; what is to stand in the logs.
+    /// Writes the snapshot of each group. Returns the marks to append to the logs.
     fn copy(
         &self,
         config: &ValidNodeConfig,
@@ -444,7 +447,7 @@ impl RestorePlan {
 struct Copy {
     path: PathBuf,
     writer: ChunkWriter,
-    /// Whole chunks that are not written.
+    /// Complete chunks that are not written yet.
     chunks: Vec<u8>,
     digest: KeysDigest,
     state_hash: u64,
@@ -473,7 +476,7 @@ fn append(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
     file.and_then(|mut file| file.write_all(bytes)).map_err(io_error(path))
 }
 
-/// Makes the log of a shard, which begins behind these snapshots.
+/// Creates the log of a shard, which starts after these snapshots.
 fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark)>) -> Result<(), RestoreError> {
     let failed = |reason: String| RestoreError::Log { shard, reason };
     let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
@@ -502,7 +505,7 @@ fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark
     ended.map_err(|error| failed(error.to_string()))?.map_err(failed)
 }
 
-/// Lets the disk go on for a moment.
+/// Submits pending writes, waits briefly, and handles the completions.
 async fn settle(
     wal: &mut Wal<GlommioDisk>,
     disk: &mut GlommioDisk,

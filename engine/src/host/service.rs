@@ -1,8 +1,8 @@
-//! Tells the service manager how the node is: systemd with `Type=notify`, by the socket in `NOTIFY_SOCKET`.
+//! Reports the node's state to the service manager (systemd with `Type=notify`) through `NOTIFY_SOCKET`.
 //!
-//! The watchdog thread does it, since only that one finds a shard that hangs.
-//! Invariants: it waits for nobody, not for a service manager that does not read either; the node is ready when every shard
-//! listens, not when it serves: a new cluster would else never start node by node.
+//! The watchdog thread sends the notifications, because only it can detect a stalled shard.
+//! Invariants: sending never blocks, even if the service manager does not read. The node is ready when every shard
+//! listens, not when it serves: otherwise a new cluster could not be started one node at a time.
 
 use std::env;
 use std::io::{self, ErrorKind};
@@ -16,7 +16,7 @@ use tracing::warn;
 
 use super::NodeContext;
 
-/// The service manager, if there is one, and what it was told.
+/// The service manager's address, if there is one, and the state reported to it.
 #[derive(Debug, Default)]
 pub(super) struct Service {
     address: Option<SocketAddr>,
@@ -39,7 +39,7 @@ impl Service {
         service
     }
 
-    /// A round of the watchdog is over, and no shard hangs.
+    /// Notifies the service manager after a watchdog round that found no stalled shard.
     pub(super) fn round(&mut self, node: &NodeContext) {
         let Some(address) = &self.address else { return };
         let listens = self.is_ready || node.shards_to_listen.load(Ordering::Relaxed) == 0;

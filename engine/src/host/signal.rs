@@ -1,7 +1,7 @@
-//! A flag that one task of an executor waits for and others of the same executor raise.
+//! A flag that one task waits for and that other tasks of the same executor raise. It triggers the shard's turns.
 //!
-//! It starts every turn.
-//! Invariants: raised while nobody waits, it is seen by the next wait; it never crosses a thread (`Rc` inside).
+//! Invariants: if the flag is raised while no task waits, the next wait sees it. It never crosses threads (it holds an
+//! `Rc`).
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
@@ -18,7 +18,7 @@ struct Inner {
     waker: RefCell<Option<Waker>>,
 }
 
-/// Shared by clones within one executor.
+/// The flag. Its clones share it within one executor.
 #[derive(Clone, Default)]
 pub(crate) struct Signal(Rc<Inner>);
 
@@ -48,7 +48,7 @@ impl Signal {
         .await;
     }
 
-    /// Lowers the flag: what it was raised for is done.
+    /// Lowers the flag, because the signalled work is done.
     pub(crate) fn lower(&self) {
         self.0.raised.set(false);
     }
@@ -62,22 +62,22 @@ impl Signal {
     }
 }
 
-/// Longer than it takes from making a timer to looking at it: one that is over by then is not waited for.
+/// Must exceed the time between creating a timer and polling it: a timer that has already expired does not yield.
 const BETWEEN_SLICES: Duration = Duration::from_micros(20);
 
-/// Lets sockets, disk and timers have their turn between two slices of long work. The executor looks at them only when no task
-/// can go on.
+/// Yields to sockets, disk and timers between two slices of long work. The executor polls them only when no task is
+/// runnable.
 pub(super) async fn between_slices() {
     sleep(BETWEEN_SLICES).await;
 }
 
-/// One timer that is set again and again, since a new one for each time costs more.
+/// A reusable timer. Resetting it is cheaper than creating a new one.
 pub(crate) struct Alarm {
     timer: Timer,
     is_set: bool,
 }
 
-/// As good as never.
+/// The timeout of an alarm that is not set.
 const FAR: Duration = Duration::from_secs(86_400);
 
 impl Alarm {
@@ -85,7 +85,7 @@ impl Alarm {
         Self { timer: Timer::new(FAR), is_set: false }
     }
 
-    /// Goes off after this time instead of when it was to before; `None`: not at all.
+    /// Replaces the previous timeout. `None` cancels the alarm.
     pub(crate) fn set(&mut self, after: Option<Duration>) {
         if self.is_set || after.is_some() {
             self.timer.reset(after.unwrap_or(FAR));

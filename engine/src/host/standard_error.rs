@@ -1,8 +1,7 @@
-//! What a node says on standard error, without ever waiting for whoever reads it.
+//! Non-blocking output to standard error, for all threads of a node.
 //!
-//! Every thread comes by.
-//! Invariants: saying something never waits for standard error, whose reader may have stopped; what waits to be written has
-//! a bound, and what is left out at it is counted and told; a process that has to end does, whatever hangs.
+//! Invariants: logging never waits for standard error, whose reader may have stopped. The queue is bounded, and dropped
+//! lines are counted and reported. A process that has to exit does so even if output hangs.
 //!
 //! ```text
 //!  any thread ── say ──▶ queue ──▶ writer thread ──▶ standard error
@@ -23,20 +22,20 @@ use rustix::io::Errno;
 
 use super::repeats::Repeats;
 
-/// Lines that wait for the writer, with what each takes beside its text.
+/// Bound on the bytes of queued lines, including the overhead per line.
 const WAITING_BYTES_MAX: usize = 4 << 20;
 const LINE_OVERHEAD_BYTES: usize = 64;
-/// What was left out is told once in so long.
+/// Interval between reports of dropped lines.
 const ROUND: Duration = Duration::from_secs(10);
-/// At the end standard error is waited for as long as it takes something in every such time.
+/// At shutdown, stop waiting for standard error when it accepts nothing for this long.
 const STILL_MAX: Duration = Duration::from_secs(1);
-/// A process that has to end gives its last words so long.
+/// Time limit for writing the final message before the process exits.
 const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 
-/// One process has one standard error.
+/// The process-wide queue.
 static LINES: OnceLock<Lines> = OnceLock::new();
 
-/// From now on the process speaks through the writer thread.
+/// Starts the writer thread. From now on, output goes through it.
 ///
 /// # Errors
 /// The thread could not be started.
@@ -47,12 +46,12 @@ pub fn begin() -> io::Result<()> {
     Ok(())
 }
 
-/// Says a line, its end included. `false`: [`begin`] was not called, and nothing is done.
+/// Queues a line, which must include its newline. Returns `false` and does nothing if [`begin`] was not called.
 pub fn say(line: &[u8]) -> bool {
     LINES.get().map(|lines| lines.say(line)).is_some()
 }
 
-/// Waits until everything said is written, or standard error takes nothing any more.
+/// Waits until all queued lines are written, or standard error stops accepting output.
 pub fn finish() {
     LINES.get().into_iter().for_each(Lines::finish);
 }
@@ -62,9 +61,9 @@ pub(super) fn left_out() -> u64 {
     LINES.get().map_or(0, |lines| lines.counts.left_out.load(Ordering::Relaxed))
 }
 
-/// Ends the process with its last words: at once if they can be written, and soon if not.
+/// Writes a final message and exits. If the message cannot be written, it exits after a short timeout.
 ///
-/// It takes no lock that others hold, runs no handler of the process's end, and leaves all writing to another thread.
+/// It takes no lock that other threads hold, runs no exit handlers, and leaves all writing to another thread.
 pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
     let (done, reported) = mpsc::channel::<()>();
     let tell = move || {
@@ -79,7 +78,7 @@ pub fn end(code: i32, last_words: impl Display + Send + 'static) -> ! {
     signal_hook::low_level::exit(code)
 }
 
-/// For whoever wants an [`io::Write`]: each write is a line.
+/// An [`io::Write`] adapter that treats each write as one line.
 #[derive(Clone, Copy, Debug)]
 pub struct LineWriter;
 
@@ -106,7 +105,7 @@ struct QueueCounts {
     writes: AtomicU64,
 }
 
-/// The speaking side.
+/// The producer side of the queue.
 struct Lines {
     queue: Sender<Message>,
     counts: Arc<QueueCounts>,
@@ -148,7 +147,7 @@ impl Lines {
 struct Writer<W> {
     output: W,
     counts: Arc<QueueCounts>,
-    /// So many lines left out were told.
+    /// The number of dropped lines already reported.
     reported: u64,
     repeats: Repeats,
 }
@@ -184,7 +183,7 @@ impl<W: AsFd> Writer<W> {
         }
     }
 
-    /// Lines left out that were not told yet.
+    /// The number of dropped lines not yet reported.
     fn left_out(&self) -> u64 {
         self.counts.left_out.load(Ordering::Relaxed) - self.reported
     }
@@ -203,7 +202,7 @@ impl<W: AsFd> Writer<W> {
     }
 }
 
-/// Writes all of it, however long that takes; nothing more once nobody can read it. `writes` grows with each part taken.
+/// Blocks until all bytes are written or the output fails. Increments `writes` for each successful write.
 fn write(output: impl AsFd, mut bytes: &[u8], writes: &AtomicU64) {
     while !bytes.is_empty() {
         match rustix::io::write(&output, bytes) {
@@ -213,7 +212,7 @@ fn write(output: impl AsFd, mut bytes: &[u8], writes: &AtomicU64) {
                 writes.fetch_add(1, Ordering::Relaxed);
             }
             Err(Errno::INTR) => {}
-            // Whoever shares the descriptor made it so.
+            // Another user of the descriptor has made it non-blocking.
             Err(Errno::AGAIN) => _ = poll(&mut [PollFd::new(&output, PollFlags::OUT)], None),
             Err(_) => return,
         }
@@ -227,7 +226,7 @@ mod tests {
 
     use super::*;
 
-    /// A pipe that takes nothing more until it is read, and what is in it.
+    /// Returns a full pipe and the number of bytes in it.
     fn full_pipe() -> (PipeReader, PipeWriter, usize) {
         let (reader, mut writer) = pipe().unwrap();
         let flags = rustix::fs::fcntl_getfl(&writer).unwrap();
@@ -240,7 +239,7 @@ mod tests {
         (reader, writer, bytes)
     }
 
-    /// What comes out of the pipe when its writers are gone.
+    /// Reads the pipe until its writers are closed, and skips the first `before` bytes.
     fn rest(mut reader: PipeReader, before: usize) -> String {
         let mut bytes = Vec::new();
         reader.read_to_end(&mut bytes).unwrap();

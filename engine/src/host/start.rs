@@ -1,8 +1,10 @@
-//! From a configuration to running shards: recover the WAL, restore the groups, listen, start the tasks.
+//! Starts the shards: recovers the WAL, restores the groups, listens, and spawns the tasks.
 //!
-//! Invariants: nothing listens before recovery is done; a shard that fails makes the others stop too; a log is made only
-//! while the node is being made, since a node that ran and whose log is gone must not come back as if it had none; such a
-//! node listens when the logs of all its shards are durable.
+//! Invariants:
+//! - A shard does not listen before its recovery is done.
+//! - If one shard fails, the others stop too.
+//! - A log is created only while the node is being created: a node that lost its log must not come back empty.
+//! - A new node listens only when the logs of all its shards are durable.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -41,13 +43,13 @@ pub(super) type ShardThread = glommio::ExecutorJoinHandle<Result<(), HostError>>
 /// Rounds of the start-up test that chooses the flush method.
 const MEASURE_ROUNDS: usize = 64;
 
-/// A start that waits for old writes says so once in so many tries: every ten seconds.
+/// While a start waits for the previous process's writes, it logs once per this many tries: every ten seconds.
 const TRIES_PER_LINE: u64 = 1_000;
 
-/// Between two looks whether a start is to be given up.
+/// Polling interval for the stop flag during startup.
 const STOP_PAUSE: Duration = Duration::from_millis(50);
 
-/// Between two looks whether the other shards have made their logs.
+/// Polling interval while waiting for the other shards to create their logs.
 const OTHERS_PAUSE: Duration = Duration::from_millis(5);
 
 /// Starts the executor of one shard.
@@ -126,8 +128,8 @@ async fn run_shard(
     failed.map_or(Ok(()), |fatal| Err(HostError::Fatal { shard, fatal }))
 }
 
-/// What `starting` gives; nothing if the node is told to stop before. A start may wait for long: for a slow disk, or for
-/// writes of the process before.
+/// Awaits `starting`, or returns `None` if the node is told to stop first. Startup can wait a long time for a slow disk
+/// or for writes of the previous process.
 async fn unless_stopped<T>(node: &NodeContext, starting: impl Future<Output = T>) -> Option<T> {
     let stopped = async {
         while !node.stop.load(Ordering::Relaxed) {
@@ -138,7 +140,7 @@ async fn unless_stopped<T>(node: &NodeContext, starting: impl Future<Output = T>
     futures_lite::future::or(async { Some(starting.await) }, stopped).await
 }
 
-/// Waits until every shard has its log, if the node is being made. `false`: it is to stop.
+/// If the node is being created, waits until every shard has its log. Returns `false` if the node should stop.
 async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<bool, HostError> {
     if node.logs_to_make.load(Ordering::Acquire) == 0 {
         return Ok(true);
@@ -223,7 +225,7 @@ async fn open_wal(
     Ok(opened)
 }
 
-/// Whether anything of a log is there; what is wrong with it is for its recovery to say.
+/// Whether any log file exists. Detecting damage is left to recovery.
 fn has_log(directory: &Path) -> bool {
     let Ok(mut entries) = std::fs::read_dir(directory) else { return false };
     entries.any(|entry| {
@@ -258,7 +260,7 @@ fn restore(
         .map_err(|error| error.to_string())
 }
 
-/// From the operating system; nobody can guess it.
+/// An unpredictable number from the operating system.
 fn random() -> u64 {
     let mut bytes = [0; 8];
     let filled = rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty());
@@ -266,14 +268,14 @@ fn random() -> u64 {
     u64::from_ne_bytes(bytes)
 }
 
-/// A graceful stop takes so long at most.
+/// Time limit for a graceful stop.
 const STOP_MS: u64 = 3_000;
 
-/// How often a port that is in use is tried again, and the pause between: the kernel takes a while to put away what a node
-/// that was killed had open.
+/// Retries for a port that is in use, and the pause between them. The kernel takes a while to release the sockets of a
+/// killed node.
 const LISTEN_RETRIES: u32 = 20;
 const LISTEN_PAUSE: Duration = Duration::from_millis(100);
-/// The node's own name is looked up for so long.
+/// Timeout for resolving the node's own name.
 const LISTEN_LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
 
 async fn listen(shard: u16, config: &ValidNodeConfig) -> Result<TcpListener, String> {

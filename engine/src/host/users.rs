@@ -1,7 +1,7 @@
-//! `access.json` in the data directory: who may do what, as the node knew it last.
+//! `access.json` in the data directory: the last access rights that the node knew.
 //!
-//! Invariants: it counts only while the node hears nothing of group 0, so the node keeps also that there are no users; what
-//! group 0 says replaces it.
+//! Invariants: the file applies only until the node receives the rights from group 0, which replace it. So the node
+//! also stores the fact that there are no users.
 
 use std::io;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::durable;
 
 const NAME: &str = "access.json";
 
-/// What a node kept of the users; `None`: it has no such file.
+/// Reads the stored access rights; `None` if the file does not exist.
 ///
 /// # Errors
-/// The file cannot be read, or users have limited rights and this node would not know who they are.
+/// The file cannot be read, or access control is enforced and this node cannot authenticate users.
 pub(super) fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError> {
     let text = match std::fs::read(config.data_dir.join(NAME)) {
         Ok(text) => text,
@@ -36,7 +36,7 @@ pub(super) fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError
     Ok(Some(access))
 }
 
-/// Keeps it up to date.
+/// Keeps the file up to date.
 #[derive(Default)]
 pub(super) struct UsersKeeper {
     written: Option<Arc<Access>>,

@@ -1,9 +1,9 @@
-//! The watchdog thread: ends the process when a shard has not turned for too long.
+//! The watchdog thread: ends the process when a shard has made no progress for too long.
 //!
-//! It only reads turn counters and never wakes an executor: a shard that hangs cannot be helped
-//! from outside, and a node that does not turn must not look alive.
-//! Invariant: time is counted in its own rounds, so that a process that was stopped as a whole (SIGSTOP, a suspended
-//! virtual machine) is not taken for a hang.
+//! It only reads turn counters and never wakes an executor. A stalled shard cannot be fixed from outside, and a stalled
+//! node must not look alive.
+//! Invariant: the watchdog counts time in its own rounds, so that a pause of the whole process (SIGSTOP, a suspended
+//! virtual machine) is not mistaken for a stall.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -33,8 +33,8 @@ impl HangDetector {
     }
 }
 
-/// Starts the watchdog over `counters`. `on_hang` gets the number of the shard and does not return; `on_round` is called
-/// whenever all shards were looked at.
+/// Starts the watchdog over `counters`. `on_hang` receives the number of the shard and must not return. `on_round` is
+/// called after each check of all shards.
 ///
 /// # Errors
 /// The thread could not be started.

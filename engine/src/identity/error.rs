@@ -1,4 +1,4 @@
-//! Why a directory is not used, in words that name the remedy.
+//! Errors about a data directory. Each message names the remedy.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use crate::exit;
 use crate::topology::NODE_ID_MAX;
 
-/// Why a directory is not used.
+/// Why a directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    /// There is no node in it.
+    /// The directory holds no node.
     #[error(
         "{path} holds no node (there is no identity.json). If this is the node's first start, use --init. If it ran before, do not: \
          mount its disk, or replace the node if the disk is lost (ringraft join --replace)"
@@ -18,7 +18,7 @@ pub enum IdentityError {
         /// The directory.
         path: PathBuf,
     },
-    /// The directory of the log is that of a node whose data directory is another one, or lost.
+    /// The log directory belongs to a node whose data directory is elsewhere or lost.
     #[error(
         "{path} holds the log of node {node}, whose data directory is another one: use that one. If it is lost, let a new node \
          take its place (ringraft join --replace {node}), with an empty wal_dir"
@@ -29,15 +29,15 @@ pub enum IdentityError {
         /// The node in it.
         node: u64,
     },
-    /// `--init` over something else's data.
+    /// `--init` was given for a directory with unrelated files.
     #[error("{path} is not empty (it has `{found}`) but holds no node: use an empty directory")]
     NotEmpty {
         /// The directory.
         path: PathBuf,
-        /// Something in it.
+        /// One of the files found.
         found: String,
     },
-    /// The directory says one thing, the configuration another.
+    /// The stored identity does not match the configuration.
     #[error(
         "{path} was made with {key} = `{stored}` but the configuration says `{configured}`: \
          correct the configuration, or use the right directory"
@@ -45,11 +45,11 @@ pub enum IdentityError {
     Mismatch {
         /// The directory.
         path: PathBuf,
-        /// What differs.
+        /// The setting that differs.
         key: String,
-        /// In the directory.
+        /// The stored value.
         stored: String,
-        /// In the configuration.
+        /// The configured value.
         configured: String,
     },
     /// The cluster to be joined has other settings.
@@ -58,11 +58,11 @@ pub enum IdentityError {
          cluster's value"
     )]
     OtherCluster {
-        /// What differs.
+        /// The setting that differs.
         key: String,
-        /// In the cluster.
+        /// The cluster's value.
         cluster: String,
-        /// In the configuration.
+        /// The configured value.
         configured: String,
     },
     /// The id was used before.
@@ -71,7 +71,7 @@ pub enum IdentityError {
         /// The id.
         node: u64,
     },
-    /// A new node with an id that JSON does not carry everywhere.
+    /// A new node's id is so high that some JSON parsers would round it.
     #[error(
         "node {node}: the id of a new node must be at most {NODE_ID_MAX}, because many JSON parsers round higher numbers: \
          give the node a lower id"
@@ -80,7 +80,7 @@ pub enum IdentityError {
         /// The id.
         node: u64,
     },
-    /// A new node that strangers could use.
+    /// A new node would accept unauthenticated connections from the network.
     #[error(
         "a new node that listens on {address} needs tls = require, since whoever can connect to it could read and change all \
          data: create certificates (ringraft tls node; tools/SECURITY.md says how). If nobody else can connect to this \
@@ -107,7 +107,7 @@ pub enum IdentityError {
         /// The directory.
         path: PathBuf,
     },
-    /// What it holds went to another cluster.
+    /// The directory's data was exported to another cluster.
     #[error(
         "`ringraft recover backup` was run on {path}, so this node must not start again. If you want the old cluster back, and \
          nobody has written to a new one, delete the file RECOVERED there, on each node of the old cluster"
@@ -122,14 +122,14 @@ pub enum IdentityError {
         /// The directory.
         path: PathBuf,
     },
-    /// The operating system refuses.
+    /// An I/O error.
     #[error("cannot {action} {path}: {error}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
-        /// On what.
+        /// The file or directory.
         path: PathBuf,
-        /// Why not.
+        /// The cause.
         error: io::Error,
     },
 }

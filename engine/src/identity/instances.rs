@@ -1,6 +1,7 @@
-//! `instances.json` in the data directory: which data directory each node lives in, this one too.
+//! `instances.json` in the data directory: the instance of each node's data directory, including this node's.
 //!
-//! Who may speak as which node follows from it, see `shard/introductions.rs`. A node of the release before has none.
+//! It decides which process may connect as which node; see `shard/introductions.rs`. Nodes of the previous release have
+//! no such file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -24,11 +25,11 @@ struct InstancesFile {
     format: u32,
     /// See [`Kept::knows_all`].
     knows_all: bool,
-    /// By node. As text, since programs that read JSON round such numbers.
+    /// The instance of each node. Stored as text, because JSON parsers round large numbers.
     instances: BTreeMap<u64, String>,
     /// See [`Kept::let_in_by`].
     let_in_by: BTreeSet<u64>,
-    /// Tells damage.
+    /// Detects damage.
     digest: String,
 }
 
@@ -42,7 +43,7 @@ impl InstancesFile {
     }
 }
 
-/// What a node kept of the others; nothing if there is no file.
+/// Reads the stored instances. The result is empty if there is no file.
 ///
 /// # Errors
 /// The file is damaged or cannot be read.
@@ -67,10 +68,10 @@ pub fn read(directory: &Path) -> Result<Kept, IdentityError> {
     Ok(Kept { instances, knows_all: stored.knows_all, let_in_by: stored.let_in_by })
 }
 
-/// Makes it durable.
+/// Replaces the file atomically and durably.
 ///
 /// # Errors
-/// What the operating system says; the file before is still there.
+/// An I/O error. The file is never left partly written.
 pub fn write(directory: &Path, kept: &Kept) -> io::Result<()> {
     let instances = kept.instances.iter().map(|(node, number)| (*node, number.to_string())).collect();
     let (knows_all, let_in_by) = (kept.knows_all, kept.let_in_by.clone());

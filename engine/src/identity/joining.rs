@@ -1,6 +1,6 @@
-//! The data directory of a node that joins a cluster that is there.
+//! The data directory of a node that joins an existing cluster.
 //!
-//! Invariant: a node gives its id up only if it never ran, so that no vote and no write is forgotten.
+//! Invariant: a node gives up its id only if it never ran, so that no vote and no write is forgotten.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,8 +10,8 @@ use crate::config::ValidNodeConfig;
 use crate::topology::Topology;
 
 impl NodeIdentity {
-    /// Creates the data directory of a node that joins a cluster: `shared` and `topology` are what a member says. When it
-    /// was created before, it is opened.
+    /// Creates the data directory of a joining node, or opens it if it exists. `shared` and `topology` come from a
+    /// member of the cluster.
     ///
     /// # Errors
     /// [`IdentityError`]; nothing was changed unless it is `Io`.
@@ -43,8 +43,8 @@ impl NodeIdentity {
         Ok(read(data_directory)?.map(|stored| stored.node))
     }
 
-    /// Gives up an id that another node got: the directories are as good as empty then. `false`: this node may have run, and
-    /// nothing is changed.
+    /// Gives up an id that was assigned to another node, so that the directories count as empty again. Returns `false`
+    /// and changes nothing if this node may have run.
     ///
     /// # Errors
     /// [`IdentityError`]
@@ -53,7 +53,7 @@ impl NodeIdentity {
         if !self.stored.joined || !self.stored.being_made || holds_more(&wal_directory)? {
             return Ok(false);
         }
-        // The data directory last: while its file is there, the node exists.
+        // Remove the data directory's identity last: as long as that file exists, the node exists.
         if config.wal_dir.is_some() {
             remove(&wal_directory)?;
         }
@@ -62,7 +62,7 @@ impl NodeIdentity {
     }
 }
 
-/// Whether there is anything beside what the creation of a node makes.
+/// Whether the directory holds files other than those that creating a node writes.
 fn holds_more(directory: &Path) -> Result<bool, IdentityError> {
     let failed = || io_error("read the directory", directory);
     for entry in std::fs::read_dir(directory).map_err(failed())? {

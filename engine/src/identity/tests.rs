@@ -1,4 +1,4 @@
-//! Tests of identities: who may use a data directory, and as whom.
+//! Tests which node may use a data directory.
 
 use super::*;
 use crate::config::{NodeArgs, NodeConfig};
@@ -172,7 +172,7 @@ fn other_data_and_damage_are_refused() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
-    /// A changed file is refused as damaged or of another node, unless it still says the same.
+    /// A modified file is refused as damaged or mismatched, unless its values are unchanged.
     #[test]
     fn a_changed_identity_is_never_another_one(
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),

@@ -1,7 +1,7 @@
-//! What a shard counts since it started, as `status` and the metrics show it.
+//! A shard's counters since its start, shown by `status` and the metrics.
 //!
 //! Data path: additions.
-//! Invariant: counts never go back; the names are those of the JSON of `status`.
+//! Invariant: counters never decrease. The field names are the JSON keys of `status`.
 
 use super::histogram::Histogram;
 
@@ -12,13 +12,13 @@ pub struct Counters {
     pub turns: u64,
     /// Entries proposed by leaders here.
     pub entries_proposed: u64,
-    /// Client requests inside them.
+    /// Client requests in the proposed entries.
     pub requests_proposed: u64,
     /// Reads answered.
     pub reads: u64,
-    /// Of these, reads a leader answered by its lease.
+    /// The part of `reads` that a leader answered under its lease.
     pub lease_reads: u64,
-    /// Of these, reads a replica answered after asking its leader.
+    /// The part of `reads` that a replica answered after asking its leader.
     pub follower_reads: u64,
     /// Replies sent to clients.
     pub replies: u64,
@@ -26,15 +26,15 @@ pub struct Counters {
     pub overloaded: u64,
     /// Requests for slots or groups served elsewhere.
     pub moved: u64,
-    /// AppendEntries not taken because the disk is full.
+    /// AppendEntries refused because the disk is full.
     pub appends_refused_full: u64,
-    /// Votes and terms not taken because the disk is full.
+    /// Votes and term changes refused because the disk is full.
     pub messages_refused_full: u64,
     /// Times that a follower of a leader here had lost entries which it had acknowledged.
     pub losses_of_followers: u64,
-    /// Replies that had to wait, since their client did not take the ones before.
+    /// Replies deferred because their client had not read earlier ones.
     pub replies_put_off: u64,
-    /// Connections of clients closed since they did not take their replies.
+    /// Client connections closed because the client did not read its replies.
     pub clients_overflowed: u64,
     /// Client frames that were refused as malformed.
     pub bad_frames: u64,
@@ -44,7 +44,7 @@ pub struct Counters {
     pub buffers_allocated: u64,
     /// State digests compared with a leader's.
     pub digests_compared: u64,
-    /// Entries proposed by leaders here that bring a configuration.
+    /// Membership entries proposed by leaders here.
     pub memberships_proposed: u64,
     /// Replicas made here since the start.
     pub replicas_created: u64,
@@ -52,26 +52,26 @@ pub struct Counters {
     pub replicas_dropped: u64,
     /// Frames of peers for groups that this node has no replica of.
     pub frames_without_replica: u64,
-    /// Snapshots taken, their mark durable.
+    /// Snapshots taken whose mark is durable.
     pub snapshots_taken: u64,
     /// Snapshots that could not be taken, sent or received.
     pub snapshots_failed: u64,
-    /// Snapshots of leaders that took the place of a log here.
+    /// Snapshots received from leaders that replaced a log here.
     pub snapshots_installed: u64,
-    /// Snapshots sent to their end.
+    /// Snapshots sent completely.
     pub snapshots_sent: u64,
-    /// Bytes of changes that were looked at for watches, and what their visits cost beside.
+    /// Bytes of changes scanned for watches, plus the overhead charged for visiting the watches.
     pub watch_bytes: u64,
 }
 
-/// How long something takes, since the start: the mean of an interval is a difference of sums over one of counts.
+/// Latency totals since the start. The mean of an interval is the increase of the sum divided by that of the count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct LatencyStatus {
-    /// How often it happened.
+    /// The number of measurements.
     pub count: u64,
-    /// All of it together, microseconds.
+    /// The sum of all latencies, in microseconds.
     pub sum_us: u64,
-    /// The longest of the last minute, microseconds.
+    /// The highest latency of the last minute, in microseconds.
     pub max_us: u64,
 }
 

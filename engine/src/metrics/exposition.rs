@@ -1,8 +1,7 @@
-//! From samples to the text that Prometheus reads (OpenMetrics), by prometheus-client.
+//! Renders samples as OpenMetrics text for Prometheus, using prometheus-client. It runs on the caller's thread.
 //!
-//! In the thread of whoever asks.
-//! Invariant: every metric of the list is there, also with nothing to count yet, but for series of groups and followers
-//! that are not there; a node with more than `GROUPS_MAX` groups shows none of them one by one.
+//! Invariant: every listed metric appears even before it has counted anything, but there are no series for groups and
+//! followers that do not exist. A node with more than `GROUPS_MAX` groups shows no per-group series.
 
 use std::fmt;
 
@@ -16,7 +15,7 @@ use super::list::{METRICS, Metric, MetricKind, Values};
 use super::record::ReplicaState;
 use super::sample::{NodeSample, by_reason};
 
-/// What `Content-Type` says of the text.
+/// The `Content-Type` of the text.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All metrics of a node as text.

@@ -1,13 +1,13 @@
-//! Log-linear histograms of whole numbers, and the largest value of the last minute.
+//! Log-linear histograms of integers, with the maximum of the last minute.
 //!
-//! Data path: a record is a shift, two additions and a comparison.
+//! Data path: recording a value costs a shift, two additions and a comparison.
 //!
 //! ```text
 //!   bucket      0   1   2   3   4   5   6   7   ...      two for each doubling
 //!   up to       1   2   3   4   6   8  12  16   ...      inclusive, as Prometheus counts
 //! ```
 //! Invariants: no bucket is wider than half of its lower bound; counts and sum only grow; nothing is allocated.
-//! It knows neither time nor what its values mean: whoever publishes it says when a second is over.
+//! A histogram has no clock and no unit. Its owner calls `end_second` once a second.
 
 /// Two for each doubling, up to 2^32.
 pub const BUCKETS: usize = 64;
@@ -40,12 +40,12 @@ impl Histogram {
         self.maximum.observe(value);
     }
 
-    /// A second is over.
+    /// Advances the window of the maximum by one second.
     pub fn end_second(&mut self) {
         self.maximum.end_second();
     }
 
-    /// Adds what another one counted.
+    /// Merges another histogram into this one.
     pub fn add(&mut self, other: &Self) {
         for (count, more) in self.counts.iter_mut().zip(&other.counts) {
             *count += more;
@@ -61,20 +61,20 @@ impl Histogram {
         self.count
     }
 
-    /// Their sum.
+    /// The sum of all values.
     #[must_use]
     pub fn sum(&self) -> u64 {
         self.sum
     }
 
-    /// The largest of the last minute, 0 without any.
+    /// The largest value of the last minute; 0 if there was none.
     #[must_use]
     pub fn maximum(&self) -> u64 {
         self.maximum.last_minute()
     }
 
-    /// Upper bounds and counts from the bucket of `low` to that of `high`: what is smaller is in the first, what is larger
-    /// in the last, which has no bound.
+    /// Upper bounds and counts of the buckets from `low` to `high`. Smaller values count in the first bucket. Larger
+    /// ones count in an extra last bucket, which has no bound.
     #[must_use]
     pub fn between(&self, low: u64, high: u64) -> Vec<(Option<u64>, u64)> {
         let (first, last) = (bucket_of(low), bucket_of(high));
@@ -88,7 +88,7 @@ impl Histogram {
     }
 }
 
-/// The bucket of a value; the last one for whatever is larger than its bound.
+/// The bucket of a value. Values beyond the highest bound go to the last bucket.
 #[inline]
 fn bucket_of(value: u64) -> usize {
     let before = value.saturating_sub(1);
@@ -123,19 +123,19 @@ impl Default for Maximum {
 }
 
 impl Maximum {
-    /// Takes a value.
+    /// Records a value.
     #[inline]
     pub fn observe(&mut self, value: u64) {
         self.now = self.now.max(value);
     }
 
-    /// A second is over: its largest value is kept, that of a minute ago is forgotten.
+    /// Stores the maximum of the second that just ended, and forgets the one from a minute ago.
     pub fn end_second(&mut self) {
         self.seconds[self.next] = std::mem::take(&mut self.now);
         self.next = (self.next + 1) % MAXIMUM_SECONDS;
     }
 
-    /// The largest of the last minute and of the second that goes on.
+    /// The largest value of the last minute and the current second.
     #[must_use]
     pub fn last_minute(&self) -> u64 {
         self.seconds.iter().fold(self.now, |largest, second| largest.max(*second))

@@ -1,20 +1,19 @@
-//! The one declaration of all metrics: name, meaning, and where the value comes from.
+//! Declares all metrics: name, meaning, and the source of the value. `engine/METRICS.md` is generated from it.
 //!
-//! `engine/METRICS.md` is made from it.
-//! Invariants: a name says its unit (`_seconds`, `_bytes`) or counts things; what only grows ends in `_total`; values in
-//! seconds are kept in microseconds.
-//! The names that begin with `raft_` are those of common Raft dashboards; everything of our own begins with `ringraft_`.
+//! Invariants: a name includes its unit (`_seconds`, `_bytes`) unless the metric is a count. Counters end in `_total`.
+//! Values shown in seconds are stored in microseconds.
+//! Names that begin with `raft_` are those of common Raft dashboards. Our own begin with `ringraft_`.
 
 use super::histogram::Histogram;
 use super::record::Tally;
 use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
 
-/// A number of the node.
+/// Extracts a value from a node's sample.
 type OfNode = fn(&NodeSample) -> u64;
-/// A number of a replica.
+/// Extracts a value from a replica's sample.
 type OfGroup = fn(&GroupSample) -> u64;
 
-/// Where the values of a metric come from, and by that its labels.
+/// The source of a metric's values, which also determines its labels.
 #[derive(Clone, Copy)]
 pub(super) enum Values {
     /// One value, no labels.
@@ -33,7 +32,7 @@ pub(super) enum Values {
     GroupReasons,
     /// Replicas by `state`.
     States,
-    /// A histogram, shown from one bucket to another.
+    /// A histogram, with the lowest and highest bucket to show.
     Histogram(fn(&NodeSample) -> &Histogram, u64, u64),
     /// The value 1 with `node` and `version`.
     Info,
@@ -44,24 +43,24 @@ pub(super) enum Values {
 pub struct Metric {
     /// Its full name.
     pub name: &'static str,
-    /// What it means.
+    /// Its help text.
     pub help: &'static str,
     pub(super) values: Values,
 }
 
-/// What a metric is to Prometheus.
+/// The Prometheus type of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MetricKind {
-    /// It only grows, and begins at 0 with the process.
+    /// A value that starts at 0 with the process and only grows.
     Counter,
-    /// A value as it is now.
+    /// A current value.
     Gauge,
     /// Counts of values by size.
     Histogram,
 }
 
 impl Metric {
-    /// What it is.
+    /// The metric's Prometheus type.
     #[must_use]
     pub fn kind(&self) -> MetricKind {
         match self.values {
@@ -71,14 +70,14 @@ impl Metric {
         }
     }
 
-    /// Its unit, as the name says it; empty: it counts things.
+    /// The unit in the metric's name; empty for a count.
     #[must_use]
     pub fn unit(&self) -> &'static str {
         let name = self.name.trim_end_matches("_total");
         ["seconds", "bytes"].into_iter().find(|unit| name.ends_with(unit)).unwrap_or_default()
     }
 
-    /// The labels of its series; several kinds of series are separate.
+    /// The labels of the metric's series. A semicolon separates different kinds of series.
     #[must_use]
     pub fn labels(&self) -> &'static str {
         match self.values {

@@ -6,12 +6,12 @@
 //!   shard: Recorder, Tally of each group   plain numbers, no atomics, no locks
 //!     | once a second, after the tick
 //!   NodeBoard: one ShardSample per shard   swapped whole
-//!     | whenever somebody asks, in his thread
+//!     | on each scrape, on the requester's thread
 //!   NodeSample -> render -> text
 //! ```
-//! Invariants: recording decides nothing; reading touches no shard; the number of series is bounded by [`GROUPS_MAX`]
-//! groups, the nodes and the shards there are.
-//! Names and meanings stand in `list.rs`, and for people in `engine/METRICS.md`.
+//! Invariants: recording does not affect behaviour. Reading touches no shard. The number of series is bounded by
+//! [`GROUPS_MAX`] and by the numbers of nodes and shards.
+//! The metrics are declared in `list.rs` and documented in `engine/METRICS.md`.
 
 pub mod counters;
 pub mod exposition;

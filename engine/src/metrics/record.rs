@@ -1,10 +1,10 @@
-//! What a shard counts while it works: plain numbers of its own thread.
+//! Records a shard's metrics in plain numbers that only its thread touches.
 //!
-//! Data path: additions, and times that the shard was told anyway.
-//! Invariants: recording decides nothing and reads no clock; times are those of the events (`Shard::observe_time`), so a
-//! latency is as fine as the events are and 0 without a clock; memory is bounded by the flushes in flight and
-//! `TRANSITIONS_MAX`.
-//! It publishes nothing: see `sample.rs`.
+//! Data path: additions, using timestamps that the shard already has.
+//! Invariants: recording does not affect behaviour and reads no clock. It uses the times of events
+//! (`Shard::observe_time`), so latencies have their resolution, and are 0 without a clock. Memory is bounded by the
+//! flushes in flight and `TRANSITIONS_MAX`.
+//! For publishing, see `sample.rs`.
 
 use std::collections::VecDeque;
 
@@ -14,7 +14,7 @@ use ringraft_wal::BatchSize;
 use super::histogram::{Histogram, Maximum};
 use super::timeline::Timeline;
 
-/// Why a request was not taken.
+/// Why a request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejection {
     /// It is malformed or breaks a bound.
@@ -23,7 +23,7 @@ pub enum Rejection {
     Moved,
     /// This replica does not lead, or stopped leading before the request became an entry.
     NotLeader,
-    /// As many requests wait as may.
+    /// The limit on pending requests is reached.
     Overloaded,
     /// The replica has not caught up, or cannot tell how current it is.
     NotReady,
@@ -33,14 +33,14 @@ pub enum Rejection {
     Stopping,
     /// Another leader's entry took the place of its entry.
     Replaced,
-    /// Its user may not do it.
+    /// The user lacks the permission.
     Denied,
-    /// Its user has used what he may.
+    /// The user has reached a usage limit.
     Limited,
 }
 
 impl Rejection {
-    /// All of them, in the order of [`Tally::rejected`].
+    /// All reasons, in the order of [`Tally::rejected`].
     pub const ALL: [Self; 10] = [
         Self::Malformed,
         Self::Moved,
@@ -84,7 +84,7 @@ impl Rejection {
     }
 }
 
-/// What is counted of a replica, and of all replicas that a shard ever had.
+/// Counters of one replica, or the totals of all replicas that a shard ever had.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
     /// Entries added to the log.
@@ -93,11 +93,11 @@ pub struct Tally {
     pub commits: u64,
     /// Elections started.
     pub elections: u64,
-    /// Terms of which the leader became known.
+    /// Terms whose leader became known.
     pub leader_changes: u64,
     /// Entries applied.
     pub applied: u64,
-    /// Requests not taken, by [`Rejection`].
+    /// Rejected requests, by [`Rejection`].
     pub rejected: [u64; Rejection::ALL.len()],
     /// Requests whose outcome is unknown: leadership was lost while they waited.
     pub unknown: u64,
@@ -108,7 +108,7 @@ impl Tally {
         self.rejected[reason as usize] += 1;
     }
 
-    /// Adds another one.
+    /// Adds the counters of `other`.
     pub(crate) fn add(&mut self, other: &Self) {
         self.entries += other.entries;
         self.commits += other.commits;
@@ -135,7 +135,7 @@ pub struct Latencies {
     pub batch_bytes: Histogram,
     /// Records in a flush batch.
     pub batch_records: Histogram,
-    /// Requests in an entry with any.
+    /// Requests per entry, not counting entries without requests.
     pub entry_requests: Histogram,
 }
 
@@ -158,7 +158,7 @@ impl Latencies {
 /// Transitions of a shard that wait for its next report; older ones are forgotten.
 pub(crate) const TRANSITIONS_MAX: usize = 256;
 
-/// The part that a replica plays, as `raft_state` shows it.
+/// The role of a replica, as `raft_state` shows it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ReplicaState {
     /// Follows a leader, or waits for one.
@@ -175,7 +175,7 @@ pub enum ReplicaState {
 }
 
 impl ReplicaState {
-    /// All of them, by their number.
+    /// All roles, in numeric order.
     pub const ALL: [Self; 5] = [Self::Follower, Self::Candidate, Self::Leader, Self::PreCandidate, Self::Learner];
 
     /// The label.
@@ -191,35 +191,35 @@ impl ReplicaState {
     }
 }
 
-/// Role, leader or term of a replica became others.
+/// A change of a replica's role, leader or term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transition {
     /// The group.
     pub group: u32,
-    /// The term from here on.
+    /// The new term.
     pub term: u64,
-    /// The part it plays from here on.
+    /// The new role.
     pub state: ReplicaState,
-    /// The part it played before.
+    /// The previous role.
     pub before: ReplicaState,
-    /// The leader's node from here on, 0: none is known.
+    /// The new leader's node; 0 if unknown.
     pub leader: u64,
-    /// When the transition before this one was, by the host's clock; 0: there was none.
+    /// The time of the previous transition on the host's clock; 0 if there was none.
     pub since_us: u64,
-    /// When it was, by the host's clock.
+    /// The time of this transition on the host's clock.
     pub at_us: u64,
 }
 
-/// What a shard counts besides `Counters`.
+/// The metrics that a shard records in addition to `Counters`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Recorder {
-    /// Of all replicas, also of those that are gone.
+    /// Totals of all replicas, including dropped ones.
     pub(crate) tally: Tally,
     pub(crate) latencies: Latencies,
-    /// Requests that wait in one group.
+    /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,
-    /// Flushes under way: batch and time.
+    /// Flushes in flight: batch sequence and submission time.
     flushes: VecDeque<(u64, u64)>,
     transitions: VecDeque<Transition>,
 }
@@ -240,13 +240,13 @@ impl Recorder {
         }
     }
 
-    /// A leader here made an entry of requests, of which the oldest came in at `arrived_us`.
+    /// Records that a leader proposed an entry whose oldest request arrived at `arrived_us`.
     pub(crate) fn proposed(&mut self, requests: usize, arrived_us: u64, now_us: u64) {
         self.latencies.entry_requests.record(requests as u64);
         self.latencies.proposal_wait.record(now_us.saturating_sub(arrived_us));
     }
 
-    /// Role, leader or term of a replica became others.
+    /// Records a change of a replica's role, leader or term.
     pub(crate) fn changed(&mut self, transition: Transition) {
         if self.transitions.len() == TRANSITIONS_MAX {
             self.transitions.pop_front();
@@ -259,7 +259,7 @@ impl Recorder {
         self.transitions.drain(..)
     }
 
-    /// A second is over.
+    /// Advances the windows of all maxima by one second.
     pub(crate) fn end_second(&mut self) {
         self.latencies.all().into_iter().for_each(Histogram::end_second);
         self.waiting.end_second();

@@ -1,8 +1,8 @@
-//! What a shard publishes once a second, and the sum of it for the node.
+//! The sample that each shard publishes once a second, and the node's aggregate of them.
 //!
-//! Invariants: a sample is bounded: beyond [`GROUPS_MAX`] groups it holds sums and the worst alone; the counters of a node
-//! never go back while it runs, also when replicas go.
-//! It is copied out of the shard and changed no more.
+//! Invariants: a sample is bounded: groups beyond [`GROUPS_MAX`] appear only in sums and maxima. The counters of a
+//! running node never decrease, even when replicas are dropped.
+//! A sample is an immutable copy.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use super::counters::{Counters, WalStatus};
 use super::histogram::Maximum;
 use super::record::{Latencies, Rejection, ReplicaState, Tally};
 
-/// Groups of a node that are shown one by one.
+/// The most groups for which a node shows per-group series.
 pub const GROUPS_MAX: usize = 64;
 
 /// A follower, as its leader here sees it.
@@ -20,7 +20,7 @@ pub struct FollowerSample {
     pub node: u64,
     /// Entries of the leader's log that are not known to be durable there.
     pub lag: u64,
-    /// 0: the leader looks for the point where the logs meet, 1: it streams, 2: it sends a snapshot.
+    /// 0: the leader probes for the last matching entry, 1: it streams entries, 2: it sends a snapshot.
     pub state: u64,
 }
 
@@ -29,7 +29,7 @@ pub struct FollowerSample {
 pub struct GroupSample {
     /// The group.
     pub group: u32,
-    /// The part it plays.
+    /// The replica's role.
     pub state: ReplicaState,
     /// Current term.
     pub term: u64,
@@ -55,9 +55,9 @@ pub struct GroupSample {
     pub keys: u64,
     /// Open sessions.
     pub sessions: u64,
-    /// What was counted.
+    /// The replica's counters.
     pub tally: Tally,
-    /// On a leader: the others.
+    /// The followers, if this replica leads.
     pub followers: Vec<FollowerSample>,
 }
 
@@ -69,7 +69,7 @@ impl GroupSample {
     }
 }
 
-/// Sums over replicas, and the worst of them.
+/// Sums and maxima over replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GroupSums {
     /// The number of replicas in each [`ReplicaState`].
@@ -111,7 +111,7 @@ impl GroupSums {
     }
 }
 
-/// What one shard publishes.
+/// The sample that one shard publishes.
 #[derive(Clone, Debug)]
 pub struct ShardSample {
     /// The node.
@@ -120,25 +120,25 @@ pub struct ShardSample {
     pub shard: u16,
     /// The first [`GROUPS_MAX`] replicas, by group.
     pub groups: Vec<GroupSample>,
-    /// Of all replicas.
+    /// Sums and maxima over all replicas.
     pub sums: GroupSums,
-    /// What was counted of all replicas since the start.
+    /// Counters of all replicas since the start.
     pub tally: Tally,
     /// Counts since the start.
     pub counters: Counters,
     /// Histograms since the start.
     pub latencies: Latencies,
-    /// Requests that waited in one group.
+    /// The most requests that waited in a single group.
     pub waiting_max: Maximum,
     /// The write-ahead log.
     pub wal: WalStatus,
     /// Bytes of the log's cache.
     pub wal_cache_bytes: u64,
-    /// Flushes under way.
+    /// Flushes in flight.
     pub flushes_in_flight: u64,
     /// Open client connections.
     pub clients: u64,
-    /// Links to peers that stand.
+    /// Established links to peers.
     pub peers_connected: u64,
     /// Unsent bytes in the longest queue to a peer.
     pub peer_queue_bytes: u64,
@@ -150,7 +150,7 @@ pub struct ShardSample {
     pub disk_stalled: bool,
 }
 
-/// What is known of the process beside its shards.
+/// Statistics of the process as a whole.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProcessSample {
     /// Processor time used.
@@ -159,26 +159,26 @@ pub struct ProcessSample {
     pub resident_bytes: u64,
     /// Open files and sockets.
     pub open_fds: u64,
-    /// Start, as time since 1970.
+    /// Start time, in microseconds since 1970.
     pub start_us: u64,
-    /// Lines of the process that standard error did not take.
+    /// Log lines dropped because standard error was not read fast enough.
     pub lines_left_out: u64,
-    /// When its certificate ends, as time since 1970; 0: it has none.
+    /// Expiry of the node's certificate, in microseconds since 1970; 0 if it has none.
     pub certificate_ends_us: u64,
-    /// Connections to it that are not TLS.
+    /// Open incoming connections without TLS.
     pub plain_connections: u64,
-    /// The same, all since its start.
+    /// Incoming connections without TLS since the start.
     pub plain_connections_ever: u64,
 }
 
 /// All shards of a node together.
 #[derive(Clone, Debug, Default)]
 pub struct NodeSample {
-    /// What each shard published.
+    /// The sample of each shard.
     pub shards: Vec<Arc<ShardSample>>,
-    /// Of all replicas.
+    /// Sums and maxima over all replicas.
     pub sums: GroupSums,
-    /// What was counted of all replicas.
+    /// Counters of all replicas.
     pub tally: Tally,
     /// Histograms of all shards.
     pub latencies: Latencies,
@@ -187,7 +187,7 @@ pub struct NodeSample {
 }
 
 impl NodeSample {
-    /// The sum of what shards published.
+    /// Aggregates the shards' samples.
     #[must_use]
     pub fn new(shards: Vec<Arc<ShardSample>>, process: ProcessSample) -> Self {
         let mut node = Self { process, ..Self::default() };
@@ -200,7 +200,7 @@ impl NodeSample {
         node
     }
 
-    /// The replicas one by one, by group; none when there are too many to be shown.
+    /// The replicas' samples, sorted by group; empty if there are too many to show.
     #[must_use]
     pub fn groups(&self) -> Vec<&GroupSample> {
         if self.sums.groups() > GROUPS_MAX as u64 {
@@ -223,7 +223,7 @@ impl NodeSample {
         self.shards.iter().map(|shard| number(shard)).sum()
     }
 
-    /// The largest of a number over shards.
+    /// The maximum of a value over all shards.
     #[must_use]
     pub fn largest(&self, number: impl Fn(&ShardSample) -> u64) -> u64 {
         self.shards.iter().map(|shard| number(shard)).max().unwrap_or(0)

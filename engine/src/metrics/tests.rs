@@ -1,4 +1,4 @@
-//! The list against its rules, the text against samples, and `engine/METRICS.md` against the list.
+//! Checks the naming rules, the rendered text, and that `engine/METRICS.md` matches the list of metrics.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -165,11 +165,11 @@ fn row(metric: &Metric) -> String {
     format!("| `{}` | {kind} | {} | {} | {} |\n", metric.name, metric.unit(), metric.labels(), metric.help)
 }
 
-/// Between these lines the document is made of the list.
+/// The part of the document between these markers is generated from the list.
 const BEGIN: &str = "<!-- metrics-begin -->\n";
 const END: &str = "<!-- metrics-end -->\n";
 
-/// `RINGRAFT_WRITE_DOCUMENTS=1` writes what is missing.
+/// Set `RINGRAFT_WRITE_DOCUMENTS=1` to update the document.
 #[test]
 fn the_document_lists_every_metric() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("METRICS.md");

@@ -1,8 +1,9 @@
-//! When the latest entries took their steps on this node: what tells where the time of a write went.
+//! Records when the latest entries reached each stage on this node, to show where a write spends its time.
 //!
-//! Data path: a few stores per entry, of times that the shard was told anyway.
-//! Invariants: recording decides nothing and reads no clock; at most [`ENTRY_TIMES_MAX`] entries are kept, the oldest go first.
-//! It compares nothing: whoever asks several nodes joins their answers by group and index.
+//! Data path: a few stores per entry, using timestamps that the shard already has.
+//! Invariants: recording does not affect behaviour and reads no clock. Only the newest [`ENTRY_TIMES_MAX`] entries are
+//! kept.
+//! To compare nodes, the requester joins their timelines by group and index.
 
 use std::collections::VecDeque;
 
@@ -12,23 +13,23 @@ use ringraft_net::wire::EntryTimes;
 /// The latest entries of a shard, in the order in which they were written to its log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timeline {
-    /// With the flush batch of each.
+    /// Each entry's flush batch and times.
     entries: VecDeque<(u64, EntryTimes)>,
-    /// Those that are not kept any more.
+    /// The number of entries evicted so far.
     forgotten: u64,
-    /// So many of the last ones are not durable yet.
+    /// The number of entries at the end that are not durable yet.
     open: usize,
-    /// The node whose message is being handled; 0: an event of this node's own.
+    /// The node whose message is being handled; 0 for a local event.
     cause: u64,
 }
 
 impl Timeline {
-    /// What happens from here on is due to a message of `node`; 0: to this node's own disk.
+    /// Attributes the following events to a message from `node`, or to this node's disk if `node` is 0.
     pub(crate) fn caused_by(&mut self, node: u64) {
         self.cause = node;
     }
 
-    /// An entry of a group begins its way into the log: a leader proposed it, or it came from the leader. Its number here.
+    /// Starts to track an entry that was proposed here or received from the leader. Returns its timeline number.
     pub(crate) fn begun(&mut self, group: u32, index: u64, now_us: u64) -> u64 {
         if self.entries.len() == ENTRY_TIMES_MAX {
             self.entries.pop_front();
@@ -42,7 +43,7 @@ impl Timeline {
         self.forgotten + self.entries.len() as u64 - 1
     }
 
-    /// The entry that began last is in this flush batch.
+    /// Sets the flush batch of the newest entry.
     pub(crate) fn joined(&mut self, batch: u64) {
         if let Some((last, _)) = self.entries.back_mut() {
             *last = batch;
@@ -66,7 +67,7 @@ impl Timeline {
         }
     }
 
-    /// All of them.
+    /// The times of all retained entries.
     pub(crate) fn entries(&self) -> Vec<EntryTimes> {
         self.entries.iter().map(|(_, times)| *times).collect()
     }

@@ -1,14 +1,15 @@
-//! Connections that others made: what they say first, what is read of them, and how they end.
+//! Incoming connections: handshake, reading and closing.
 //!
 //! Data path 1/9.
 //!
 //! ```text
 //!   accepted ──> greet, greet, ... ──> received, received, ... ──> left
-//!                  │ first frames         │ what came              always, and last
+//!                  │ first frames         │ later bytes            always, and last
 //!                  └ Refused              └ Over
 //! ```
-//! Invariants: a mismatch is told to the other side with both values and to the operator with where it came from; a node that
-//! introduced itself is answered when its instance is durable; who does not take its replies gets no more to do.
+//! Invariants: a mismatch is reported to the other side with both values, and to the operator with the source address.
+//! A node that introduces itself is answered only when its instance is durable. A client that does not read its replies
+//! gets no more requests processed.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -31,18 +32,18 @@ use crate::ports::clients::ConnectionId;
 use crate::ports::io::Now;
 use crate::shard::board::{Board, NodeBoard};
 
-/// Room for one read at least.
+/// Minimum free buffer space for one read.
 pub const READ_BYTES_MIN: usize = 32 << 10;
-/// What was answered before a bad frame, or before the client closed, may still go out.
+/// Time for sending the remaining replies after a bad frame, or after the client has closed its side.
 const LAST_REPLIES: Duration = Duration::from_millis(20);
-/// So many ticks after its start a node lets clients wait until it knows who may do what.
+/// For this many ticks after the start, clients wait instead of being refused while the access rights are unknown.
 const USERS_TICKS: u64 = 50;
-/// A client that sends at least so often has sent something by the next look.
+/// A client that sends at least this often will probably have sent something by the next poll.
 const OFTEN_US: u64 = 5_000;
-/// So many more connections of an address may say what they are: other nodes are not refused because of clients beside them.
+/// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const UNGREETED_PER_ADDRESS_MAX: usize = 64;
 
-/// A connection that somebody made.
+/// An incoming connection.
 #[derive(Debug)]
 pub struct Guest<L> {
     link: L,
@@ -55,17 +56,17 @@ pub struct Guest<L> {
     unfinished: UnfinishedShare,
 }
 
-/// Whether whoever is at the other end has shown who it is.
+/// The authentication state of the other side.
 #[derive(Clone, Debug, Default)]
 pub enum Proof {
-    /// Nobody asks for that.
+    /// Authentication is not required.
     #[default]
     NotAsked,
-    /// It does not use TLS, and would have to.
+    /// TLS is required, but the connection does not use it.
     Missing,
-    /// It has neither a certificate nor a token that counts.
+    /// The other side has neither a certificate nor a valid token.
     Wrong(TokenError),
-    /// It has.
+    /// The other side is authenticated.
     Given(Proven),
 }
 
@@ -84,12 +85,12 @@ impl<L> Guest<L> {
         if let RemoteRole::Client { id, .. } = self.role { Some(To::Client(id)) } else { None }
     }
 
-    /// Its first bytes have told whether it shows who it is.
+    /// Records the result of authentication.
     pub fn prove(&mut self, proof: Proof) {
         self.proof = proof;
     }
 
-    /// What it has shown of who it is.
+    /// The authenticated identity, if any.
     #[must_use]
     pub fn proven(&self) -> Option<&Proven> {
         if let Proof::Given(proven) = &self.proof { Some(proven) } else { None }
@@ -100,54 +101,54 @@ impl<L> Guest<L> {
         self.proven().map_or_else(Arc::default, |proven| Arc::clone(proven.names()))
     }
 
-    /// How long it stays when nothing more is read of it.
+    /// How long the connection stays open after reading has ended.
     #[must_use]
     pub fn stays_for(&self) -> Duration {
         if self.client().is_some() { LAST_REPLIES } else { Duration::ZERO }
     }
 }
 
-/// What is to be done with a new connection.
+/// The host's next action for a connection in its handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Greeting {
-    /// Read more of it, then ask again.
+    /// Read more bytes, then call again.
     Read,
-    /// Ask again in a moment: what the board has to keep is not durable yet.
+    /// Call again shortly: an introduction is not durable yet, or the access rights are not known yet.
     Wait,
-    /// Send the answer. What follows on it is for [`ShardServer::received`].
+    /// Send the answer. Pass all further bytes to [`ShardServer::received`].
     Stays,
-    /// Send the answer and close it.
+    /// Send the answer and close the connection.
     Refused,
 }
 
-/// What is to be done with a connection of which something was taken.
+/// The host's next action for a connection whose input was processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AfterReceive {
-    /// Read more of it.
+    /// Read more bytes.
     Read,
-    /// Leave what comes in its socket until it is among [`ShardServer::clients_to_read`].
+    /// Leave new bytes in the socket until [`ShardServer::clients_to_read`] returns this connection.
     Rest,
-    /// Read nothing before some of its replies were sent; then ask again.
+    /// Back-pressure: read nothing until some replies were sent, then call again.
     Full,
-    /// Close it.
+    /// Close the connection.
     Over,
 }
 
-/// Whether somebody types, or speaks HTTP: a frame begins otherwise.
+/// Whether the bytes look like typed text or HTTP instead of a frame.
 fn is_text(bytes: &[u8]) -> bool {
     let is_letter = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
     bytes.first().is_some_and(|first| is_letter(first) && *first != MAGIC.to_le_bytes()[0])
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {
-    /// Whether there is a place for another connection; else it waits in the kernel. There are places for clients, other
-    /// nodes, and those that have not said yet what they are.
+    /// Whether there is room for another connection. If not, it waits in the kernel's backlog. The limit covers
+    /// clients, peers and unfinished handshakes.
     pub fn has_place(&mut self) -> bool {
         let places = self.shard.topology().nodes().len() + self.shard.clients().connections_max() + HANDSHAKES_MAX;
         self.guests.places.taken() < places
     }
 
-    /// Somebody at `from` made a connection to the address `to` of this machine.
+    /// Registers a new connection from `from` to the local address `to`.
     pub fn accepted(&mut self, link: L, from: IpAddr, to: IpAddr) -> Guest<L> {
         let from = from.to_canonical();
         self.guests.places.take(from);
@@ -162,13 +163,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// How long a connection has to wait before its TLS handshake begins; `None`: it is to be closed. Machines of the cluster do
+    /// How long a connection must wait before its TLS handshake; `None` means close it. The cluster's own machines do
     /// not wait.
     pub fn handshake_pause(&mut self, guest: &Guest<L>, now_us: u64) -> Option<Duration> {
         if self.is_of_cluster(guest) { Some(Duration::ZERO) } else { self.guests.turns.take(guest.from, now_us) }
     }
 
-    /// Looks at the first frames of a connection, and before any came; writes the answer.
+    /// Processes the first frames of a connection and writes the answer. It is also called before any bytes arrive.
     pub fn greet(
         &mut self,
         guest: &mut Guest<L>,
@@ -222,7 +223,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Greeting::Stays
     }
 
-    /// Lets a client in, or says why not.
+    /// Admits a client, or writes the refusal.
     fn greet_client(&mut self, guest: &mut Guest<L>, answer: &mut Vec<u8>) -> Greeting {
         let opened = match self.refusal_of_client(guest) {
             Some(message) => Err((RefusalCode::TooManyConnections, message)),
@@ -262,7 +263,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Greeting::Refused
     }
 
-    /// Why a connection may not even say what it wants.
+    /// A reason to refuse a connection regardless of whether it is a client or a peer.
     fn refusal_of_anybody(&self, guest: &Guest<L>) -> Option<(RefusalCode, String)> {
         if self.is_stopping() {
             return Some((RefusalCode::Stopping, String::from("this node is stopping")));
@@ -280,7 +281,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         (are_many && !self.is_of_cluster(guest)).then(|| (RefusalCode::TooManyConnections, too_many_of_address(max)))
     }
 
-    /// Why a client may not come in. Machines of the cluster have no bound of their own: gateways ask shards from there.
+    /// A reason to refuse a client. The cluster's machines have no per-address limit, because the gateways run there.
     fn refusal_of_client(&mut self, guest: &Guest<L>) -> Option<String> {
         let (is_of_cluster, max) = (self.is_of_cluster(guest), self.local.connections_per_address_max);
         if !is_of_cluster && self.guests.places.of(guest.from) > max {
@@ -294,9 +295,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         guest.is_here || self.senders.iter().any(|sender| sender.is_at(guest.from))
     }
 
-    /// A place for a client that may do something.
+    /// Allocates a connection slot for an authorized client.
     fn admit(&mut self, names: Arc<[String]>) -> Result<ConnectionId, (RefusalCode, String)> {
-        // What the shard goes by: when that changes, it looks up all that were let in by it.
+        // Use the shard's copy of the rights: when that copy changes, the shard rechecks all admitted clients.
         let caller = self.shard.access().caller(&names).map_err(|refusal| {
             let is_known = !matches!(refusal, Refusal::NotKnown(_));
             let code = if is_known { RefusalCode::Credentials } else { RefusalCode::Stopping };
@@ -334,7 +335,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Takes what came on a connection, of which the last read brought `count` bytes.
+    /// Processes the bytes received on a connection. The last read returned `count` of them.
     #[inline]
     pub fn received(
         &mut self,
@@ -396,12 +397,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Ok(())
     }
 
-    /// Somebody did not get so far as to say anything: the operator hears why.
+    /// Logs why a connection failed before its first frame.
     pub fn refused(&mut self, guest: &Guest<L>, reason: String) {
         self.tell_refused(guest.from, reason);
     }
 
-    /// A connection is over, whatever became of it.
+    /// Releases a connection that has ended for any reason.
     pub fn left(&mut self, mut guest: Guest<L>) {
         self.guests.unfinished.note(&mut guest.unfinished, 0, &guest.link, guest.from);
         match guest.role {
@@ -447,18 +448,19 @@ fn too_many_of_address(max: usize) -> String {
     )
 }
 
-/// How a client sends: which may be left alone until the next look at them (`Shard::next_look_us`). None is in the middle of a
-/// frame, nor while more than one read takes is there, so that a large request costs no commit round for each of its parts; nor if
-/// it sends seldom, since looking for nothing costs more than being woken up.
+/// A client's sending pattern. It decides whether reads may be deferred until the next poll (`Shard::next_look_us`).
+/// They are not deferred in the middle of a frame or after a read that filled the buffer, so that a large request does
+/// not wait a commit round for each part. Nor are they deferred for a client that rarely sends, because empty polls
+/// cost more than wake-ups.
 #[derive(Clone, Copy, Debug, Default)]
 struct Habit {
-    /// When something came last.
+    /// When bytes last arrived.
     came_us: u64,
 }
 
 impl Habit {
-    /// Whether it may be left alone now that `count` bytes of at most `count_max` were read, and `rest` of them are no whole
-    /// frame yet.
+    /// Records a read of `count` out of at most `count_max` bytes, which left `rest` bytes of an incomplete frame.
+    /// Returns whether the next read may be deferred.
     fn came(&mut self, count: usize, count_max: usize, rest: usize, now_us: u64) -> bool {
         let is_often = now_us < std::mem::replace(&mut self.came_us, now_us) + OFTEN_US;
         is_often && count < count_max && rest == 0

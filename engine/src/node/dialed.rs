@@ -1,16 +1,18 @@
-//! Links to peers: where a node is dialed, what is said first, and again after a pause when it fails or breaks.
+//! Outgoing links to peers: choosing an address, the handshake, and reconnecting with backoff.
 //!
-//! Once per link.
+//! This code runs per link, not per message.
 //!
 //! ```text
 //!            ┌──────────────── pause <── nobody answers ───────────────┐
 //!            v                                                         │
 //!   next_step: look the name up ──> found ──> next_step: connect ──> connected ──> answered ──> up ──> lost
 //! ```
-//! Invariants: after a break the shard forgets what was queued, and the cores start again from what the peer has acknowledged;
-//! pauses grow and carry jitter from a seeded generator; a name is looked up anew for each link, and all its addresses are
-//! tried; where others say that a node is, it is tried in turns with its address of the topology, and what is said there of
-//! this node counts nothing.
+//! Invariants:
+//! - When a link breaks, the shard drops its queue, and the Raft cores resume from the peer's last acknowledgement.
+//! - Pauses grow, with jitter from a seeded generator.
+//! - A name is resolved again for each link, and all its addresses are tried.
+//! - Addresses reported by other nodes are tried in turn with the topology's address. A refusal from such an address
+//!   never makes this node consider itself removed or wiped.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
@@ -32,38 +34,38 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// What a sender does next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SenderStep {
-    /// Look up the addresses of this `host:port`, then say what was found.
+    /// Resolve this `host:port`, then report the result.
     Resolve(String),
-    /// Connect to this address, then say what came of it.
+    /// Connect to this address, then report the result.
     Connect(SocketAddr),
-    /// Nothing for so long.
+    /// Wait for this long.
     Pause(Duration),
-    /// Nothing, ever.
+    /// Stop for good.
     End,
 }
 
-/// What is to be done with a connection on which a peer said something first.
+/// The host's next action after it received handshake bytes from a dialed peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AfterGreeting {
-    /// Read more of it.
+    /// Read more bytes.
     Read,
-    /// The link stands. Peers never send on it: whatever comes ends it.
+    /// The link is up. The peer never sends on it, so any further input closes it.
     Up,
-    /// Close it, and take the next step.
+    /// Close the connection and take the next step.
     Over,
 }
 
-/// Why a peer is not linked to.
+/// Why a link to a peer could not be established.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotLinked {
     reason: String,
-    /// What the other side says of it.
+    /// The other side's refusal code, if any.
     code: Option<RefusalCode>,
 }
 
 impl NotLinked {
-    /// How much it tells, where a name leads to several machines: that this node is not wanted more than that another one
-    /// answered, and that more than that nobody did.
+    /// Ranks failures when a name resolves to several machines. A refusal of this node as removed or wiped is the most
+    /// informative, then any other refusal, then no answer.
     fn weight(&self) -> u8 {
         match self.code {
             Some(RefusalCode::Removed | RefusalCode::OtherDirectory) => 2,
@@ -91,14 +93,14 @@ impl From<HandshakeError> for NotLinked {
 pub(super) struct Sender<L> {
     pub(super) id: SenderId,
     address: String,
-    /// Where it may be too, for as long as others say so.
+    /// Alternative addresses of the peer, kept as long as other nodes report them.
     elsewhere: Vec<String>,
-    /// Attempts, to take turns.
+    /// Counts attempts, to rotate through the addresses.
     attempts: usize,
-    /// Its machine, as far as it was looked up at its address of the topology.
+    /// The IP addresses that the peer's topology address resolved to.
     found: Vec<IpAddr>,
     stage: DialStage<L>,
-    /// It pauses before the next step.
+    /// Whether to back off before the next step.
     pauses: bool,
     backoff: Backoff,
     last_reason: String,
@@ -107,25 +109,25 @@ pub(super) struct Sender<L> {
 
 #[derive(Debug)]
 enum DialStage<L> {
-    /// Nothing is under way.
+    /// No attempt is in progress.
     Away,
-    /// This name is looked up.
+    /// This name is being resolved.
     Resolving(String),
     /// The addresses of a name are tried, one after the other.
     Trying(Attempt<L>),
-    /// The link stands, with the name that led there.
+    /// The link is up. Also holds the name that was dialed.
     Up(L, String),
 }
 
 #[derive(Debug)]
 struct Attempt<L> {
     name: String,
-    /// The first one is tried.
+    /// The remaining addresses. The first one is being tried.
     addresses: VecDeque<SocketAddr>,
-    /// With this version of the protocol.
+    /// The protocol version being tried.
     protocol: u16,
     greeting: Option<(L, Dialer)>,
-    /// What tells most of those that were tried.
+    /// The most informative failure so far.
     failure: Option<NotLinked>,
 }
 
@@ -145,7 +147,7 @@ impl<L: Clone> Sender<L> {
         }
     }
 
-    /// Whether it is the sender to this contact; learns then where else that may be.
+    /// Whether this sender serves the contact. If so, updates the alternative addresses from it.
     fn is_to(&mut self, contact: &Contact) -> bool {
         let is_same = (self.id.node, &self.address) == (contact.node, &contact.addresses[0]);
         if is_same {
@@ -154,22 +156,22 @@ impl<L: Clone> Sender<L> {
         is_same
     }
 
-    /// Whether nobody says any more that the node is where this name leads: it may lead to somebody else.
+    /// Whether this name is no longer a known address of the peer. It may now lead to another node.
     fn is_astray(&self, name: &str) -> bool {
         name != self.address && !self.elsewhere.iter().any(|known| known == name)
     }
 
-    /// Whether this is an address of its machine.
+    /// Whether this IP address belongs to the peer's machine.
     pub(super) fn is_at(&self, address: IpAddr) -> bool {
         self.found.contains(&address)
     }
 
-    /// Its link, if that stands.
+    /// The link, if it is up.
     pub(super) fn link(&self) -> Option<L> {
         if let DialStage::Up(link, _) = &self.stage { Some(link.clone()) } else { None }
     }
 
-    /// The next of all its names.
+    /// The next of the peer's names, in rotation.
     fn next_name(&mut self) -> String {
         let turn = self.attempts % (self.elsewhere.len() + 1);
         self.attempts = self.attempts.wrapping_add(1);
@@ -182,7 +184,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.senders.iter_mut().find(|sender| sender.id == id)
     }
 
-    /// Senders to exactly these contacts.
+    /// Starts and ends senders so that there is exactly one per contact.
     pub(super) fn follow(&mut self, contacts: &[Contact]) {
         let mut gone = Vec::new();
         for mut sender in std::mem::take(&mut self.senders) {
@@ -220,7 +222,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// What a sender whose link does not stand does next. A node that is stopping dials nobody.
+    /// The next step of a sender whose link is down. A stopping node does not dial.
     pub fn next_step(&mut self, id: SenderId) -> SenderStep {
         let is_stopping = self.is_stopping();
         let Some(sender) = self.sender(id).filter(|_| !is_stopping) else { return SenderStep::End };
@@ -238,7 +240,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// The addresses of a name; `None`: nobody has told them yet, and the question stays.
+    /// Handles the result of resolving a name. `None` means that the lookup is still pending.
     pub fn found(&mut self, id: SenderId, found: Option<Result<Vec<SocketAddr>, String>>, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
         let DialStage::Resolving(name) = &sender.stage else { return };
@@ -262,8 +264,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// The connection to the address of the last step stands: writes what is to be said first. `false`: it is not wanted any
-    /// more.
+    /// Handles a successful connect, and writes the first handshake message. Returns `false` if the connection is no
+    /// longer needed.
     pub fn connected(&mut self, id: SenderId, link: L, board: &NodeBoard, hello: &mut Vec<u8>) -> bool {
         let identity = self.identity(board);
         let Some(sender) = self.sender(id) else { return false };
@@ -274,7 +276,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         true
     }
 
-    /// Looks at everything that a peer said on a connection that was dialed.
+    /// Processes all handshake bytes received so far on a dialed connection.
     pub fn answered(&mut self, id: SenderId, received: &[u8], board: &mut NodeBoard) -> AfterGreeting {
         let Some(sender) = self.sender(id) else { return AfterGreeting::Over };
         let DialStage::Trying(attempt) = &mut sender.stage else { return AfterGreeting::Over };
@@ -303,7 +305,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// The connection of the last step did not come to stand, or broke before the peer answered.
+    /// Handles a failed connect or handshake.
     pub fn failed(&mut self, id: SenderId, why: impl Into<NotLinked>, board: &mut NodeBoard) {
         let why = why.into();
         let Some(sender) = self.sender(id) else { return };
@@ -326,7 +328,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// An attempt led nowhere.
+    /// Ends a failed attempt and backs off.
     fn give_up(&mut self, id: SenderId, name: &str, why: NotLinked, board: &mut NodeBoard) {
         let Some(sender) = self.sender(id) else { return };
         (sender.stage, sender.pauses) = (DialStage::Away, true);

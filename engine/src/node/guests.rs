@@ -1,17 +1,17 @@
-//! What connections may take of a shard, whoever is behind them: places, links, memory for frames, lines in the log.
+//! Limits on the resources that incoming connections use in a shard: slots, links, frame memory and log lines.
 //!
-//! A connection is looked at when it comes and goes, and while a long frame comes in.
+//! They are checked when a connection opens or closes, and while a long frame arrives.
 //!
-//! | of | at most | beyond |
+//! | per | limit | beyond the limit |
 //! |---|---|---|
-//! | one address | `connections_per_address_max` connections of clients | refused |
-//! | one address that is not of the cluster | 256 TLS handshakes at once, then one in a millisecond | they wait, for a second at most |
-//! | one member | two links that it dialed | the one that was silent for longest goes |
-//! | a shard | 256 MiB of frames whose ends have not come | the longest goes |
-//! | a shard | ten lines of a kind about them in the log in ten seconds | counted |
+//! | address | `connections_per_address_max` client connections | refused |
+//! | address outside the cluster | 256 TLS handshakes at once, then one per millisecond | delayed, for up to a second |
+//! | member | two incoming links | the one that was silent longest is closed |
+//! | shard | 256 MiB of incomplete frames | the connection with the longest is closed |
+//! | shard | ten log lines of each kind in ten seconds | only counted |
 //!
-//! A member has one link; the second is there while the first is broken and nobody has noticed. The oldest is not the one to
-//! go: who claims to be that member and dials twice would cut it off.
+//! A member normally has one link. A second one exists while the first is broken but not yet detected. Closing the
+//! oldest link would let an impostor cut off the member by dialing twice.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -19,10 +19,10 @@ use std::time::Duration;
 
 use ringraft_net::socket::source;
 
-/// Connections that have not said yet what they are, beside those of clients and peers.
+/// Extra slots for connections in their handshake, in addition to those for clients and peers.
 pub const HANDSHAKES_MAX: usize = 32;
 
-/// What a shard counts of its connections; `L` is what closes one.
+/// A shard's accounting of its incoming connections. `L` is the handle that closes one.
 #[derive(Debug)]
 pub(super) struct Guests<L> {
     pub(super) places: ConnectionsByAddress,
@@ -41,7 +41,7 @@ impl<L> Default for Guests<L> {
     }
 }
 
-/// Accepted connections by where they come from.
+/// Counts accepted connections by source address.
 #[derive(Debug, Default)]
 pub(super) struct ConnectionsByAddress {
     of: BTreeMap<IpAddr, usize>,
@@ -49,12 +49,12 @@ pub(super) struct ConnectionsByAddress {
 }
 
 impl ConnectionsByAddress {
-    /// All connections.
+    /// The total number of connections.
     pub(super) fn taken(&self) -> usize {
         self.taken
     }
 
-    /// Those from one address.
+    /// The number of connections from one address.
     pub(super) fn of(&self, address: IpAddr) -> usize {
         self.of.get(&source(address)).copied().unwrap_or(0)
     }
@@ -65,7 +65,7 @@ impl ConnectionsByAddress {
         self.taken += 1;
     }
 
-    /// A connection from this address is over.
+    /// A connection from this address has closed.
     pub(super) fn leave(&mut self, from: IpAddr) {
         if let Some(count) = self.of.get_mut(&source(from)) {
             *count -= 1;
@@ -77,21 +77,21 @@ impl ConnectionsByAddress {
     }
 }
 
-/// A TLS handshake takes a shard 0.3 ms, in which it serves nobody: those from one address begin so far apart, ...
+/// Gap between TLS handshakes from one address. Each handshake blocks the shard for 0.3 ms.
 const HANDSHAKE_GAP_US: u64 = 1_000;
-/// ... but for so many, since all clients of a machine may come at once.
+/// Burst of handshakes allowed without a gap, because all clients of a machine may connect at once.
 const HANDSHAKES_AT_ONCE: u64 = 256;
-/// Whoever would wait longer is closed.
+/// A connection that would have to wait longer is closed.
 const HANDSHAKE_WAIT_US_MAX: u64 = 1_000_000;
-/// Addresses that are remembered; beyond that, those that have to wait only.
+/// When this many addresses are tracked, those without recent handshakes are forgotten.
 const TURNS_MAX: usize = 1_024;
 
-/// When the TLS handshakes of each address may begin.
+/// Rate limiter for the TLS handshakes of each address.
 #[derive(Debug, Default)]
 pub(super) struct Turns(BTreeMap<IpAddr, u64>);
 
 impl Turns {
-    /// How long the next one from this address has to wait; `None`: for too long, so that it does not count.
+    /// The delay for the next handshake from this address. `None` if it is too long; that handshake is not counted.
     pub(super) fn take(&mut self, from: IpAddr, now_us: u64) -> Option<Duration> {
         if self.0.len() >= TURNS_MAX {
             self.0.retain(|_, free_us| *free_us > now_us);
@@ -108,16 +108,16 @@ impl Turns {
 
 /// Links of one member.
 const LINKS_MAX: usize = 2;
-/// An older link may go on so long beside a newer one: what was under way when it broke may still arrive.
+/// Grace period for an older link after a newer one is accepted: data that was in flight may still arrive.
 const UNDER_WAY_US: u64 = 5_000_000;
-/// If it still does after this, two processes speak.
+/// If the older link keeps sending for this long after the grace period, two processes run as the same node.
 const LASTS_US: u64 = 5_000_000;
 
 /// Accepted links of other nodes.
 ///
-/// A process closes its link to a shard before it dials again, so of all links of a node only the newest says anything. When
-/// an older one goes on, two processes speak as that node: somebody started a copy of its data directory. Which of the two is
-/// the right one nobody here can know, so that is only told.
+/// A process closes its link to a shard before it dials again, so only a node's newest link carries traffic. If an
+/// older one keeps sending, two processes run as that node: one was started from a copy of its data directory. This
+/// node cannot know which one is legitimate, so it only logs the problem.
 #[derive(Debug)]
 pub(super) struct AcceptedLinks<L> {
     of: BTreeMap<u64, OfNode<L>>,
@@ -127,7 +127,7 @@ pub(super) struct AcceptedLinks<L> {
 #[derive(Debug)]
 struct OfNode<L> {
     newest: u64,
-    /// When that was accepted.
+    /// When the newest link was accepted.
     newest_us: u64,
     links: Vec<AcceptedLink<L>>,
 }
@@ -137,9 +137,9 @@ struct AcceptedLink<L> {
     number: u64,
     link: L,
     from: IpAddr,
-    /// When it said something last; 0: not since its `Hello`.
+    /// When data last arrived; 0 if none has arrived since the `Hello`.
     at_us: u64,
-    /// When it did so first beside a newer one.
+    /// When data first arrived after the grace period that a newer link started.
     beside_us: Option<u64>,
 }
 
@@ -150,7 +150,8 @@ impl<L> Default for AcceptedLinks<L> {
 }
 
 impl<L> AcceptedLinks<L> {
-    /// A node made a link: its number, and the link that is to be closed for that, with where it came from.
+    /// Registers a node's new link. Returns its number and, if the node has too many, the link to close with its
+    /// address.
     pub(super) fn accept(&mut self, node: u64, link: L, from: IpAddr, now_us: u64) -> (u64, Option<(L, IpAddr)>) {
         self.made += 1;
         let number = self.made;
@@ -162,7 +163,7 @@ impl<L> AcceptedLinks<L> {
         (number, gone.map(|gone| (gone.link, gone.from)))
     }
 
-    /// A link said something. Whether that shows that another process made the newest one.
+    /// Records traffic on a link. Returns whether this shows that the newest link belongs to another process.
     pub(super) fn note_activity(&mut self, node: u64, number: u64, now_us: u64) -> bool {
         let Some(of_node) = self.of.get_mut(&node) else { return false };
         let Some(accepted) = of_node.links.iter_mut().find(|accepted| accepted.number == number) else { return false };
@@ -173,7 +174,7 @@ impl<L> AcceptedLinks<L> {
         now_us >= *accepted.beside_us.get_or_insert(now_us) + LASTS_US
     }
 
-    /// A link is over.
+    /// Forgets a closed link.
     pub(super) fn end(&mut self, node: u64, number: u64) {
         if let Some(of_node) = self.of.get_mut(&node) {
             of_node.links.retain(|accepted| accepted.number != number);
@@ -184,13 +185,13 @@ impl<L> AcceptedLinks<L> {
     }
 }
 
-/// Bytes of frames whose ends have not come, of all connections of a shard.
+/// Bound on the bytes of incomplete frames, over all connections of a shard.
 const UNFINISHED_BYTES_MAX: usize = 256 << 20;
 
-/// A connection has a buffer of so many bytes anyway.
+/// Shorter frames are not counted, because every connection has a buffer of this size anyway.
 const SHORT_BYTES: usize = 32 << 10;
 
-/// Long frames that are on their way in, by connection; `L` is what closes one.
+/// Long frames that are partly received, by connection. `L` is the handle that closes one.
 #[derive(Debug)]
 pub(super) struct Unfinished<L> {
     frames: BTreeMap<u64, UnfinishedFrame<L>>,
@@ -211,13 +212,13 @@ impl<L> Default for Unfinished<L> {
     }
 }
 
-/// What one connection has in [`Unfinished`].
+/// One connection's entry in [`Unfinished`].
 #[derive(Debug, Default)]
 pub(super) struct UnfinishedShare(Option<u64>);
 
 impl<L: Clone> Unfinished<L> {
-    /// So many bytes of a connection wait for more; with it the connection that is to be closed for that, and where it came
-    /// from.
+    /// Records that a connection holds `bytes` of an incomplete frame. If the total exceeds the bound, returns the
+    /// connection to close and its address.
     #[inline]
     pub(super) fn note(
         &mut self,
@@ -254,7 +255,7 @@ impl<L: Clone> Unfinished<L> {
 const LINES_MAX: u32 = 10;
 const ROUND_US: u64 = 10_000_000;
 
-/// Keeps who comes again and again from filling the log.
+/// Rate limit that keeps a client that reconnects repeatedly from flooding the log.
 #[derive(Debug, Default)]
 pub(super) struct LineLimit {
     begun_us: u64,
@@ -262,18 +263,18 @@ pub(super) struct LineLimit {
 }
 
 impl LineLimit {
-    /// Whether the next one is to be written.
+    /// Whether the next line would be written.
     pub(super) fn has_room(&self) -> bool {
         self.count < LINES_MAX
     }
 
-    /// Whether this one is to be written.
+    /// Counts a line and returns whether to write it.
     pub(super) fn takes(&mut self) -> bool {
         self.count = self.count.saturating_add(1);
         self.count <= LINES_MAX
     }
 
-    /// How many were left out, when a round is over.
+    /// If the round is over, starts a new one and returns the number of suppressed lines, if any.
     pub(super) fn end_round(&mut self, now_us: u64) -> Option<u32> {
         if now_us < self.begun_us + ROUND_US {
             return None;

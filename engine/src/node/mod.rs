@@ -1,15 +1,19 @@
-//! What a node does with connections, disk and time beside its shards, without any I/O of its own.
+//! The logic that connects a shard to sockets, disk and clock. It does no I/O itself.
 //!
 //! ```text
-//!                 ── bytes, the ends of disk operations, the time ──>
+//!                 ── bytes, disk completions, the time ─────────────>
 //!   host: sockets                                                      ShardServer ──> Shard
 //!     disk, clock <── bytes to send, commands: close, link, tell ─────
 //! ```
 //! Two hosts drive it: glommio in production, and the simulator.
-//! Invariants: it looks at no clock and draws no randomness but that of its seeded pauses; nothing of a connection reaches the
-//! shard before its first frames were understood; what the disk finished reaches it at the start of a turn; what a host is to
-//! do comes out in the order in which it is to be done, and a host decides nothing but when.
-//! Accepted connections are in `accepted.rs`, links to peers in `dialed.rs`, what goes out in `parcels.rs`.
+//!
+//! Invariants:
+//! - It reads no clock. Its only randomness is the seeded jitter of its reconnect pauses.
+//! - No data from a connection reaches the shard before the handshake has succeeded.
+//! - Disk completions reach the shard at the start of a turn.
+//! - Commands come out in the order in which they must be executed. The host decides only the timing.
+//!
+//! Incoming connections are in `accepted.rs`, links to peers in `dialed.rs`, and sending in `parcels.rs`.
 
 mod accepted;
 mod dialed;
@@ -42,7 +46,7 @@ pub use self::dialed::{AfterGreeting, NotLinked, SenderStep};
 pub use self::guests::HANDSHAKES_MAX;
 pub use self::parcels::{Parcel, To};
 
-/// Names what keeps the link to a peer up, for as long as the peer is to be reached at the same address.
+/// Identifies the sender that maintains the link to a peer. It is valid while the peer's address stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SenderId {
     /// The peer.
@@ -50,34 +54,34 @@ pub struct SenderId {
     number: u64,
 }
 
-/// What a host is to do; `L` is what it knows a connection by.
+/// An action for the host. `L` is the host's handle of a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HostCommand<L> {
-    /// Close this connection: whoever reads it finds its end.
+    /// Close this connection. Its reader then sees the end of the stream.
     Close(L),
     /// Process the input of this connection again, although nothing was sent on it ([`AfterReceive::Full`]).
     LookAgain(L),
-    /// There is a peer to link to: take the steps of this sender until they end ([`ShardServer::next_step`]).
+    /// Link to a peer: execute this sender's steps until they end ([`ShardServer::next_step`]).
     Link(SenderId),
-    /// Tell the operator.
+    /// Log an event for the operator.
     Tell(Notice),
 }
 
-/// What an operator may want to know of connections.
+/// An event to log for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// The link to a peer stands.
+    /// The link to a peer is up.
     Linked {
         /// The peer.
         node: NodeId,
         /// Where it was reached.
         address: String,
     },
-    /// A peer cannot be linked to for another reason than before.
+    /// Linking to a peer failed, for a different reason than last time.
     NotLinked {
         /// The peer.
         node: NodeId,
-        /// Why.
+        /// The cause.
         reason: String,
     },
     /// The link to a peer broke.
@@ -90,23 +94,23 @@ pub enum Notice {
         /// The node.
         node: NodeId,
     },
-    /// A connection was refused, or closed for what came on it.
+    /// A connection was refused, or closed because of its input.
     Refused {
         /// Where it came from.
         from: IpAddr,
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// So many more were refused.
+    /// The number of further refusals that were not logged individually.
     MoreRefused(u32),
     /// A client's connection was closed.
     Closed {
         /// Where it came from.
         from: IpAddr,
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// So many more were closed.
+    /// The number of further closed connections that were not logged individually.
     MoreClosed(u32),
     /// A group changed.
     Changed(GroupChange),
@@ -114,10 +118,10 @@ pub enum Notice {
     Audited(AuditEvent),
 }
 
-/// A graceful stop waits so many ticks for the marks at the end of an idle log; an idle log is marked in fewer.
+/// Ticks that a graceful stop waits for the marks at the end of an idle log. Writing them normally takes fewer.
 const MARK_TICKS: u32 = 10;
 
-/// What a shard says of itself in every handshake besides what it knows of the cluster, and its bounds.
+/// The fixed values that a shard sends in every handshake, and its bounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Local {
     /// The cluster.
@@ -128,26 +132,26 @@ pub struct Local {
     pub shard: u16,
     /// Digest of the settings that nodes share.
     pub config_digest: u64,
-    /// Tells its data directory from any other.
+    /// Distinguishes the node's data directory from any other.
     pub instance: u64,
-    /// Connections of clients at one address.
+    /// Limit on client connections from one address.
     pub connections_per_address_max: usize,
-    /// A graceful stop takes so many ticks at most.
+    /// Time limit for a graceful stop, in ticks.
     pub stop_ticks_max: u32,
 }
 
-/// One shard of a node with its connections; `L` is what the host knows a connection by.
+/// One shard of a node with its connections. `L` is the host's handle of a connection.
 pub struct ShardServer<D: Disk, L> {
     shard: Shard<D>,
     local: Local,
     guests: Guests<L>,
-    /// By their places in the shard.
+    /// Indexed by connection slot.
     clients: Vec<Option<ClientSender<L>>>,
-    /// Clients that are not read before the next look at them.
+    /// Clients whose reads are deferred until the next poll.
     resting: Vec<L>,
     senders: Vec<Sender<L>>,
     senders_made: u64,
-    /// Whom the senders link to.
+    /// The contacts that the senders link to.
     followed: Arc<Vec<Contact>>,
     commands: VecDeque<HostCommand<L>>,
     /// Ticks since it began to stop.
@@ -172,19 +176,19 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// The shard, to look at.
+    /// Read access to the shard.
     #[must_use]
     pub fn shard(&self) -> &Shard<D> {
         &self.shard
     }
 
-    /// The shard, for what concerns no connection.
+    /// Mutable access to the shard, for work that involves no connection.
     pub fn shard_mut(&mut self) -> &mut Shard<D> {
         &mut self.shard
     }
 
-    /// What is to be done next. To be asked after everything else that a host calls, at the latest when it has sent what a
-    /// turn brought.
+    /// The next command. The host must drain these after its other calls, at the latest when it has sent a turn's
+    /// output.
     pub fn next_command(&mut self) -> Option<HostCommand<L>> {
         self.commands.pop_front()
     }
@@ -218,8 +222,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Meets the other shards of the node. Then the links follow what is known of the cluster, and when the node is to end
-    /// this shard begins to.
+    /// Exchanges state with the node's other shards. Then updates the links to match the known contacts, and begins a
+    /// graceful stop if the node is shutting down.
     pub fn exchange(&mut self, board: &mut NodeBoard) {
         self.shard.exchange(board);
         if self.shard.is_removed() {
@@ -246,14 +250,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Whether it refuses new connections and requests, since its node is going to end.
+    /// Whether the shard refuses new connections and requests because the node is shutting down.
     #[must_use]
     pub fn is_stopping(&self) -> bool {
         self.stopping.is_some()
     }
 
-    /// Whether it is stopping and may end now: nobody waits for an answer and nothing is lost, or it took too long. The marks
-    /// at the end of an idle log are waited for only as long as an idle log takes.
+    /// Whether a stopping shard may end now: it is drained, or the time limit has passed. It waits only `MARK_TICKS`
+    /// for the marks at the end of an idle log.
     #[must_use]
     pub fn may_end(&self) -> bool {
         self.stopping.is_some_and(|ticks| {
@@ -262,11 +266,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         })
     }
 
-    /// Everything that came is there, `done` is what the disk finished. When the next turn is due although nothing comes, by
-    /// the host's clock; `None`: never.
+    /// Runs one turn, after all input was delivered. `done` yields the disk's completions. Returns the time on the
+    /// host's clock when the next turn is due even without input, if any.
     ///
     /// # Errors
-    /// Going on would be wrong: nothing more may be sent, and the node must end.
+    /// The shard cannot continue safely: nothing more may be sent, and the node must exit.
     pub fn turn(
         &mut self,
         now: Now,
@@ -281,19 +285,19 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// Whether another turn should follow soon although nothing comes. To be asked when what a turn brought was sent.
+    /// Whether another turn should follow soon even without input. Call it after sending a turn's output.
     #[must_use]
     pub fn wants_turn(&self) -> bool {
         self.shard.wants_turn()
     }
 
-    /// Clients that rested and are to be read now, before the turn of this time.
+    /// The deferred clients that must be read before the turn at `now_us`.
     pub fn clients_to_read(&mut self, now_us: u64) -> Vec<L> {
         let is_due = self.shard.next_look_us().is_none_or(|look_us| look_us <= now_us);
         if is_due { std::mem::take(&mut self.resting) } else { Vec::new() }
     }
 
-    /// Who it says it is, with the members as it knows them now.
+    /// This shard's identity for handshakes, with the members that it knows now.
     fn identity(&self, board: &NodeBoard) -> Identity {
         let (topology, introductions) = (self.shard.topology(), board.introductions());
         let Local { cluster, node, shard, config_digest, instance, .. } = self.local;
@@ -312,8 +316,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 }
 
-/// Another node knows this one with another data directory. One that has data goes on with those who know it; one that is new
-/// must not, nor one without other members: it was wiped and founded a cluster alone.
+/// Handles a peer that knows this node with a different data directory. A node with data continues with the peers that
+/// accept it. A newcomer must stop. So must a node without other members: it was wiped and then founded a cluster
+/// alone.
 fn known_otherwise(board: &mut NodeBoard) {
     if board.introductions().is_newcomer() || board.topology().nodes().len() == 1 {
         board.life_mut().end_as(End::Wiped);

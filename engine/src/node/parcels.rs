@@ -1,4 +1,4 @@
-//! What goes out: bytes of a turn for one connection, in one send each, and what its socket does not take at once.
+//! Outgoing bytes: one send per connection and turn, and the remainder that the socket does not accept at once.
 //!
 //! Data path 6b/9 and 9/9.
 //!
@@ -7,8 +7,9 @@
 //!                                             │        some: the rest is kept, and the connection has a writer now
 //!                          next_unsent <──────┘        the writer goes on until nothing is left
 //! ```
-//! Invariants: peers come first, since clients wait for their answers; bytes of a connection leave in order: while it has a
-//! writer a turn sends nothing on it; whoever does not take its replies is closed.
+//! Invariants: peers are served first, because client replies depend on their acknowledgements. A connection's bytes
+//! leave in order: while it has a writer, turns do not send on it. A client that does not read its replies is
+//! disconnected.
 
 use std::net::IpAddr;
 
@@ -17,7 +18,7 @@ use ringraft_wal::Disk;
 use super::{HostCommand, SenderId, ShardServer};
 use crate::ports::clients::ConnectionId;
 
-/// Whom bytes are for.
+/// The recipient of outgoing bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum To {
     /// The peer of a sender.
@@ -31,26 +32,26 @@ pub enum To {
 pub struct Parcel<L> {
     /// The connection.
     pub link: L,
-    /// Who is at its other end.
+    /// The recipient.
     pub to: To,
     rest: Rest,
 }
 
 impl<L> Parcel<L> {
-    /// What is to be sent.
+    /// The bytes that remain to be sent.
     #[must_use]
     pub fn unsent(&self) -> &[u8] {
         &self.rest.bytes[self.rest.start..]
     }
 
-    /// Whether nothing of it was sent yet: it begins with a frame.
+    /// Whether nothing was sent yet, so that the bytes start at a frame boundary.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.rest.start == 0
     }
 }
 
-/// Bytes of which the first were sent.
+/// A buffer, and the offset of its first unsent byte.
 #[derive(Debug)]
 pub(super) struct Rest {
     pub(super) bytes: Vec<u8>,
@@ -63,11 +64,11 @@ impl Rest {
     }
 }
 
-/// What a connection's socket did not take.
+/// Bytes that a connection's socket did not accept.
 #[derive(Debug, Default)]
 pub(super) struct Unsent {
     pub(super) rest: Option<Rest>,
-    /// Its writer sends it, and whatever comes meanwhile.
+    /// Whether the writer task is active. It sends the remainder and everything queued meanwhile.
     pub(super) has_writer: bool,
 }
 
@@ -77,7 +78,7 @@ pub(super) struct ClientSender<L> {
     pub(super) id: ConnectionId,
     pub(super) link: L,
     pub(super) from: IpAddr,
-    /// Memory of what was sent last.
+    /// The buffer of the last send, kept for reuse.
     spare: Vec<u8>,
     unsent: Unsent,
 }
@@ -89,8 +90,8 @@ impl<L> ClientSender<L> {
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {
-    /// The next bytes that a turn brought. Write what the socket takes at once, then say how much that was
-    /// ([`ShardServer::sent`]).
+    /// The next output of the turn. Write as much as the socket accepts without blocking, then report the count to
+    /// [`ShardServer::sent`].
     pub fn next_parcel(&mut self) -> Option<Parcel<L>> {
         if self.shard.fatal().is_some() {
             return None;
@@ -110,8 +111,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         None
     }
 
-    /// So many bytes of a parcel were sent. `false`: the rest is to be sent by the connection's writer, which asks for it
-    /// with [`ShardServer::next_unsent`].
+    /// Records that `count` bytes of a parcel were sent. Returns `false` if the connection's writer must send the rest,
+    /// which it gets from [`ShardServer::next_unsent`].
     pub fn sent(&mut self, mut parcel: Parcel<L>, count: usize) -> bool {
         parcel.rest.start += count;
         if parcel.rest.start >= parcel.rest.bytes.len() {
@@ -134,8 +135,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.take_back(parcel);
     }
 
-    /// What a connection's writer sends next: what was left over, then what was queued meanwhile. `None`: nothing; turns send
-    /// on it again.
+    /// The next bytes for a connection's writer: first the remainder, then the bytes queued meanwhile. After `None`,
+    /// turns send on the connection again.
     pub fn next_unsent(&mut self, to: To) -> Option<Parcel<L>> {
         if self.shard.fatal().is_some() {
             return None; // what it would say may be wrong
@@ -187,7 +188,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Some(Parcel { link, to: To::Client(id), rest: Rest::all(bytes) })
     }
 
-    /// The memory of a parcel is used again.
+    /// Recycles a parcel's buffer.
     fn take_back(&mut self, parcel: Parcel<L>) {
         let mut bytes = parcel.rest.bytes;
         match parcel.to {

@@ -1,15 +1,17 @@
-//! The client connections of one shard: what is to be written to each, without any socket.
+//! The client connections of one shard and their outgoing buffers. There are no sockets here.
 //!
-//! Data path 9/9: replies of a turn are encoded straight into the connection's outgoing bytes and leave in one send.
+//! Data path 9/9: a turn's replies are encoded directly into the connection's buffer and leave in one send.
 //!
 //! ```text
-//!   replies ──▶ outgoing ──▶ socket        less than `outgoing_bytes_max`: everything is answered
-//!                  │                       more: no requests are taken, reads wait, long answers of writes are asked for again
-//!                  └─ twice as much and a reply: the connection is closed
+//!   replies ──▶ outgoing ──▶ socket        below `outgoing_bytes_max`: everything is answered
+//!                  │                       above: no new requests, reads wait, writes with long replies must be retried
+//!                  └─ twice that bound plus one reply: the connection is closed
 //! ```
-//! Invariants: a `ConnectionId` of a closed connection never reaches a later one (generation);
-//! outgoing bytes and the reads that wait for room are bounded for each connection; who does not read its replies holds up
-//! nobody else, nor do many long answers: a turn gives `SLICE_BYTES` of them, and connections take turns.
+//! Invariants:
+//! - The `ConnectionId` of a closed connection never matches a later connection (generation).
+//! - Outgoing bytes and held reads are bounded per connection.
+//! - A client that does not read its replies delays no other client.
+//! - Neither do many long replies: a turn produces `SLICE_BYTES` of them, and connections are served round-robin.
 
 mod audit;
 mod redis;
@@ -30,29 +32,29 @@ use self::audit::Audit;
 
 pub(crate) use self::redis::{Blocked, OpenRequest, Path, RedisClient, Running, ScanCursor, Then, Transaction, Whole};
 
-/// So many connections are kept for the machines of the cluster, for operators and gateways there; a quarter of few.
+/// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
 const KEPT_PLACES: usize = 64;
-/// An answer of so many bytes goes out whatever waits: it says less than what would stand in its place.
+/// A write's reply up to this size is sent even to a full connection: replacing it would save little.
 const SHORT_BYTES: usize = 1 << 10;
-/// Answers to reads of so many bytes are made in one turn; further reads wait for the next one.
+/// Bytes of read replies per turn. Further reads wait for the next turn.
 const SLICE_BYTES: usize = 4 << 20;
-/// A read waits while its connection has so many unsent bytes: more would cost memory and bring nothing sooner.
+/// Reads wait while their connection has this many unsent bytes. More would use memory without arriving sooner.
 const AHEAD_BYTES: usize = 2 << 20;
-/// No requests are taken from a connection while reads of so many bytes wait on it.
+/// No requests are accepted from a connection while its held reads take this many bytes.
 const HELD_BYTES_MAX: usize = 64 << 10;
-/// What a read that waits costs beside its request.
+/// Overhead of a held read, in addition to its request.
 const HELD_BYTES: usize = 64;
 
-/// Names one client connection of a shard.
+/// Identifies one client connection of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ConnectionId {
-    /// Place in the table, reused.
+    /// Index in the connection table. Slots are reused.
     pub slot: u32,
-    /// Tells the users of a place apart.
+    /// Distinguishes successive connections in the same slot.
     pub generation: u32,
 }
 
-/// Who asked: a connection and the number it gave its request.
+/// The requester: a connection, and the correlation number of its request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Requester {
     /// Where the reply goes.
@@ -62,26 +64,26 @@ pub struct Requester {
 }
 
 impl Requester {
-    /// Whoever needs no answer: replies to it vanish, as to a connection that is closed.
+    /// An internal requester that needs no reply. Its replies are discarded like those to a closed connection.
     pub(crate) const NOBODY: Self = Self { connection: ConnectionId { slot: u32::MAX, generation: 0 }, correlation: 0 };
 
-    /// The same for writes of the users.
+    /// The internal requester for writes of the access rights.
     pub(crate) const USERS: Self = Self { correlation: 1, ..Self::NOBODY };
 
-    /// The same for the time that a leader tells its group.
+    /// The internal requester for the time entries that a leader writes.
     pub(crate) const TIME: Self = Self { correlation: 2, ..Self::NOBODY };
 
-    /// The same for a leader that says which topology it acts on.
+    /// The internal requester for the entry in which a leader records its topology epoch.
     pub(crate) const EPOCH: Self = Self { correlation: 3, ..Self::NOBODY };
 }
 
-/// A read that may be answered, and waits until its connection takes more.
+/// A read that is ready to be answered, but is held until its connection has room.
 #[derive(Debug)]
 pub(crate) struct HeldRead {
     pub(crate) group: GroupId,
     pub(crate) requester: Requester,
     pub(crate) request: Vec<u8>,
-    /// What the replica had applied when it might have answered. One that was begun anew may have less.
+    /// The applied index when the read became ready. A replica that was recreated since may have a lower one.
     pub(crate) applied: u64,
 }
 
@@ -89,23 +91,23 @@ pub(crate) struct HeldRead {
 struct ClientState {
     generation: u32,
     open: bool,
-    /// The names in his certificate, and what he may do.
+    /// The names in the client's certificate. `caller` holds its rights.
     names: Arc<[String]>,
     caller: Caller,
-    /// Where he is.
+    /// The client's address.
     from: Option<IpAddr>,
     dirty: bool,
     overflowed: bool,
-    /// It is in `relieved`.
+    /// Whether the connection is in the `relieved` queue.
     relieved: bool,
     outgoing: Vec<u8>,
     held: VecDeque<HeldRead>,
     held_bytes: usize,
     watches: usize,
-    /// Refusals for the next tick. Until then nothing more is read from a client that used more than its limits: a
-    /// refusal must not cost more than an answer.
+    /// Refusals to send at the next tick. Until then, nothing more is read from a client that exceeded its limits: a
+    /// refusal must not cost more than a reply.
     late: Vec<u8>,
-    /// It speaks the Redis protocol.
+    /// Present if the client speaks the Redis protocol.
     redis: Option<Box<RedisClient>>,
 }
 
@@ -115,36 +117,36 @@ pub struct Clients {
     slots: Vec<ClientState>,
     free: Vec<u32>,
     dirty: Vec<ConnectionId>,
-    /// Connections whose reads that wait can be answered, in the order of their turns.
+    /// Connections whose held reads can be answered, in round-robin order.
     relieved: VecDeque<ConnectionId>,
     /// Connections with refusals for the next tick.
     late: Vec<ConnectionId>,
-    /// Answers to reads since the turn began.
+    /// Bytes of read replies in this turn.
     slice_bytes: usize,
-    /// Whose command waits until its keys have members, in the order in which they came.
+    /// Connections with a blocking command that waits for its keys to have members, in order of arrival.
     pub(crate) blocked: Vec<ConnectionId>,
-    /// Whose script is to run again.
+    /// Connections whose script must run again.
     pub(crate) outrun: Vec<ConnectionId>,
-    /// Connections that were closed since they read nothing.
+    /// The number of connections closed because the client did not read its replies.
     overflowed: u64,
     outgoing_bytes_max: usize,
     connections_max: usize,
     scratch: Vec<u8>,
-    /// What users with limits have used of this shard.
+    /// Usage of this shard by rate-limited users.
     usages: Usages,
-    /// Of connections that are closed.
+    /// The empty rights that apply to closed connections.
     nobody: Caller,
     audit: Audit,
-    /// Replies of this shard when a client asked last to count them anew.
+    /// The shard's reply count when a client last reset the statistics.
     pub(crate) counted_from: u64,
-    /// Of all connections.
+    /// The number of watches on all connections.
     watches: usize,
     watches_max: usize,
 }
 
 impl Clients {
-    /// `connections_max` open connections at once, `outgoing_bytes_max` unsent reply bytes for each, `watches_max` watches of
-    /// all together.
+    /// Allows `connections_max` open connections, `outgoing_bytes_max` unsent reply bytes per connection, and
+    /// `watches_max` watches in total.
     #[must_use]
     pub fn new(connections_max: usize, outgoing_bytes_max: usize, watches_max: usize) -> Self {
         Self {
@@ -169,12 +171,12 @@ impl Clients {
         }
     }
 
-    /// Registers a connection that may do everything; `None` when the shard has as many as it may.
+    /// Registers a connection with unrestricted rights; `None` if the connection limit is reached.
     pub fn open(&mut self) -> Option<ConnectionId> {
         self.open_for(Arc::default(), Caller::UNBOUND)
     }
 
-    /// The same for whoever has a certificate with these names, and may do no more than `caller`.
+    /// Like `open`, for a client with these certificate names and the rights of `caller`.
     pub fn open_for(&mut self, names: Arc<[String]>, caller: Caller) -> Option<ConnectionId> {
         if self.open_count() >= self.connections_max {
             return None;
@@ -192,25 +194,25 @@ impl Clients {
         Some(ConnectionId { slot, generation: client.generation })
     }
 
-    /// Whether there is a place for one more; some are kept for connections from machines of the cluster.
+    /// Whether a slot is free. Some slots are reserved for connections from the cluster's machines.
     #[must_use]
     pub fn has_room(&self, is_of_cluster: bool) -> bool {
         let kept = if is_of_cluster { 0 } else { KEPT_PLACES.min(self.connections_max / 4) };
         self.open_count() + kept < self.connections_max
     }
 
-    /// The most that may be open at once.
+    /// The limit on open connections.
     #[must_use]
     pub fn connections_max(&self) -> usize {
         self.connections_max
     }
 
-    /// Other bounds from now on; connections beyond them stay until they end.
+    /// Changes the bounds. Connections beyond the new limit stay open.
     pub(crate) fn set_bounds(&mut self, connections_max: usize, outgoing_bytes_max: usize) {
         (self.connections_max, self.outgoing_bytes_max) = (connections_max, outgoing_bytes_max);
     }
 
-    /// Forgets a connection; replies to it vanish from now on.
+    /// Forgets a connection. Later replies to it are discarded.
     pub fn close(&mut self, id: ConnectionId) {
         if let Some(client) = self.find(id) {
             client.open = false;
@@ -226,7 +228,7 @@ impl Clients {
         }
     }
 
-    /// A connection has one more watch; `false`: it is closed, or there are as many as may be, of its user or of all.
+    /// Counts a new watch. Returns `false` if the connection is closed, or the user's or the shard's limit is reached.
     pub(crate) fn begin_watch(&mut self, id: ConnectionId) -> bool {
         let allowed = self.watches < self.watches_max && !self.has_many_watches(id);
         let Some(client) = self.find(id).filter(|_| allowed) else { return false };
@@ -235,7 +237,7 @@ impl Clients {
         true
     }
 
-    /// A watch of a connection is over; closed connections have none.
+    /// Releases a watch. Closing a connection has already released all of its watches.
     pub(crate) fn end_watch(&mut self, id: ConnectionId) {
         if let Some(client) = self.find(id).filter(|client| client.watches > 0) {
             client.watches -= 1;
@@ -249,13 +251,13 @@ impl Clients {
         self.watches
     }
 
-    /// Whether a connection has fewer unsent bytes than this, and than it may; `None`: it is closed, or is about to be.
+    /// Whether a connection's unsent bytes are below both `bytes_max` and its bound; `None` if it is closed or closing.
     pub(crate) fn takes_more(&mut self, id: ConnectionId, bytes_max: usize) -> Option<bool> {
         let bytes_max = bytes_max.min(self.outgoing_bytes_max);
         self.find(id).filter(|client| !client.overflowed).map(|client| client.outgoing.len() < bytes_max)
     }
 
-    /// Whether so much waits to be sent on a connection that it gets no more to do.
+    /// Whether the connection is under back-pressure, so that no more of its requests are processed.
     #[must_use]
     pub fn is_full(&self, id: ConnectionId) -> bool {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
@@ -268,7 +270,7 @@ impl Clients {
         })
     }
 
-    /// Where a refusal goes that is to be sent with the next tick.
+    /// The buffer for refusals that are sent at the next tick.
     pub(crate) fn late(&mut self, id: ConnectionId) -> &mut Vec<u8> {
         if self.find(id).is_none() {
             self.scratch.clear();
@@ -280,7 +282,7 @@ impl Clients {
         &mut self.slots[id.slot as usize].late
     }
 
-    /// A tick: refusals that waited go out.
+    /// Sends the delayed refusals. Called once per tick.
     pub(crate) fn send_late(&mut self) {
         for id in std::mem::take(&mut self.late) {
             let late = self.find(id).map(|client| std::mem::take(&mut client.late)).unwrap_or_default();
@@ -288,27 +290,27 @@ impl Clients {
         }
     }
 
-    /// Whether the answer to a read waits, since its connection has enough to send.
+    /// Whether reads must be held because the connection has enough unsent bytes.
     pub(crate) fn has_enough(&self, id: ConnectionId) -> bool {
         self.unsent_bytes(id) >= AHEAD_BYTES.min(self.outgoing_bytes_max)
     }
 
-    /// A turn begins: reads are answered again.
+    /// Resets the budget for read replies at the start of a turn.
     pub(crate) fn begin_slice(&mut self) {
         self.slice_bytes = 0;
     }
 
-    /// Whether reads wait for the next turn, since this one gave many bytes of answers.
+    /// Whether this turn's budget for read replies is used up.
     pub(crate) fn ended_slice(&self) -> bool {
         self.slice_bytes >= SLICE_BYTES
     }
 
-    /// An answer cost as much as so many bytes more.
+    /// Charges extra work, expressed in bytes, to this turn's budget.
     pub(crate) fn note_work(&mut self, bytes: usize) {
         self.slice_bytes += bytes;
     }
 
-    /// Whether there is still somebody to answer.
+    /// Whether the connection is still open.
     pub(crate) fn is_open(&self, id: ConnectionId) -> bool {
         self.slots.get(id.slot as usize).is_some_and(|client| client.open && client.generation == id.generation)
     }
@@ -325,7 +327,7 @@ impl Clients {
         self.note_bytes(id, bytes, now_us);
     }
 
-    /// Keeps a read until the next turn, or until its connection takes more if it has enough; `false`: too many wait already.
+    /// Holds a read until the next turn in which its connection has room. Returns `false` if too many are held already.
     pub(crate) fn hold(&mut self, group: GroupId, applied: u64, requester: Requester, request: &[u8]) -> bool {
         let bytes_max = self.outgoing_bytes_max;
         let Some(client) = self.find(requester.connection) else { return true };
@@ -341,7 +343,7 @@ impl Clients {
         true
     }
 
-    /// Reads that wait on a connection can be answered.
+    /// Queues a connection whose held reads can be answered.
     fn relieve(&mut self, id: ConnectionId) {
         if let Some(client) = self.find(id).filter(|client| !client.relieved) {
             client.relieved = true;
@@ -349,7 +351,7 @@ impl Clients {
         }
     }
 
-    /// The next read whose connection has room for its answer; none after many bytes of answers in this turn.
+    /// The next held read whose connection has room for the reply; `None` once the turn's budget is used up.
     pub(crate) fn next_held(&mut self) -> Option<HeldRead> {
         while !self.ended_slice() {
             let id = self.relieved.pop_front()?;
@@ -365,13 +367,13 @@ impl Clients {
         None
     }
 
-    /// Whether reads that waited can be answered.
+    /// Whether any held read can be answered.
     #[must_use]
     pub fn has_relieved(&self) -> bool {
         !self.relieved.is_empty()
     }
 
-    /// Connections that were closed since they did not read their replies.
+    /// The number of connections closed because the client did not read its replies.
     #[must_use]
     pub fn overflowed(&self) -> u64 {
         self.overflowed
@@ -390,8 +392,8 @@ impl Clients {
         }
     }
 
-    /// Answers a write, which cannot wait for room as a read can. A long answer beyond the bound is not told: the client
-    /// hears that it does not know, and asks for it again under its session.
+    /// Answers a write, which cannot be held like a read. If the connection is full, a long reply is replaced by
+    /// "outcome unknown" and the result is `false`. The client then retries in its session to get the reply.
     #[inline]
     pub(crate) fn answer_write(&mut self, requester: Requester, reply: ReplyRef<'_>) -> bool {
         if self.answer_redis(requester, &reply.outcome) {
@@ -409,9 +411,9 @@ impl Clients {
         fits
     }
 
-    /// Where the bytes of a reply go; bytes for a closed or overflowed connection are written and forgotten.
+    /// The buffer for a connection's replies. Bytes for a closed or overflowed connection are discarded.
     pub fn outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
-        // One reply may cross the bound however long it is: what follows it must find room.
+        // One reply of any length may cross the bound, and the replies after it still need room.
         let bytes_max = self.outgoing_bytes_max.saturating_mul(2).saturating_add(CLIENT_FRAME_BYTES_MAX);
         let usable = match self.find(id) {
             Some(client) if client.outgoing.len() > bytes_max => {
@@ -447,7 +449,7 @@ impl Clients {
         None
     }
 
-    /// Exchanges the outgoing bytes with `empty`, whose memory is used from now on. `false`: the connection must close.
+    /// Swaps the outgoing buffer with `empty`. Returns `false` if the connection must be closed.
     pub fn take_outgoing(&mut self, id: ConnectionId, empty: &mut Vec<u8>) -> bool {
         debug_assert!(empty.is_empty());
         match self.find(id) {
@@ -462,7 +464,7 @@ impl Clients {
         }
     }
 
-    /// Unsent bytes of the connection with most of them.
+    /// The largest number of unsent bytes on any connection.
     #[must_use]
     pub fn longest_outgoing_bytes(&self) -> usize {
         self.slots.iter().map(|client| client.outgoing.len()).max().unwrap_or(0)

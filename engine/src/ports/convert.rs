@@ -1,4 +1,4 @@
-//! Between the messages of the core and those of the wire: field by field, nothing else.
+//! Converts between the Raft core's messages and wire messages, field by field.
 //!
 //! Data path 6b/9.
 
@@ -14,7 +14,7 @@ pub(crate) struct Append {
     pub(crate) count: u32,
 }
 
-/// A message of the core as it travels; `None`: heartbeats and their answers travel together, see `ports/gathered.rs`.
+/// The wire form of a core message. `None` for heartbeats and their responses, which `ports/gathered.rs` batches.
 pub(crate) fn to_wire(group: GroupId, message: &Message) -> Option<PeerMessage> {
     let body = match *message {
         Message::PreVote { last, .. } => PeerBody::PreVote { last_term: last.term, last_index: last.index },
@@ -39,10 +39,10 @@ pub(crate) fn to_wire(group: GroupId, message: &Message) -> Option<PeerMessage> 
     Some(PeerMessage { group: group.0, term: message.term(), body })
 }
 
-/// A message without entries, as the core takes it.
+/// Converts a wire message without entries to a core message.
 ///
 /// # Errors
-/// An AppendEntries that announces entries but came in a frame without any.
+/// An AppendEntries announces entries, but its frame has none.
 pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), String> {
     let term = message.term;
     let message_of_core = match message.body {
@@ -72,10 +72,10 @@ pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), Str
     Ok((GroupId(message.group), message_of_core))
 }
 
-/// The head of an `Append` frame.
+/// Converts the head of an `Append` frame.
 ///
 /// # Errors
-/// The head is of another message.
+/// The head is not an AppendEntries.
 pub(crate) fn append_from_wire(message: &PeerMessage) -> Result<(GroupId, Append), String> {
     match message.body {
         PeerBody::AppendEntries { prev_term, prev_index, leader_commit, count } => {

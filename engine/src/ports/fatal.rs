@@ -1,13 +1,13 @@
-//! Why a node must stop at once.
+//! Errors that stop a node at once.
 //!
-//! Invariant: each says what happened, where, and what the operator can do.
+//! Invariant: each message says what happened, where, and what the operator can do.
 
 use ringraft_raft::Index;
 
 /// Why this node must stop at once.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fatal {
-    /// The WAL failed: what was not yet acknowledged has an unknown outcome.
+    /// The WAL failed. The outcome of unacknowledged writes is unknown.
     #[error(
         "the write-ahead log failed: {0}; the node stops and must be restarted, it then reads back what the disk holds"
     )]
@@ -35,7 +35,7 @@ pub enum Fatal {
         /// The first entry of the message.
         index: Index,
     },
-    /// What group 0 holds as the topology is none: a bug.
+    /// The topology stored in group 0 is invalid. This is a bug.
     #[error(
         "the topology in group 0 (key \\0ringraft/topology) cannot be used: {0}; the node stops rather than guess where \
          groups belong; report this"

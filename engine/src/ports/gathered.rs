@@ -1,21 +1,21 @@
-//! Heartbeats of all groups to one peer, and the answers, gather until the turn ends and travel together.
+//! Batches the heartbeats and heartbeat responses of all groups to one peer until the turn ends.
 //!
-//! Idle groups say nothing else.
+//! They are the only messages that idle groups send.
 //!
 //! ```text
 //!   group ── Heartbeat ──> Gathered of the peer ── end of the turn ──> one frame ──> each group of the peer
 //!   group <── HeartbeatResponse ── one frame <── end of its turn ── Gathered <───────────┘
 //! ```
-//! Invariants: what is gathered leaves with the turn it was said in, so that a round of ReadIndex waits for no tick; each
-//! group gets exactly what another one of it said; a frame is bounded, what does not fit or has another time goes in one
-//! of its own.
-//! When heartbeats are due is the core's business; `shard/heartbeats.rs` takes the frames apart.
+//! Invariants: a message leaves in the turn that produced it, so a ReadIndex round never waits for a tick. Each replica
+//! receives exactly the message that its peer sent. Frames are bounded: a message that does not fit, or has a different
+//! timestamp, starts a new frame.
+//! The Raft core decides when heartbeats are due. `shard/heartbeats.rs` unpacks the frames.
 
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire::{HEARTBEATS_MAX, Heartbeat, HeartbeatAnswer, HeartbeatAnswersRef, HeartbeatsRef};
 use ringraft_raft::{GroupId, Message};
 
-/// What the groups of a shard say to one peer in this turn.
+/// This turn's heartbeats and responses from a shard's groups to one peer.
 #[derive(Debug, Default)]
 pub(crate) struct Gathered {
     heartbeats: Vec<Heartbeat>,
@@ -26,8 +26,8 @@ pub(crate) struct Gathered {
 }
 
 impl Gathered {
-    /// Takes a heartbeat or an answer to one, nothing else. Whether `outgoing` has a new frame, because what was gathered
-    /// before cannot stand in the same one.
+    /// Adds a heartbeat or a heartbeat response; no other message is allowed. If it cannot share a frame with the
+    /// current batch, that batch is queued first. Returns whether `outgoing` got a new frame.
     pub(crate) fn take(&mut self, group: GroupId, message: &Message, outgoing: &mut Outgoing) -> bool {
         let group = group.0;
         match *message {
@@ -49,7 +49,7 @@ impl Gathered {
         }
     }
 
-    /// The turn ends. Whether there is a new frame.
+    /// Queues the batches at the end of a turn. Returns whether `outgoing` got a new frame.
     pub(crate) fn flush(&mut self, outgoing: &mut Outgoing) -> bool {
         let heartbeats = self.push_heartbeats(outgoing);
         self.push_answers(outgoing) || heartbeats
@@ -70,7 +70,7 @@ impl Gathered {
         pushed
     }
 
-    /// The link broke.
+    /// Discards the batches because the link broke.
     pub(crate) fn clear(&mut self) {
         self.heartbeats.clear();
         self.answers.clear();

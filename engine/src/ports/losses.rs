@@ -1,6 +1,6 @@
-//! What disks lost after it was acknowledged, for the log of the node and its status.
+//! Records acknowledged entries that a disk lost, for the node's log and status.
 //!
-//! Invariant: at most `KEPT_MAX` losses are kept, the latest; each is handed to the host once.
+//! Invariant: only the latest `KEPT_MAX` losses are kept, and each is handed to the host once.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -15,9 +15,9 @@ pub struct LossStatus {
     pub group: u32,
     /// The node that lost them.
     pub node: u64,
-    /// The first one that is known to be lost.
+    /// The first entry known to be lost.
     pub first_index: u64,
-    /// The last one.
+    /// The last entry known to be lost.
     pub last_index: u64,
 }
 
@@ -37,7 +37,7 @@ impl fmt::Display for LossStatus {
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
     latest: VecDeque<LossStatus>,
-    /// So many of them the host was not told.
+    /// How many of the latest losses have not been reported to the host.
     unreported: usize,
 }
 
@@ -50,7 +50,7 @@ impl Losses {
         self.unreported = (self.unreported + 1).min(self.latest.len());
     }
 
-    /// Those that the host was not told, once.
+    /// Returns the unreported losses and marks them as reported.
     pub(crate) fn take_unreported(&mut self) -> impl Iterator<Item = LossStatus> + '_ {
         let Self { latest, unreported } = self;
         latest.range(latest.len() - std::mem::take(unreported)..).copied()

@@ -1,9 +1,9 @@
-//! The links of one shard to the same shard of the other nodes, without any socket.
+//! The send queues from one shard to the same shard of the other nodes. There are no sockets here.
 //!
-//! Data path 6b/9: the frames of all groups to one peer gather in one buffer and leave in one send.
-//! Invariants: unsent bytes are bounded; what does not fit is dropped and the cores are told that the peer missed
-//! something; a broken link forgets its bytes.
-//! It decides nothing: when to connect again is the host's (backoff).
+//! Data path 6b/9: the frames of all groups to one peer collect in one buffer and leave in one send.
+//! Invariants: unsent bytes are bounded. A frame that does not fit is dropped, and the Raft cores are notified of the
+//! loss. When a link breaks, its queue is discarded.
+//! Reconnecting and backoff are in `node/dialed.rs`.
 
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire::{self, PROTOCOL_VERSION};
@@ -16,16 +16,16 @@ use super::gathered::Gathered;
 struct Peer {
     node: NodeId,
     connected: bool,
-    /// The version of the protocol that it spoke last; 0: there was no link yet.
+    /// The protocol version of the latest link; 0 if there has been none.
     protocol: u16,
     dirty: bool,
     outgoing: Outgoing,
     gathered: Gathered,
-    /// When two processes were last heard to speak as this node; 0: never.
+    /// When two processes were last seen running as this node; 0 if never.
     double_us: u64,
 }
 
-/// Two processes that speak as one node are told of for so long after they were heard last.
+/// A duplicate node is reported for this long after it was last seen.
 const DOUBLE_REPORTED_US: u64 = 10_000_000;
 
 /// All peers of a shard.
@@ -52,7 +52,7 @@ impl Peers {
         self.peers.push(Peer { node, connected: false, protocol: 0, dirty: false, outgoing, gathered, double_us: 0 });
     }
 
-    /// Links to exactly `nodes` from now on; returns those there is none to any more.
+    /// Sets the peers to exactly `nodes`. Returns the peers that were removed.
     pub(crate) fn set(&mut self, nodes: &[NodeId]) -> Vec<NodeId> {
         let (kept, gone): (Vec<Peer>, Vec<Peer>) =
             std::mem::take(&mut self.peers).into_iter().partition(|peer| nodes.contains(&peer.node));
@@ -70,23 +70,23 @@ impl Peers {
         self.peers.iter_mut().find(|peer| peer.node == node)
     }
 
-    /// Two processes speak as this node.
+    /// Records that two processes run as this node.
     pub(crate) fn note_double(&mut self, node: NodeId, now_us: u64) {
         self.find(node).into_iter().for_each(|peer| peer.double_us = now_us);
     }
 
-    /// The nodes that more than one process speaks as.
+    /// The nodes that were recently seen running as more than one process.
     pub(crate) fn doubles(&self, now_us: u64) -> impl Iterator<Item = NodeId> + '_ {
         let is_double = move |peer: &&Peer| peer.double_us > 0 && now_us < peer.double_us + DOUBLE_REPORTED_US;
         self.peers.iter().filter(is_double).map(|peer| peer.node)
     }
 
-    /// The nodes linked to.
+    /// All peers, connected or not.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.peers.iter().map(|peer| peer.node)
     }
 
-    /// Whether the link to `node` stands.
+    /// Whether the link to `node` is up.
     #[must_use]
     pub fn is_connected(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && peer.connected)
@@ -99,7 +99,7 @@ impl Peers {
         }
     }
 
-    /// Whether `node` was of an older release when there was a link to it last.
+    /// Whether `node` ran an older release on its latest link.
     #[must_use]
     pub fn speaks_older(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && (1..PROTOCOL_VERSION).contains(&peer.protocol))
@@ -115,7 +115,7 @@ impl Peers {
         }
     }
 
-    /// Queues what `encode` appends, one frame, if the link to `node` stands and has room.
+    /// Queues the one frame that `encode` appends, if the link to `node` is up and has room.
     fn push(&mut self, node: NodeId, encode: impl FnOnce(&mut Vec<u8>)) {
         if let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == node && peer.connected)
             && peer.outgoing.push(encode)
@@ -131,7 +131,7 @@ impl Peers {
         self.dropped_before + dropped
     }
 
-    /// Unsent bytes of the peer with most of them.
+    /// The length of the longest send queue, in bytes.
     #[must_use]
     pub fn longest_queue_bytes(&self) -> usize {
         self.peers.iter().map(|peer| peer.outgoing.bytes()).max().unwrap_or(0)
@@ -146,22 +146,22 @@ impl Peers {
         };
     }
 
-    /// Queues the heartbeats that gathered in this turn, and the answers.
+    /// Queues the heartbeats and responses batched in this turn.
     pub(crate) fn end_turn(&mut self) {
         for peer in &mut self.peers {
             peer.dirty |= peer.gathered.flush(&mut peer.outgoing);
         }
     }
 
-    /// Queues a message that is none of the core's.
+    /// Queues a message that does not come from the Raft core.
     pub(crate) fn send_wire(&mut self, to: NodeId, message: &wire::PeerMessage) {
         self.push(to, |out| {
             message.append_frame(out);
         });
     }
 
-    /// Queues an AppendEntries; `write_records` puts the records behind its head, or answers `false` and nothing is sent.
-    /// Returns that answer (`true` without a link: there is nothing to be done about it).
+    /// Queues an AppendEntries. `write_records` appends the records after its head, or returns `false` to cancel it.
+    /// Returns that result, or `true` if the link is down, since the caller can do nothing about that.
     pub(crate) fn send_append(
         &mut self,
         to: NodeId,
@@ -190,7 +190,7 @@ impl Peers {
         });
     }
 
-    /// Queues the answer to one.
+    /// Queues the response to a snapshot chunk.
     pub(crate) fn send_snapshot_answer(&mut self, to: NodeId, answer: &wire::SnapshotAnswer) {
         self.push(to, |out| {
             answer.append_frame(out);
@@ -206,7 +206,7 @@ impl Peers {
         }
     }
 
-    /// Queues a wish for the node that leads a group.
+    /// Queues a leadership transfer request for the node that leads a group.
     pub(crate) fn send_transfer_request(&mut self, to: NodeId, request: wire::TransferWish) {
         self.push(to, |out| {
             request.append_frame(out);
@@ -236,12 +236,12 @@ impl Peers {
         with_room.find_map(|peer| peer.outgoing.take_overflow().then_some(peer.node))
     }
 
-    /// Everything queued for a peer; `None` while an earlier buffer is still out. It comes back by [`Peers::give_back`].
+    /// Takes a peer's queued bytes; `None` while an earlier buffer is in flight. Return it with [`Peers::give_back`].
     pub fn take_outgoing(&mut self, node: NodeId) -> Option<Vec<u8>> {
         self.find(node)?.outgoing.take()
     }
 
-    /// The bytes were sent, or the link broke.
+    /// Returns a buffer after it was sent or the link broke.
     pub fn give_back(&mut self, node: NodeId, bytes: Vec<u8>) {
         if let Some(peer) = self.find(node) {
             peer.outgoing.give_back(bytes);

@@ -1,21 +1,21 @@
-//! When the next commit round begins: group commit that knows what a round takes.
+//! Decides when the next commit round begins: group commit that adapts to the duration of a round.
 //!
-//! Data path 4/9. A round is everything that one batch of requests costs: a write and a flush on every replica, the messages
+//! Data path 4/9. A round is all the work for one batch of requests: a write and a flush on every replica, the messages
 //! between them and their wake-ups. A round of one request costs about as much as a round of a hundred.
 //!
 //! ```text
-//!   requests wait ── as many as were open lately, or few are usual ──> the round begins at once
-//!        |────────── a full batch ────────────────────────────────────> the round begins at once
-//!        └────────── else more are expected: they gather ─────────────> until `ROUND_GAP` times what a round takes has
-//!                                                                       passed since the last one began, at most
-//!                                                                       `delay_max_us`
+//!   requests wait ── as many as the recent peak, or load is light ───> the round begins at once
+//!        |────────── a full batch ───────────────────────────────────> the round begins at once
+//!        └────────── otherwise more are expected: hold them ─────────> until `ROUND_GAP` round durations have passed
+//!                                                                      since the last round began, at most
+//!                                                                      `delay_max_us`
 //! ```
-//! In a steady stream rounds begin by the clock, whatever else comes. So the host leaves it in the clients' sockets and looks
-//! at all of it when the round is due: one wake-up instead of one for each request.
+//! In a steady stream, the timer starts each round regardless of new requests. So the host leaves requests in the
+//! sockets and reads them all when the round is due: one wake-up per round instead of one per request.
 //!
-//! Invariants: a lone client never waits for others, nor does a request that comes later than `delay_max_us` after the last
-//! round began; nobody waits for others longer than that; without a clock nobody does. The rule sees times and numbers, and
-//! decides only when: a round begins, a follower gets its entries, a follower applies.
+//! Invariants: a lone client is never delayed. No request is held beyond `delay_max_us` after the last round began.
+//! Without a clock, no request is held. This code sees only times and counts, and decides only timing: when a round
+//! begins, when a follower receives its entries, and when a follower applies.
 
 mod trial;
 
@@ -24,46 +24,46 @@ use crate::rules;
 use self::trial::Trial;
 use super::settings::LargeRound;
 
-/// Rounds of a steady stream begin so many times as far apart as a round takes. At 3 the nodes need about two thirds of the
-/// CPU that they need without the rule, and the median of a stream is 2.5 rounds.
+/// The gap between the starts of rounds in a steady stream, in round durations. At 3, the nodes need about two thirds
+/// of the CPU that they need without this delay, and the median latency is 2.5 rounds.
 const ROUND_GAP: u64 = 3;
-/// A round is late when it takes so many times as long as others. Then it is not left to the quorum that got its entries.
+/// A round is late after this many average round durations. Its entries then go to the remaining followers too.
 const LATE: u64 = 2;
-/// What a late round counts for, one in time counts against it, and from how many on all replicas get every round: where
-/// many are late, a quorum costs more time than it saves work.
+/// A late round adds `LATE_WEIGHT` to the lateness score, and every round subtracts 1. From `LATE_MANY` on, rounds go
+/// to all replicas: with many late rounds, sending to only a quorum costs more time than it saves work.
 const LATE_WEIGHT: u32 = 8;
 const LATE_MANY: u32 = 16;
 const LATE_MAX: u32 = 128;
 /// Rounds that are remembered.
 const ROUNDS: usize = 16;
-/// A stream: so many requests were open at once in most of the rounds that are remembered.
+/// Load counts as a stream if at least this many requests were pending at once in most remembered rounds.
 const STREAM_MIN: usize = 3;
-/// So many requests, or bytes of them, are worth a round of their own, whoever else may come.
+/// A batch of this many requests, or bytes, is full and does not wait for more.
 const FULL_REQUESTS: usize = 256;
 const FULL_BYTES: usize = 64 << 10;
-/// After a pause as long as this nothing is known of who will come.
+/// After a pause of this length, the history no longer predicts the load.
 const FORGET_US: u64 = 100_000;
-/// Rounds that began by the clock although more requests were expected, until it is a steady stream.
+/// A stream counts as steady after this many rounds that the timer started while more requests were expected.
 const TIMELY_MIN: u32 = 4;
 const TIMELY_MAX: u32 = 8;
-/// What a round counts for that did not: two of them, and it is no steady stream any more.
+/// Penalty for a round that the timer did not start. Two such rounds end a steady stream.
 const UNTIMELY: u32 = 3;
 
 /// The writes that a shard has taken and not answered yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Open {
-    /// Those that wait to become entries.
+    /// Requests that wait to become entries.
     pub(crate) queued: usize,
-    /// Their bytes.
+    /// Bytes of the queued requests.
     pub(crate) queued_bytes: usize,
-    /// Those in entries that are not applied yet.
+    /// Requests in entries that are not applied yet.
     pub(crate) proposed: usize,
 }
 
 impl Open {
     pub(crate) const NONE: Self = Self { queued: 0, queued_bytes: 0, proposed: 0 };
 
-    /// Takes the place of `before` in a sum.
+    /// Updates this sum: subtracts `before` and adds `now`.
     pub(crate) fn replace(&mut self, before: Self, now: Self) {
         self.queued = self.queued + now.queued - before.queued;
         self.queued_bytes = self.queued_bytes + now.queued_bytes - before.queued_bytes;
@@ -71,36 +71,36 @@ impl Open {
     }
 }
 
-/// What a shard knows of its latest rounds.
+/// The history of a shard's latest rounds.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rounds {
-    /// Longest time that a request waits for others; 0: none does.
+    /// Longest time that a request waits for others; 0 disables waiting.
     delay_max_us: u64,
-    /// When the last one began.
+    /// When the last round began.
     began_us: u64,
-    /// From the proposal of an entry until it is applied, smoothed. The wait before the proposal does not count: a
-    /// longer wait must not lead to an even longer one.
+    /// The smoothed time from proposing an entry to applying it. The wait before the proposal is excluded, so that a
+    /// longer wait does not lead to an even longer one.
     takes_us: u64,
-    /// Most requests that were open at once from each of the latest rounds to the one after it.
+    /// The peak number of pending requests in each of the latest intervals between rounds.
     most_open: [usize; ROUNDS],
     next: usize,
-    /// Most since the last one.
+    /// The peak number of pending requests since the last round began.
     most_since: usize,
     held_until_us: Option<u64>,
-    /// More of the latest rounds began by the clock alone than did not.
+    /// A score that rises with each round that the timer started, and falls with every other round.
     timely: u32,
-    /// When somebody last read. For [`FORGET_US`] after that nothing is left in the clients' sockets.
+    /// The time of the last read request. For [`FORGET_US`] after it, requests are not left in the sockets.
     read_us: u64,
     next_look_us: Option<u64>,
-    /// When another replica last asked how far it must have applied. For [`FORGET_US`] after that rounds go to all.
+    /// When a follower last requested a read index. For [`FORGET_US`] after that, rounds go to all replicas.
     asked_us: u64,
-    /// The entries of the round under way went to no more replicas than a commit needs; by then it should have ended.
+    /// The deadline of the current round, if its entries went to only a quorum.
     late_us: Option<u64>,
-    /// More of the latest rounds were late than in time.
+    /// A score of how many recent rounds were late; see `LATE_WEIGHT`.
     lateness: u32,
     large: LargeRound,
     trial: Trial,
-    /// The quorum that gets the latest round, if it gets many rounds in a row.
+    /// The quorum of the latest round, if the same quorum is kept for many rounds in a row.
     kept_quorum: Option<usize>,
     /// Bytes of entries that leaders sent since the last turn.
     received_bytes: usize,
@@ -113,51 +113,51 @@ impl Rounds {
         Self { delay_max_us, large, ..Self::default() }
     }
 
-    /// The setting has another value.
+    /// Applies a reloaded setting.
     pub(crate) fn set_delay_max(&mut self, delay_max_us: u64) {
         self.delay_max_us = delay_max_us;
     }
 
-    /// When requests that wait for others stop waiting; `None`: none does.
+    /// When the held requests are released; `None` if none are held.
     pub(crate) fn held_until_us(&self) -> Option<u64> {
         self.held_until_us
     }
 
-    /// Somebody asks for what another replica has applied.
+    /// Records that a follower requested a read index.
     pub(crate) fn asked(&mut self, now_us: u64) {
         self.asked_us = now_us;
     }
 
-    /// The entries of this round go to no more replicas than a commit needs, which take turns: whose turn it is. `None`: they
-    /// go to all.
+    /// If this round's entries go to only a quorum, a rotating number that selects it. `None` if they go to all
+    /// replicas.
     pub(crate) fn quorum_turn(&self) -> Option<usize> {
         self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
     }
 
-    /// Whether the followers that this round leaves out may stay so in groups where nobody waits for a commit.
+    /// Whether the followers that this round skips may keep lagging in groups where no request awaits a commit.
     pub(crate) fn keeps_quorum(&self) -> bool {
         self.kept_quorum.is_some()
     }
 
-    /// A leader sent so many bytes of entries.
+    /// Counts bytes of entries received from a leader.
     pub(crate) fn received(&mut self, bytes: usize) {
         self.received_bytes += bytes;
     }
 
-    /// Whether this turn leaves applying to the next one, which comes while the disk works: a leader waits for the flush, and not
-    /// for that. Ask once in each turn. It never says so twice in a row, so applying keeps up with any stream.
+    /// Whether this turn defers applying to the next turn, which runs during the flush. The leader waits for the flush,
+    /// not for the apply. Call it once per turn. It is never true twice in a row, so applying always keeps up.
     pub(crate) fn flushes_first(&mut self, can_flush: bool) -> bool {
         let is_much = std::mem::take(&mut self.received_bytes) >= self.large.bytes;
         self.flushed_first = is_much && can_flush && !self.flushed_first;
         self.flushed_first
     }
 
-    /// When those that a commit does not need are to help with the round under way; `None`: they need not.
+    /// When to send the current round to the skipped followers too; `None` if that is not needed.
     pub(crate) fn late_us(&self) -> Option<u64> {
         self.late_us
     }
 
-    /// Whether that is now. Says so once for each round.
+    /// Whether that deadline has passed. Returns `true` at most once per round.
     pub(crate) fn is_late(&mut self, now_us: u64) -> bool {
         let is_late = self.late_us.take_if(|late_us| *late_us <= now_us).is_some();
         if is_late {
@@ -166,22 +166,22 @@ impl Rounds {
         is_late
     }
 
-    /// Until then the host may leave in their sockets what clients send; `None`: it may not.
+    /// The time until which the host may leave requests in the sockets; `None` if it must read them at once.
     pub(crate) fn next_look_us(&self) -> Option<u64> {
         self.next_look_us
     }
 
-    /// When the oldest request came that is read now.
+    /// The earliest time at which a request that is read now can have arrived.
     pub(crate) fn unread_since_us(&self, now_us: u64) -> u64 {
         if self.next_look_us.is_some_and(|look_us| look_us <= now_us) { self.began_us } else { now_us }
     }
 
-    /// Somebody reads, who does not wait for a round.
+    /// Records a read request. Reads must not wait for a round.
     pub(crate) fn read(&mut self, now_us: u64) {
         self.read_us = now_us;
     }
 
-    /// An entry was applied so long after it was proposed.
+    /// Records the time from an entry's proposal until it was applied.
     pub(crate) fn applied(&mut self, took_us: u64) {
         let before = if self.takes_us == 0 { took_us } else { self.takes_us };
         let sample = took_us.min(4 * before); // a stall says little about the next round
@@ -189,7 +189,7 @@ impl Rounds {
         self.trial.applied(sample);
     }
 
-    /// Whether the requests that wait become entries now. `can_flush`: the log takes another flush.
+    /// Whether the waiting requests become entries now. `can_flush` says whether the log can start another flush.
     pub(crate) fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
@@ -206,8 +206,8 @@ impl Rounds {
         begins
     }
 
-    /// Decides who gets the round that begins. In a stream the followers take turns, which saves work. Where clients wait for the
-    /// end of each round, only its time counts.
+    /// Chooses the followers for the new round. In a stream they take turns, which saves work. If clients wait for the
+    /// end of each round, only the round's duration matters.
     fn choose_followers(&mut self, now_us: u64, requests: usize) {
         self.lateness = self.lateness.saturating_sub(1);
         let must_go_to_all = self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
@@ -222,7 +222,7 @@ impl Rounds {
         self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
     }
 
-    /// Rounds of a steady stream begin so far apart.
+    /// The time between the starts of rounds in a steady stream.
     fn gap_us(&self) -> u64 {
         (ROUND_GAP * self.takes_us).min(self.delay_max_us)
     }
@@ -248,8 +248,8 @@ impl Rounds {
         true
     }
 
-    /// Whether requests come in a stream, and more than `queued` were open at once lately. Clients whose requests are under
-    /// way count, since they come back: else two half batches would take turns, each at the price of a whole one.
+    /// Whether the load is a stream whose recent peak exceeds `queued`. Requests in flight count, because their clients
+    /// will send again. Otherwise two half batches would alternate, each costing as much as a whole one.
     fn expects_more_than(&self, queued: usize) -> bool {
         let rounds_of_many = self.most_open.iter().filter(|most| **most >= STREAM_MIN).count();
         2 * rounds_of_many > ROUNDS && self.most_open.iter().any(|most| *most > queued)
@@ -265,12 +265,12 @@ mod tests {
     const STEP_US: u64 = 50;
     const TAKES_US: u64 = 600;
 
-    /// A shard whose rounds all take `TAKES_US`, looked at every `STEP_US`.
+    /// Models a shard whose rounds all take `TAKES_US`, with one turn every `STEP_US`.
     struct Model {
         rounds: Rounds,
         now_us: u64,
         queued: usize,
-        /// When each round under way ends, and its requests.
+        /// The end time and request count of each round in flight.
         under_way: Vec<(u64, usize)>,
         /// The latest rounds: when they began, and their requests.
         began: Vec<(u64, usize)>,
@@ -282,7 +282,7 @@ mod tests {
             Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new() }
         }
 
-        /// `arrived` more requests, then a turn. Returns how many are answered now.
+        /// Adds `arrived` requests and runs a turn. Returns how many requests are answered.
         fn step(&mut self, arrived: usize) -> usize {
             self.now_us += STEP_US;
             self.queued += arrived;
@@ -300,7 +300,7 @@ mod tests {
             ended.iter().map(|(_, requests)| requests).sum()
         }
 
-        /// So many clients ask again as soon as they are answered, for a while.
+        /// Runs `clients` clients that each send the next request as soon as they get a reply.
         fn closed_loop(&mut self, clients: usize, steps: usize) {
             let mut back = clients / 2;
             let mut late = clients - back; // the other half begins while the first is under way
@@ -310,7 +310,7 @@ mod tests {
             }
         }
 
-        /// The shortest time between two of the latest rounds, and the fewest requests of one.
+        /// The shortest gap and the smallest batch among the latest rounds.
         fn latest(&self) -> (u64, usize) {
             let latest = &self.began[self.began.len() - 10..];
             let gaps = latest.windows(2).map(|pair| pair[1].0 - pair[0].0);
@@ -429,7 +429,7 @@ mod tests {
         let mut model = Model::new();
         (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
         (model.queued, model.under_way) = (0, Vec::new());
-        // All 64 are there whenever the shard looks, and each look makes a whole round.
+        // All 64 requests are waiting at every poll, so each poll starts a whole round.
         model.closed_loop(64, 2 * ROUNDS * (ROUND_GAP * TAKES_US / STEP_US) as usize);
         assert_eq!(model.rounds.next_look_us(), None);
     }

@@ -1,6 +1,6 @@
-//! The settings that groups work by: snapshots, and what may change while they run.
+//! The settings that groups use: snapshot settings and the other reloadable settings.
 //!
-//! What the values may be, the configuration says.
+//! The `config` module defines the allowed values.
 
 use crate::snapshot::ChunkBytes;
 
@@ -9,30 +9,30 @@ use crate::snapshot::ChunkBytes;
 pub struct SnapshotSettings {
     /// Checksum of the cluster's identity.
     pub identity: u32,
-    /// A snapshot is due when so many bytes of entries were applied since the last one, and as many as `state_percent`
-    /// of the state's.
+    /// A snapshot is due when the entries applied since the last one reach both this many bytes and `state_percent` of
+    /// the state's size.
     pub log_bytes: u64,
     /// See `log_bytes`.
     pub state_percent: u32,
-    /// It is due as well when so many entries were applied since the last one.
+    /// A snapshot is also due when this many entries were applied since the last one.
     pub log_entries: u64,
-    /// Segments of the log above which the groups in the oldest one take snapshots, however little was written; beside
-    /// those that `state_percent` asks for.
+    /// If the log has more segments than this, the groups in the oldest one take snapshots, however little they wrote.
+    /// The segments that `state_percent` requires do not count.
     pub segments: usize,
     /// Bytes of a full chunk.
     pub chunk_bytes: ChunkBytes,
-    /// Bytes written for snapshots per tick, of all groups.
+    /// Snapshot bytes written per tick, over all groups.
     pub write_bytes_per_tick: u64,
-    /// Bytes sent of snapshots per tick, of all groups.
+    /// Snapshot bytes sent per tick, over all groups.
     pub send_bytes_per_tick: u64,
-    /// Snapshots sent at once, of all groups.
+    /// Concurrent outgoing snapshots, over all groups.
     pub streams_max: usize,
-    /// Ticks without an answer after which the sending of one is given up.
+    /// Ticks without a response after which a snapshot transfer is aborted.
     pub patience_ticks: u32,
 }
 
 impl Default for SnapshotSettings {
-    /// What a node's configuration says by default, for ticks of 25 ms.
+    /// The defaults of the node configuration, for ticks of 25 ms.
     fn default() -> Self {
         Self {
             identity: 0,
@@ -58,7 +58,7 @@ pub struct LiveSettings {
     pub connections_max: usize,
     /// Unsent reply bytes per connection.
     pub reply_bytes_max: usize,
-    /// Longest time that a write waits for others to be flushed with; 0: none does.
+    /// Longest time that a write waits to share a flush with others; 0 disables waiting.
     pub commit_delay_max_us: u64,
     /// Which commit rounds are large.
     pub large_round: LargeRound,
@@ -66,14 +66,14 @@ pub struct LiveSettings {
     pub disk_stall_ticks: u32,
     /// Ticks between two exchanges of state digests.
     pub digest_ticks: u32,
-    /// A new member may lack so many bytes of what is committed when it gets its vote.
+    /// A new member becomes a voter when it lacks at most this many committed bytes.
     pub catch_up_bytes: u64,
     /// When snapshots are taken, and how fast they move.
     pub snapshots: SnapshotSettings,
 }
 
 impl Default for LiveSettings {
-    /// What a node's configuration says by default, for ticks of 25 ms.
+    /// The defaults of the node configuration, for ticks of 25 ms.
     fn default() -> Self {
         Self {
             proposals_max: 65_536,
@@ -89,13 +89,13 @@ impl Default for LiveSettings {
     }
 }
 
-/// From which size on a commit round is large. Only the simulator, whose loads are small, has other values than the default.
+/// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LargeRound {
-    /// With so many requests, a leader tries whether a quorum alone commits faster.
+    /// From this many requests on, a leader tests whether sending to only a quorum commits faster.
     pub requests: usize,
-    /// With so many bytes of entries, at least 1, a follower starts their flush before it applies earlier entries. To apply less
-    /// takes no longer than the extra turn.
+    /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
+    /// entries. Applying fewer bytes takes no longer than the extra turn would.
     pub bytes: usize,
 }
 

@@ -21,12 +21,11 @@ pub struct GroupView {
     pub commit_index: Index,
     /// Highest applied entry.
     pub last_applied: Index,
-    /// The last entry that is only in a snapshot: the log begins behind it. Index 0: the log is whole.
+    /// The last entry that exists only in a snapshot. The log starts after it. Index 0 if the log is complete.
     pub base: EntryId,
     /// The last entry of the log, or its base.
     pub last: EntryId,
-    /// Highest entry known to be on this disk; of the old log while an installed snapshot takes
-    /// its place.
+    /// Highest entry known to be on this disk. While an installed snapshot replaces the log, it refers to the old log.
     pub durable_index: Index,
     /// Rolling state hash at `last_applied`.
     pub state_hash: u64,
@@ -36,18 +35,18 @@ pub struct GroupView {
     pub serving: bool,
 }
 
-/// Who the members of a group are, as one replica knows them.
+/// The members of a group, as one replica knows them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MembershipView {
     /// The group.
     pub group: u32,
     /// Whether this replica leads.
     pub leads: bool,
-    /// In which term.
+    /// The replica's term.
     pub term: Term,
     /// The last configuration of its log.
     pub members: Membership,
-    /// The entry that brought it, 0 if it is older than the log.
+    /// The index of that configuration's entry; 0 if it is older than the log.
     pub index: Index,
     /// The last entry it knows to be committed.
     pub committed: EntryId,
@@ -60,8 +59,8 @@ impl MembershipView {
         self.index <= self.committed.index
     }
 
-    /// What a leader's view proves of a node that is no member by a committed configuration: up to which entry nothing of
-    /// the node's replica is needed any more (see `Shard::drop_replica`). `None`: nothing.
+    /// If this is a leader's view and its committed configuration excludes `node`, returns the entry up to which the
+    /// node's replica is no longer needed (see `Shard::drop_replica`). `None` if the view proves nothing.
     #[must_use]
     pub fn excludes(&self, node: NodeId) -> Option<EntryId> {
         let out = self.leads && self.is_committed() && !self.members.contains(node);

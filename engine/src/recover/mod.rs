@@ -1,11 +1,12 @@
-//! A way out when groups have lost their majority for good: a backup out of what the surviving disks hold.
+//! Disaster recovery for groups that have permanently lost their majority: builds a backup from the surviving disks.
 //!
 //! ```text
-//!   folders of the survivors ── inspect ──> a report each ── plan ──> who gives which group ── give ──> backups ── restore
+//!   surviving folders ── inspect ──> a report each ── plan ──> a source for each group ── give ──> backups ── restore
 //! ```
-//! Invariants: a folder is only read until its part of the backup begins, and is marked before that: it never starts again; a plan
-//! holds for folders as they were when their reports were made; where a group may lack acknowledged writes, the plan says so.
-//! Nothing here runs beside a node, and it may block. `host/restore.rs` makes a new cluster out of the backups.
+//! Invariants: a folder is not modified until its export begins. It is then marked first, so that its node never starts
+//! again. A plan is valid only while the folders match their reports. The plan flags every group that may lack
+//! acknowledged writes.
+//! This code never runs in a live node, so it may block. `host/restore.rs` creates a new cluster from the backups.
 
 mod plan;
 mod report;
@@ -20,10 +21,10 @@ pub use self::survivor::Survivor;
 use crate::exit;
 use crate::identity::IdentityError;
 
-/// Why a folder does not give what it holds.
+/// Why a folder's data cannot be recovered.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
-    /// It is something else, or only one of a node's two folders.
+    /// The folder is not a node's data directory.
     #[error("{path} holds no node (there is no identity.json in it): give the data directory of a node", path = path.display())]
     NoNode {
         /// The folder.
@@ -32,13 +33,13 @@ pub enum RecoverError {
     /// The log is on another disk.
     #[error("{path} holds no log: if the node had a wal_dir, give it with --wal-dir", path = path.display())]
     NoLog {
-        /// Where it was looked for.
+        /// The directory that was searched.
         path: PathBuf,
     },
-    /// It cannot be used.
+    /// The data directory cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// A file is not what it should be.
+    /// A file has invalid content.
     #[error("{path} cannot be used: {problem}", path = path.display())]
     File {
         /// The file.
@@ -46,12 +47,12 @@ pub enum RecoverError {
         /// What is wrong.
         problem: String,
     },
-    /// The operating system refuses.
+    /// An I/O error.
     #[error("{path}: {error}", path = path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// Why not.
+        /// The cause.
         error: io::Error,
     },
     /// The plan is for other folders.

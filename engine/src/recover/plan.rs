@@ -1,12 +1,12 @@
-//! Which surviving node gives which group, decided from reports alone.
+//! Chooses the surviving node that supplies each group, using only the reports.
 //!
 //! ```text
-//!   every member is either surviving or lost ──> some group has no majority ──> of each group the replica with the last entry
+//!   every member is either surviving or lost ──> some group has no majority ──> per group, the most up-to-date replica
 //! ```
-//! Invariants: the same reports give the same plan, in whatever order they come; a cluster that could go on by itself gets none;
-//! a group is called complete only if the surviving replicas could elect a leader, which then has everything that was committed
+//! Invariants: the same reports give the same plan, in any order. A cluster that could continue by itself gets no plan.
+//! A group counts as complete only if its surviving replicas could elect a leader, which then has all committed entries
 //! (Raft 5.4.1).
-//! Nothing is read or asked here: whether a lost node answers is for the caller to find out.
+//! There is no I/O here. The caller must check whether a lost node still responds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use super::report::{FolderReport, ReplicaReport, digest_of};
 
 const FORMAT: u32 = 1;
 
-/// Which node gives each group.
+/// Assigns each group to the node that supplies it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RecoveryPlan {
@@ -37,20 +37,20 @@ pub struct RecoveryPlan {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Source {
-    /// The node that gives it.
+    /// The node that supplies the group.
     pub node: u64,
-    /// Term of its last entry; 0: nobody has the group, and it is given empty.
+    /// Term of the last entry; 0 if no survivor has the group, which is then exported empty.
     pub term: u64,
     /// Index of that entry.
     pub index: u64,
     /// Live keys.
     pub keys: u64,
-    /// Whether everything that was acknowledged is in it.
+    /// Whether this replica is known to hold every acknowledged write.
     pub is_complete: bool,
 }
 
 impl Source {
-    /// Whether nobody has the group.
+    /// Whether no survivor has the group.
     #[must_use]
     pub fn is_lost(&self) -> bool {
         self.term == 0
@@ -60,33 +60,33 @@ impl Source {
 /// Why there is no plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// They do not belong together.
+    /// The reports come from different clusters.
     #[error("the reports are of two clusters, {0} and {1}: give those of one")]
     Clusters(String, String),
-    /// Which of them is newer cannot be told.
+    /// Two reports are for the same node, and it is unclear which is newer.
     #[error(
         "there are two reports of node {0}: give one. If there are two copies of its data, use the one that the node wrote to last"
     )]
     Twice(u64),
-    /// A member of whom nothing is said.
+    /// These members have no report and are not declared lost.
     #[error(
         "nothing is said of {}: make a report on each machine that still has its data, and name the others with --lost",
         nodes(.0)
     )]
     Unmentioned(Vec<u64>),
-    /// A node that is lost and not lost.
+    /// A node is declared lost but has a report.
     #[error("--lost names node {0}, and there is a report of it: leave one of them out")]
     Both(u64),
-    /// It is no member.
+    /// The node is not a member of the cluster.
     #[error("node {0} is no member of the cluster: leave it out")]
     Stranger(u64),
-    /// Nothing is lost.
+    /// Every group still has a majority.
     #[error(
         "every group still has a majority, so nothing is lost: start the surviving nodes, and replace the others (ringraft join \
          --replace)"
     )]
     Alive,
-    /// Keys are lost.
+    /// No survivor has these groups, so their keys are lost.
     #[error(
         "no surviving node has {groups}: all keys in {it} are lost. To recover the others, add --without-group {list}",
         groups = groups(.0), it = if .0.len() == 1 { "it" } else { "them" }, list = list(.0)
@@ -95,12 +95,12 @@ pub enum PlanError {
     /// There is no such group.
     #[error("--without-group names group {0}, but the cluster has groups 0 to {1}")]
     NoGroup(u32, u32),
-    /// The group is there.
+    /// A group that was to be left empty has a surviving replica.
     #[error("--without-group names group {group}, but node {node} has it: leave it out")]
     HasSurvivor {
         /// The group.
         group: u32,
-        /// Who has it.
+        /// The node that has the replica.
         node: u64,
     },
 }
@@ -118,13 +118,13 @@ fn groups(numbers: &[u32]) -> String {
 }
 
 impl RecoveryPlan {
-    /// Decides. `lost`: the nodes whose data is gone. `without`: the groups that may be empty afterwards.
+    /// Makes a plan. `lost` lists the nodes whose data is gone, `without` the groups that may end up empty.
     ///
     /// # Errors
     /// [`PlanError`]
     ///
     /// # Panics
-    /// When there is no report.
+    /// If there is no report.
     pub fn make(reports: &[FolderReport], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
         let mut survivors = BTreeMap::new();
         for report in reports {
@@ -138,7 +138,7 @@ impl RecoveryPlan {
         check_members(&survivors, lost)?;
         let count = reports.iter().map(|report| report.groups).max().expect("there is a report");
         let sources: Vec<Source> = (0..count).map(|group| source(&survivors, group)).collect();
-        // A node with damage gives what it has, but it does not start any more.
+        // A damaged node can supply its readable groups, but it cannot start again.
         let able: BTreeMap<u64, &FolderReport> =
             survivors.clone().into_iter().filter(|(_, report)| report.damage.is_empty()).collect();
         if !able.is_empty() && (0..count).all(|group| source(&able, group).is_complete) {
@@ -163,20 +163,20 @@ impl RecoveryPlan {
         Ok(Self { format: FORMAT, cluster_id, survivors, lost, groups: sources, digest: String::new() })
     }
 
-    /// Its text.
+    /// Serializes the plan as JSON, with its digest.
     ///
     /// # Panics
-    /// Never: numbers, lists and texts are always JSON.
+    /// Never: numbers, lists and strings always serialize.
     #[must_use]
     pub fn encode(&self) -> String {
         let signed = Self { digest: self.own_digest(), ..self.clone() };
         serde_json::to_string_pretty(&signed).expect("numbers, lists and texts")
     }
 
-    /// The plan in a text.
+    /// Parses a plan.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// The text is malformed, has another format version, or does not match its digest.
     pub fn decode(text: &str) -> Result<Self, String> {
         let plan: Self = serde_json::from_str(text).map_err(|error| format!("this is no plan: {error}"))?;
         if plan.format != FORMAT {
@@ -212,7 +212,7 @@ fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>)
     if members.is_empty() { Ok(()) } else { Err(PlanError::Unmentioned(members.into_iter().collect())) }
 }
 
-/// The replica of a group with the last entry; the lowest node that has it.
+/// Picks the group's most up-to-date replica. The lowest node id breaks ties.
 fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
     let own = |report: &FolderReport| report.replicas.iter().find(|replica| replica.group == group).cloned();
     let replicas: BTreeMap<u64, ReplicaReport> =
@@ -223,7 +223,7 @@ fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
         return Source { node, ..Source::default() };
     };
     let members = newest.membership();
-    // A replica whose log began anew votes only for who has what it may have acknowledged before.
+    // A replica whose log was reset votes only for a candidate with all entries that it may have acknowledged before.
     let votes = |NodeId(node)| replicas.get(&node).is_some_and(|replica| replica.before <= last(newest));
     let is_complete = !members.voters().is_empty() && members.has_quorum(votes);
     Source { node: *node, term: newest.term, index: newest.index, keys: newest.keys, is_complete }
@@ -282,7 +282,7 @@ mod tests {
         damaged[2].damage.push(String::from("shard 1"));
         let made = plan(&damaged, &[4, 5], &[]).unwrap();
         assert!(made.groups[0].is_complete && made.groups[0].node == 3, "it does not start, but what it has counts");
-        // While two configurations count, both need a majority.
+        // In a joint configuration, both voter sets need a majority.
         let mut joint = survivors;
         joint[2].replicas[0].outgoing = vec![3, 4, 5];
         assert!(plan(&joint, &[4, 5], &[]).is_ok());
@@ -315,7 +315,7 @@ mod tests {
         one.removed = vec![6];
         assert_eq!(plan(&[one.clone()], &[2, 3, 4, 5, 6], &[]), Err(PlanError::Stranger(6)));
         assert!(plan(&[one.clone()], &[2, 3, 4, 5], &[]).is_ok());
-        // Who knows a newer topology decides who is a member.
+        // The report with the newest topology determines the members.
         let left = FolderReport { epoch: 9, members: members(&[2, 3]), removed: vec![1, 4, 5, 6], ..report(2, 1, &[]) };
         assert_eq!(plan(&[one.clone(), left], &[3], &[]), Err(PlanError::Stranger(1)));
         assert_eq!(plan(&[one.clone(), one.clone()], &[2], &[]), Err(PlanError::Twice(1)));

@@ -1,6 +1,6 @@
-//! What a surviving folder holds, as text that an operator carries to another machine.
+//! Describes the content of a surviving folder, as text that an operator copies to another machine.
 //!
-//! Invariant: a text that was cut or changed on the way is refused.
+//! Invariant: a truncated or modified report is refused.
 
 use ringraft_raft::{Membership, NodeId};
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const FORMAT: u32 = 1;
 
-/// One folder.
+/// The report on one folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FolderReport {
@@ -17,17 +17,18 @@ pub struct FolderReport {
     pub cluster_id: String,
     /// Groups of the cluster.
     pub groups: u32,
-    /// Whose folder it is.
+    /// The node that owns the folder.
     pub node: u64,
-    /// Tells the folder from others of the same node. As text, since many programs round such numbers.
+    /// Distinguishes the folder from others of the same node. Stored as text, because many programs round large
+    /// numbers.
     pub instance: String,
-    /// How often the nodes of the cluster had changed, as far as this node knew.
+    /// The epoch of the newest topology that this node knew.
     pub epoch: u64,
-    /// The nodes of the cluster by then.
+    /// The nodes of the cluster in that epoch.
     pub members: Vec<MemberReport>,
-    /// Those that had left it by then.
+    /// The nodes that had been removed by that epoch.
     pub removed: Vec<u64>,
-    /// What is there, by group.
+    /// The readable replicas, by group.
     pub replicas: Vec<ReplicaReport>,
     /// Why other replicas cannot be read: a text for each shard or group.
     pub damage: Vec<String>,
@@ -44,7 +45,7 @@ pub struct MemberReport {
     pub addresses: Vec<String>,
 }
 
-/// One replica, with all of its log applied, also what may never have been committed.
+/// One replica with its whole log applied, including entries that may never have been committed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicaReport {
@@ -54,15 +55,15 @@ pub struct ReplicaReport {
     pub term: u64,
     /// Index of its last entry.
     pub index: u64,
-    /// Term and index up to which this replica may have acknowledged entries before its log began anew; zeros: it never did.
+    /// Term and index up to which the replica may have acknowledged entries before its log was reset; zeros if none.
     pub before: (u64, u64),
     /// Live keys that users wrote.
     pub keys: u64,
     /// Hash of the state after the last entry.
     pub state_hash: String,
-    /// The members of the group, as the log says last.
+    /// The voters of the last configuration in the log.
     pub voters: Vec<u64>,
-    /// Those of the configuration before, while both count.
+    /// The voters of the old configuration, during joint consensus.
     pub outgoing: Vec<u64>,
     /// Members without a vote.
     pub learners: Vec<u64>,
@@ -76,16 +77,16 @@ impl ReplicaReport {
     }
 }
 
-/// Text of a document whose last field is its digest.
+/// The digest of a document's text, which is stored as the document's last field.
 pub(super) fn digest_of(text: &str) -> String {
     format!("{:016x}", xxh3_64(text.as_bytes()))
 }
 
 impl FolderReport {
-    /// Its text.
+    /// Serializes the report as JSON, with its digest.
     ///
     /// # Panics
-    /// Never: numbers, lists and texts are always JSON.
+    /// Never: numbers, lists and strings always serialize.
     #[must_use]
     pub fn encode(&self) -> String {
         let mut signed = Self { format: FORMAT, digest: String::new(), ..self.clone() };
@@ -93,10 +94,10 @@ impl FolderReport {
         serde_json::to_string_pretty(&signed).expect("numbers, lists and texts")
     }
 
-    /// The report in a text.
+    /// Parses a report.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// The text is malformed, has another format version, or does not match its digest.
     pub fn decode(text: &str) -> Result<Self, String> {
         let report: Self = serde_json::from_str(text).map_err(|error| format!("this is no report: {error}"))?;
         if report.format != FORMAT {
@@ -108,7 +109,7 @@ impl FolderReport {
         Ok(Self { digest: String::new(), format: 0, ..report })
     }
 
-    /// The same for as long as the folder holds the same.
+    /// The report's digest. It stays the same as long as the folder's content does.
     pub(super) fn state(&self) -> String {
         let plain = Self { format: FORMAT, digest: String::new(), ..self.clone() };
         digest_of(&serde_json::to_string(&plain).expect("numbers, lists and texts"))

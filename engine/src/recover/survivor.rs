@@ -1,9 +1,9 @@
-//! What the folder of a node that does not run holds: its replicas, each with all of its log applied.
+//! Loads the replicas from a stopped node's folder, and applies their whole logs.
 //!
-//! Invariants: the log is read as a start reads it, so what a node would refuse is damage here too; entries are applied whether
-//! they were committed or not, since nobody is left to ask; opening a folder changes nothing in it; a group that cannot be read
-//! takes no other group with it.
-//! It takes as much memory as the node did.
+//! Invariants: the log is read as at startup, so anything that a node would refuse counts as damage here too. Entries
+//! are applied whether committed or not, because no quorum is left to decide. Opening a folder does not modify it. An
+//! unreadable group does not affect the other groups.
+//! This needs as much memory as the node did.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,13 +26,13 @@ use crate::state_machine::StateMachine;
 use crate::topology::Topology;
 
 const READ_BYTES: usize = 1 << 20;
-/// Of a snapshot at once.
+/// Bytes per snapshot slice.
 const SLICE_BYTES: usize = 1 << 20;
 
-/// A folder that is locked while this lives.
+/// A surviving folder, locked until this value is dropped.
 #[derive(Debug)]
 pub struct Survivor {
-    /// What is in it.
+    /// The report on the folder's content.
     pub report: FolderReport,
     directory: PathBuf,
     config: NodeConfig,
@@ -41,10 +41,10 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Reads all of it. `wal_directory`: where the log is, if it is not in the data directory.
+    /// Reads the whole folder. `wal_directory` is needed if the log is outside the data directory.
     ///
     /// # Errors
-    /// It is no node's, or the operating system refuses. Damage of a shard's log is in the report.
+    /// The folder holds no node, or an I/O error occurs. Damage to a shard's log goes into the report instead.
     pub fn open(data_directory: &Path, wal_directory: Option<&Path>) -> Result<Self, RecoverError> {
         let identity = NodeIdentity::of_survivor(data_directory)?;
         let identity = identity.ok_or_else(|| RecoverError::NoNode { path: data_directory.to_owned() })?;
@@ -93,11 +93,11 @@ impl Survivor {
         Ok(Self { report, directory: data_directory.to_owned(), config, states, _identity: identity })
     }
 
-    /// Writes a backup with the groups that the plan wants from this node, all others empty. From then on no node starts over this
-    /// folder. It may be repeated.
+    /// Writes a backup with the groups that the plan assigns to this node, and all other groups empty. No node can
+    /// start from this folder afterwards. The export can be repeated.
     ///
     /// # Errors
-    /// The plan is for other folders; whatever `write` says.
+    /// The plan is for other folders, or `write` fails.
     pub fn give(
         mut self,
         plan: &RecoveryPlan,
@@ -162,7 +162,7 @@ impl Survivor {
     }
 }
 
-/// The topology that the cluster was made with. Nobody dials its addresses.
+/// The cluster's initial topology, with placeholder addresses.
 fn founders(config: &NodeConfig, shared: &[(String, String)]) -> Result<Topology, String> {
     let nodes = shared.iter().find(|(key, _)| key == "nodes").map_or("", |(_, nodes)| nodes);
     let nodes = nodes.split(',').map(|node| node.parse().map_err(|_| format!("it names a node `{node}`")));
@@ -186,7 +186,7 @@ fn damage_of(error: &impl ToString) -> Problem {
 /// The replicas of one shard.
 #[derive(Default)]
 struct Shard {
-    /// What is wrong with groups that are left out.
+    /// The errors of the groups that were skipped.
     damage: Vec<String>,
     replicas: Vec<ReplicaReport>,
     states: BTreeMap<u32, StateMachine>,
@@ -237,7 +237,7 @@ impl Shard {
     }
 }
 
-/// What the log of a group goes on from, and the last members that it names.
+/// The state on which a group's log is replayed, and the group's latest members.
 fn begin(
     config: &NodeConfig,
     group: u32,
@@ -270,7 +270,7 @@ fn read_snapshot(path: &Path, loader: &mut FileLoader, buffer: &mut [u8]) -> Res
     }
 }
 
-/// Applies everything in the log. What is wrong with a group is returned, and the group is gone from `states`.
+/// Applies the whole log. Removes the groups that fail from `states`, and returns their errors.
 fn replay(log: &Log, states: &mut BTreeMap<u32, StateMachine>) -> Result<Vec<String>, Problem> {
     let mut damage = Vec::new();
     let replayed = log.replay(|entry| {

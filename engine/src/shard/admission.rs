@@ -1,10 +1,9 @@
-//! From a client's frame to its group: validation, routing, bounds.
+//! Admits a client's request to its group: validation, routing and bounds. Operator requests enter here too.
 //!
 //! Data path 2/9 and 3/9.
-//! Invariants: a request that breaks a bound is answered and changes nothing; all keys of a request live in one group;
-//! a request for a group of another shard gets `Moved` with the address to ask.
-//! What an operator asks for comes in here too.
-//! It does not look into values.
+//! Invariants: a request that exceeds a bound is answered and changes nothing. All keys of a request belong to one
+//! group. A request for a group of another shard gets `Moved` with the address to use.
+//! Values are not inspected.
 
 use std::rc::Rc;
 
@@ -118,8 +117,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Takes one request of a client. With [`Path::Log`] also one that only reads becomes part of an entry: it is answered
-    /// after the writes before it.
+    /// Handles one client request. With [`Path::Log`], even a read goes into an entry, so that it is answered after the
+    /// preceding writes.
     pub(super) fn request(
         &mut self,
         connection: ConnectionId,
@@ -170,7 +169,7 @@ impl<D: Disk> Shard<D> {
         let asks_leader =
             class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
         if asks_leader && !replica.is_leader() {
-            // However many wait here: who is told to ask again later would not learn who leads.
+            // Redirect even if the queue is full: a client that is told to retry would not learn the leader.
             return Err(
                 Outcome::NotLeader { group: group.0, leader: replica.core().leader().map(|node| node.0) }.into()
             );
@@ -207,8 +206,8 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// Whether the release before does not understand a request. Nothing goes into a log that a member is known not to
-    /// understand.
+    /// Whether the request is unknown to the previous release. If so, it is refused while a member is known to run that
+    /// release.
     fn is_new(&self, request: &ArchivedRequest, group: GroupId) -> Result<bool, NotAdmitted> {
         if !request.is_new() {
             return Ok(false);
@@ -222,7 +221,7 @@ impl<D: Disk> Shard<D> {
         older.map_or(Ok(true), |node| Err(Outcome::Unavailable { message: older_message(node) }.into()))
     }
 
-    /// A request within the limits, and its class.
+    /// Validates a request against the limits, and returns it with its class.
     #[inline]
     fn view<'a>(&self, parsed: &Frame<'a>, path: Path) -> Result<(&'a ArchivedRequest, RequestClass), NotAdmitted> {
         let request = wire::view_request(parsed.head).map_err(bad_request)?;
@@ -236,8 +235,8 @@ impl<D: Disk> Shard<D> {
         Ok((request, if is_logged { RequestClass::Write } else { class }))
     }
 
-    /// Whether the user of a connection may do this, and now. Nothing checks it again later: the log holds only what
-    /// was allowed.
+    /// Checks the rights and rate limits of the connection's user. There is no later check: the log holds only
+    /// authorized requests.
     #[inline]
     fn allow(&mut self, requester: Requester, request: &ArchivedRequest, bytes: usize) -> Result<(), NotAdmitted> {
         let (connection, now_us) = (requester.connection, self.io.now_us);
@@ -255,7 +254,7 @@ impl<D: Disk> Shard<D> {
         })
     }
 
-    /// Answers reads that waited until their connections took more.
+    /// Answers held reads whose connections have room again.
     pub(super) fn answer_held(&mut self) {
         while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
@@ -271,7 +270,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Counts what was not taken, also for the group it was for if this shard has a replica of it.
+    /// Counts a rejected request for the shard, and for its group if that has a replica here.
     fn note_rejected(&mut self, parsed: &Frame<'_>, reason: Option<Rejection>) {
         let Some(reason) = reason else { return };
         self.io.metrics.tally.reject(reason);
@@ -282,7 +281,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Takes what an operator asks for.
+    /// Handles an operator's request.
     pub(super) fn administrate(&mut self, requester: Requester, request: AdminRequest) {
         if let Err(denied) = self.check_admin(requester, &request) {
             let (why, now_us) = (denied.to_string(), self.io.now_us);
@@ -345,7 +344,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Asks the replica of a group, or says why not; `node`: one that the cluster has, or the one it has not.
+    /// Passes an operator's request to a group's replica, or refuses it. `node` is `Err` if it names an unknown node.
     fn ask_replica(
         &mut self,
         group: u32,
@@ -384,7 +383,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// What a client that opens a session gets written to the log: nothing in it is his but the group.
+/// Builds the proposal that opens a session. Only the group comes from the client.
 fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
     let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
     append_open_session(group.0, salt, &mut bytes);
@@ -392,7 +391,7 @@ fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &I
     Proposal::new(Rc::new(buffer), 0, bytes.len(), requester, io.rounds.unread_since_us(io.now_us))
 }
 
-/// A stopping node takes no requests: they go to the next leader as soon as it is known.
+/// The refusal of a stopping node. It redirects the client to the next leader as soon as that is known.
 fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
     match replica.core().leader().filter(|leader| *leader != settings.node) {
         Some(leader) => Outcome::NotLeader { group: replica.id().0, leader: Some(leader.0) },
@@ -400,14 +399,14 @@ fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
     }
 }
 
-/// What a client is told that asks for the cluster's own keys.
+/// The error message for a request on the cluster's reserved keys.
 pub(super) const RESERVED_MESSAGE: &str = "keys that begin with \\0ringraft/ are the cluster's own: choose another key";
 
 fn older_message(node: NodeId) -> String {
     format!("node {node} runs an older release, which does not know this command: upgrade it first")
 }
 
-/// Whether it is about the cluster's own keys. A range that only passes them leaves them out.
+/// Whether an operation addresses a reserved key. A range that merely spans reserved keys skips them.
 #[inline]
 fn is_reserved(operation: &OperationRef<'_>) -> bool {
     match operation {
@@ -416,7 +415,7 @@ fn is_reserved(operation: &OperationRef<'_>) -> bool {
     }
 }
 
-/// Why a request is not taken, for the metrics and for who asked.
+/// Why a request is rejected, for the metrics and for the requester.
 struct NotAdmitted {
     reason: Option<Rejection>,
     outcome: Outcome,

@@ -1,17 +1,17 @@
-//! What the shards of one node share: the topology, the groups each leads, what was heard of other nodes, who introduced
-//! itself, wishes, metrics, whether the node is to end.
+//! The state that the shards of one node share: the topology, the groups that each leads, reports of other nodes,
+//! introductions, leadership transfer requests, metrics, and whether the node is shutting down.
 //!
-//! Every shard comes by after its tick.
+//! Every shard reads and updates it after its tick.
 //!
 //! ```text
-//!   shard 0 ── topology (from group 0), what other nodes report ──> board ──> every shard
+//!   shard 0 ── topology (from group 0), reports of other nodes ──> board ──> every shard
 //!   every shard ── groups it leads, requests ──> board ──> shard 0, which tells the other nodes
-//!   shard 0 ── wishes for transfers ──> board ──> the shard of the group
-//!   every shard ── its metrics and what its replicas have become, once a second ──> board ──> whoever asks for them
+//!   shard 0 ── transfer requests ──> board ──> the shard of the group
+//!   every shard ── metrics and replica transitions, once a second ──> board ──> other threads
 //! ```
-//! Invariants: it is bounded by the groups and nodes there are, and `TRANSITIONS_MAX`; the topology on it never gets older; losing it loses
-//! nothing that is not told again.
-//! It is a plain value: the host decides how threads share it, and holds it for one exchange at a time.
+//! Invariants: its size is bounded by the numbers of groups and nodes, and by `TRANSITIONS_MAX`. Its topology never
+//! goes back. It is soft state: anything lost is published again.
+//! It is a plain value. The host decides how threads share it, and locks it for one exchange at a time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -28,18 +28,18 @@ use crate::ports::settings::LiveSettings;
 use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
 
-/// Wishes that may wait for one shard.
+/// Limit on pending transfer requests per shard.
 const TRANSFER_REQUESTS_MAX: usize = 64;
 
-/// Transitions that wait to be asked for, if anybody asks; older ones are forgotten.
+/// Limit on transitions that wait to be collected. The oldest are dropped.
 const TRANSITIONS_MAX: usize = 1_024;
 
-/// What is known of a group from its leader.
+/// A group as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedGroup {
     /// The leader.
     pub leader: NodeId,
-    /// Epoch of the newest topology that a leader of the group has acted on; 0: this one does not know yet.
+    /// Epoch of the newest topology that any leader of the group has acted on; 0 if this leader does not know it yet.
     pub epoch: u64,
     /// Its members, as the leader knows them.
     pub view: MembershipView,
@@ -48,7 +48,7 @@ pub struct LedGroup {
 }
 
 impl LedGroup {
-    /// The same for the controller. `None`: a change of the members is not committed, and another leader may not know it.
+    /// The report for the controller. `None` while a membership change is uncommitted: the next leader may not have it.
     #[must_use]
     pub fn report(&self) -> Option<GroupReport> {
         self.view.is_committed().then(|| GroupReport {
@@ -62,25 +62,25 @@ impl LedGroup {
     }
 }
 
-/// Where else a node can be reached, besides its shards; empty: nowhere.
+/// The addresses of a node's gateway. An empty address means that the service is off.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Services {
-    /// Its HTTP.
+    /// The HTTP address.
     pub http: String,
-    /// Its gRPC.
+    /// The gRPC address.
     pub grpc: String,
 }
 
-/// What came of a reading of the configuration.
+/// The result of reloading the configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reloaded {
     /// Settings that have new values now: key and value.
     pub changed: Vec<(String, String)>,
-    /// Settings that are to have new values and get them by a restart.
+    /// Changed settings that take effect only after a restart.
     pub restart: Vec<String>,
 }
 
-/// The board's part in a reading of the configuration.
+/// Reload requests, and the result of the latest reload.
 #[derive(Clone, Debug, Default)]
 struct Reloading {
     live: Option<Arc<LiveSettings>>,
@@ -89,10 +89,10 @@ struct Reloading {
     outcome: Option<Arc<Result<Reloaded, String>>>,
 }
 
-/// The newest that is known of each group, by group.
+/// The latest report on each group, by group id.
 pub type KnownGroups = BTreeMap<u32, LedGroup>;
 
-/// What one shard wrote.
+/// One shard's section of the board.
 #[derive(Clone, Debug, Default)]
 struct ShardPost {
     led: Vec<LedGroup>,
@@ -101,26 +101,26 @@ struct ShardPost {
     sample: Option<Arc<ShardSample>>,
 }
 
-/// How well the connections of this node are protected, as its host last counted.
+/// The node's TLS statistics, as the host last counted them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Protection {
-    /// When the node's certificate ends, seconds since 1970; 0: it has none.
+    /// When the node's certificate expires, in seconds since 1970; 0 if it has none.
     pub certificate_ends_s: u64,
     /// Open connections to this node that are not TLS.
     pub plain_connections: u64,
-    /// All of them since its start.
+    /// Connections without TLS since the node started.
     pub plain_connections_ever: u64,
 }
 
-/// Who may do what, as the node knows it.
+/// The access rights, as the node knows them.
 #[derive(Clone, Debug, Default)]
 struct NodeAccess {
     access: Arc<Access>,
-    /// Before group 0 has said it: that nothing is known, and what the node kept.
+    /// Until group 0 supplies the rights: the placeholder for unknown rights, and the rights stored on disk.
     unconfirmed: Option<(Arc<Access>, Option<Arc<Access>>)>,
 }
 
-/// What the shards of a node share.
+/// The state that the shards of a node share.
 #[derive(Clone, Debug)]
 pub struct NodeBoard {
     topology: Arc<Topology>,
@@ -135,9 +135,9 @@ pub struct NodeBoard {
     reloading: Reloading,
 }
 
-/// A way to the board of a node, which its shards may have to lock.
+/// Access to a node's board, which may involve a lock.
 pub trait Board {
-    /// Uses it. To be short: others may wait.
+    /// Calls `act` with the board. Keep it short, because other shards may be waiting.
     fn with<T>(&mut self, act: impl FnOnce(&mut NodeBoard) -> T) -> T;
 }
 
@@ -166,22 +166,22 @@ impl NodeBoard {
         }
     }
 
-    /// The same for a node that serves more than its shards do: other nodes are told.
+    /// Sets the gateway's addresses, which are reported to other nodes.
     #[must_use]
     pub fn with_services(mut self, services: Services) -> Self {
         self.services = Arc::new(services);
         self
     }
 
-    /// The same for a node that has met others before, or is a new founder.
+    /// Sets the introductions of a node that has met others before, or is a new founder.
     #[must_use]
     pub fn with_introductions(mut self, introductions: Introductions) -> Self {
         self.introductions = introductions;
         self
     }
 
-    /// The same for a node of this cluster whose clients show certificates. What it kept of the users does not count at once:
-    /// they may be others by now.
+    /// Sets up access control for a node whose clients present certificates. The stored rights `kept` do not apply at
+    /// once, because they may be outdated.
     #[must_use]
     pub fn with_users(mut self, cluster: [u8; 16], kept: Option<Access>) -> Self {
         let unknown = Arc::new(Access::unknown(cluster));
@@ -192,53 +192,53 @@ impl NodeBoard {
         self
     }
 
-    /// Who may do what.
+    /// The current access rights.
     #[must_use]
     pub fn access(&self) -> &Arc<Access> {
         &self.users.access
     }
 
-    /// Whether that is what group 0 says, since this node started.
+    /// Whether the rights were read from group 0 since this node started.
     #[must_use]
     pub fn is_access_confirmed(&self) -> bool {
         self.users.unconfirmed.is_none()
     }
 
-    /// Group 0 says so.
+    /// Sets the rights that were read from group 0.
     pub(super) fn set_access(&mut self, access: Arc<Access>) {
         self.users = NodeAccess { access, unconfirmed: None };
     }
 
-    /// Whether what the node kept counts, as long as group 0 has said nothing.
+    /// Sets whether the stored rights apply while group 0 has not supplied any.
     pub(super) fn count_kept_access(&mut self, counts: bool) {
         if let Some((unknown, Some(kept))) = &self.users.unconfirmed {
             self.users.access = Arc::clone(if counts { kept } else { unknown });
         }
     }
 
-    /// Who may speak as which node.
+    /// The known instances, which decide which process may connect as which node.
     #[must_use]
     pub fn introductions(&self) -> &Introductions {
         &self.introductions
     }
 
-    /// The same, for the host.
+    /// Mutable access to the introductions, for the host.
     pub fn introductions_mut(&mut self) -> &mut Introductions {
         &mut self.introductions
     }
 
-    /// Whether the node is going to end.
+    /// The node's shutdown state.
     #[must_use]
     pub fn life(&self) -> &NodeLife {
         &self.life
     }
 
-    /// The same, to give a reason for its end.
+    /// Mutable access to the shutdown state, to set a reason for stopping.
     pub fn life_mut(&mut self) -> &mut NodeLife {
         &mut self.life
     }
 
-    /// What this node serves besides its shards.
+    /// The addresses of this node's gateway.
     pub(super) fn services(&self) -> &Arc<Services> {
         &self.services
     }
@@ -248,7 +248,7 @@ impl NodeBoard {
         self.protection
     }
 
-    /// What the host counted.
+    /// Stores the host's TLS statistics.
     pub fn set_protection(&mut self, protection: Protection) {
         self.protection = protection;
     }
@@ -259,7 +259,7 @@ impl NodeBoard {
         &self.topology
     }
 
-    /// Takes the topology of a shard if it is not older; returns the board's.
+    /// Adopts a shard's topology if it is newer, or equally new and from the source. Returns the board's topology.
     pub(super) fn meet(&mut self, topology: &Arc<Topology>, is_source: bool) -> &Arc<Topology> {
         if topology.epoch() > self.topology.epoch() || is_source && topology.epoch() == self.topology.epoch() {
             self.topology = Arc::clone(topology);
@@ -267,7 +267,7 @@ impl NodeBoard {
         &self.topology
     }
 
-    /// What is known of the groups that other nodes lead.
+    /// The latest reports of the groups' leaders.
     pub(super) fn known(&self) -> &Arc<KnownGroups> {
         &self.known
     }
@@ -276,14 +276,14 @@ impl NodeBoard {
         self.known = Arc::new(known);
     }
 
-    /// A shard says which groups it leads and how many requests it took since it last said so.
+    /// Publishes the groups that a shard leads, and its request count since the previous call.
     pub(super) fn publish(&mut self, shard: u16, led: Vec<LedGroup>, requests: u64) {
         if let Some(place) = self.places.get_mut(usize::from(shard)) {
             (place.led, place.requests) = (led, requests);
         }
     }
 
-    /// A shard tells what its replicas have become.
+    /// Queues the transitions of a shard's replicas.
     pub(super) fn note_transitions(&mut self, transitions: impl Iterator<Item = Transition>) {
         for transition in transitions {
             if self.transitions.len() == TRANSITIONS_MAX {
@@ -293,19 +293,19 @@ impl NodeBoard {
         }
     }
 
-    /// What replicas of this node have become since the last call; in their order as far as they are of one group.
+    /// Takes the transitions since the last call. They are ordered within each group.
     pub fn take_transitions(&mut self) -> Vec<Transition> {
         self.transitions.drain(..).collect()
     }
 
-    /// A shard shows its metrics.
+    /// Publishes a shard's metrics.
     pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample) {
         if let Some(place) = self.places.get_mut(usize::from(shard)) {
             place.sample = Some(Arc::new(sample));
         }
     }
 
-    /// What each shard showed last, in their order; a shard that has not begun is left out.
+    /// The latest sample of each shard, in shard order. Shards without a sample are omitted.
     #[must_use]
     pub fn samples(&self) -> Vec<Arc<ShardSample>> {
         self.places.iter().filter_map(|place| place.sample.clone()).collect()
@@ -321,7 +321,7 @@ impl NodeBoard {
         self.places.iter().map(|place| place.requests).sum()
     }
 
-    /// A wish that a group be led by another node, for the shard it lives in.
+    /// Queues a leadership transfer request for the group's shard.
     pub(super) fn request_transfer(&mut self, group: GroupId, to: NodeId) {
         let shard = slots::shard_of_group(group.0, self.topology.shards());
         if let Some(place) = self.places.get_mut(usize::from(shard))
@@ -338,19 +338,19 @@ impl NodeBoard {
             .unwrap_or_default()
     }
 
-    /// A shard wants the configuration read again; the number to ask for the outcome with.
+    /// Requests a configuration reload. Returns a number with which to fetch the result.
     pub(super) fn ask_for_reload(&mut self) -> u64 {
         self.reloading.asked += 1;
         self.reloading.asked
     }
 
-    /// The newest question that no reading has answered yet, for the host.
+    /// The number of the newest reload request, if the host has not served it yet.
     #[must_use]
     pub fn reload_asked(&self) -> Option<u64> {
         (self.reloading.asked > self.reloading.done).then_some(self.reloading.asked)
     }
 
-    /// The host has read the configuration, in answer to all questions up to `asked`.
+    /// Stores the result of a reload, which answers all requests up to `asked`.
     pub fn reloaded(&mut self, asked: u64, live: Option<LiveSettings>, outcome: Result<Reloaded, String>) {
         if let Some(live) = live {
             self.reloading.live = Some(Arc::new(live));
@@ -359,7 +359,7 @@ impl NodeBoard {
         self.reloading.outcome = Some(Arc::new(outcome));
     }
 
-    /// The settings that shards take while they run; `None`: those that they began with.
+    /// The reloaded settings for the shards; `None` if the initial ones still apply.
     pub(super) fn live(&self) -> Option<&Arc<LiveSettings>> {
         self.reloading.live.as_ref()
     }

@@ -1,7 +1,7 @@
-//! The beginning of a cluster: its founders take part when they have met, and its groups need no timeout to elect.
+//! Bootstraps a cluster: founders participate once they have met, and groups elect without waiting for a timeout.
 //!
-//! Invariant: before its node takes part a shard is to all groups as one that is away: it neither votes nor acknowledges,
-//! and is no candidate.
+//! Invariant: until its node participates, a shard appears offline to all groups. It does not vote, acknowledge or
+//! campaign.
 
 use ringraft_wal::Disk;
 
@@ -10,10 +10,10 @@ use super::{Shard, ShardSettings};
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 
-/// How far the node is.
+/// The node's progress in founding the cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Founding {
-    /// As the board had them last.
+    /// The latest copy of the board's introductions.
     introductions: Introductions,
     /// At this tick the preferred node of a brand-new group stands for election.
     elections_tick: u64,
@@ -31,7 +31,7 @@ impl Founding {
         self.introductions.is_newcomer()
     }
 
-    /// Who introduced itself.
+    /// The nodes that have introduced themselves.
     pub(super) fn introductions(&self) -> &Introductions {
         &self.introductions
     }

@@ -1,7 +1,6 @@
-//! Heartbeats that came from a peer, and the answers: each goes to its group, which may sleep on.
+//! Delivers a peer's heartbeats and heartbeat responses to their groups, which can stay quiesced.
 //!
-//! Idle groups say nothing else.
-//! How they gather before they are sent is in `ports/gathered.rs`.
+//! They are the only messages that idle groups send. `ports/gathered.rs` batches them on the sending side.
 
 use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer};
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
@@ -10,7 +9,7 @@ use ringraft_wal::Disk;
 use super::Shard;
 
 impl<D: Disk> Shard<D> {
-    /// Heartbeats of leaders on `from`.
+    /// Handles the heartbeats of the leaders on node `from`.
     pub(super) fn on_heartbeats(&mut self, from: NodeId, head: &[u8]) -> Result<(), String> {
         let view = wire::view_heartbeats(head).map_err(|error| error.to_string())?;
         let sent_us = view.sent_us.to_native();
@@ -21,7 +20,7 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// Answers to heartbeats of leaders here.
+    /// Handles the responses to heartbeats of this shard's leaders.
     pub(super) fn on_heartbeat_answers(&mut self, from: NodeId, head: &[u8]) -> Result<(), String> {
         let view = wire::view_heartbeat_answers(head).map_err(|error| error.to_string())?;
         let (sent_us, shield_us) = (view.sent_us.to_native(), view.shield_us.to_native());

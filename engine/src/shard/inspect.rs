@@ -1,7 +1,6 @@
-//! What a shard shows to a checker: plain values, read without changing anything and without building text.
+//! Read-only views of a shard as plain values, for the simulator's checkers.
 //!
-//! Invariant: nothing here changes the shard or depends on who looks.
-//! It compares nothing; the simulator's checkers do.
+//! Invariant: nothing here changes the shard or depends on the caller.
 
 use ringraft_raft::{EntryId, GroupId, Index, Loss, Membership, Memberships, Term};
 use ringraft_wal::{Disk, EntryBytes, RecordPlace, record};
@@ -10,7 +9,7 @@ use super::{ConfigurationError, Shard};
 use crate::group::membership::encode;
 use crate::ports::views::{GroupView, MembershipView};
 
-/// The cursors of a shard's log: batches.
+/// The cursors of a shard's log, as batch sequences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogCursors {
     /// The batch of the newest record.
@@ -21,16 +20,16 @@ pub struct LogCursors {
     pub durable: u64,
 }
 
-/// An entry as it stands in the log: a whole record.
+/// An entry's complete record in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryRecord<'a> {
     /// Its bytes.
     Cached(&'a [u8]),
-    /// They have left the cache: where the disk holds them.
+    /// The record's location on disk, because it is no longer cached.
     OnDisk(RecordPlace),
 }
 
-/// Bytes and places a shard keeps that its settings bound.
+/// A shard's current use of the resources that its settings bound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResourceUsage {
     /// The longest queue of unsent bytes to one peer.
@@ -41,10 +40,10 @@ pub struct ResourceUsage {
     pub connections: usize,
 }
 
-/// The configuration that a verified record of an entry brings, if it brings one.
+/// The configuration in a verified entry record, if it has one.
 ///
 /// # Errors
-/// It is none that this program knows.
+/// The configuration cannot be decoded.
 pub fn configuration_of(bytes: &[u8]) -> Result<Option<Membership>, ConfigurationError> {
     let brings_one = record::header(bytes).flags & record::FLAG_MEMBERSHIP != 0;
     brings_one.then(|| encode::decode(record::payload(bytes))).transpose()
@@ -78,7 +77,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Who the members of a group are, as the replica here knows them.
+    /// The members of a group, as the local replica knows them.
     #[must_use]
     pub fn membership(&self, group: u32) -> Option<MembershipView> {
         self.groups.get(GroupId(group)).map(|replica| replica.inspect().membership())
@@ -90,13 +89,13 @@ impl<D: Disk> Shard<D> {
         self.groups.get(GroupId(group)).map(|replica| replica.core().memberships())
     }
 
-    /// What the log of a group's replica must reach before it votes, since an earlier one was given up.
+    /// The entry that a candidate's log must reach to get this replica's vote, after a dropped log or lost entries.
     #[must_use]
     pub fn votes_withheld_until(&self, group: u32) -> Option<EntryId> {
         self.groups.get(GroupId(group)).map(|replica| replica.core().votes_withheld_until())
     }
 
-    /// What a group's replica was told that its disk had lost, since it was started, once it is noted for good.
+    /// The loss of entries that was reported to a replica since its start, once it is durably recorded.
     #[must_use]
     pub fn lost(&self, group: u32) -> Option<Loss> {
         self.groups.get(GroupId(group))?.replication.lost(&self.io.storage)
@@ -113,7 +112,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What is held that is bounded.
+    /// The current use of bounded resources.
     #[must_use]
     pub fn held(&self) -> ResourceUsage {
         ResourceUsage {

@@ -1,21 +1,24 @@
-//! Who may speak as which node: a node whose disk was lost or wiped must not come back under its id.
+//! Keeps a node whose disk was lost or wiped from coming back under its old id.
 //!
-//! Once per link between nodes.
-//! Such a node has forgotten what it acknowledged and whom it voted for, and looks like one that never ran. Two rules keep
-//! it out, of a cluster of *n* founders:
-//! 1. Whoever accepts a link of a node for the first time keeps the instance of its data directory, and refuses every other
-//!    instance of that node from then on. A new founder is answered when that is durable.
-//! 2. A new founder takes no part (no vote, no candidacy, no acknowledgement) before enough of the others have let it in:
-//!    two of two, two of three, three of four, four of five, five of six.
+//! Such a node has forgotten its acknowledgements and votes, and looks like a node that never ran. Two rules keep it
+//! out. They are checked once per link between nodes:
+//! 1. A node that accepts its first link from a peer stores the instance of the peer's data directory. From then on it
+//!    refuses every other instance of that peer. It answers a new founder only when the instance is durable.
+//! 2. A new founder does not vote, campaign or acknowledge until enough of the other founders have admitted it: two of
+//!    two, two of three, three of four, four of five, five of six.
 //!
-//! So as many others know the instance of each founder that ever took part. The same founder with an empty disk needs as
-//! many again, and one of them knows it, even if all the disks are lost at once that the cluster can do without.
-//! A node that joined is known by the topology. A node whose directory was made by a release without these rules lets no
-//! new founder in: it may have run before.
-//! A node that is told to found a cluster alone has nobody to ask. It takes no part for longer than the others pause between
-//! two attempts to reach a lost node: one that knows it with another directory says so (`net/PROTOCOL.md`, `expects`).
-//! Not covered: such a node while nobody who knows it runs (it ends when one of them comes back, but what it
-//! acknowledged until then is lost), and nodes that speak version 3 of the protocol.
+//! So that many nodes know the instance of every founder that ever participated. With an empty disk, the founder needs
+//! the same number of admissions again. One of those nodes knows its old instance, even if the cluster loses as many
+//! disks at once as it can tolerate.
+//!
+//! The instance of a node that joined is in the topology. A node whose directory was created by a release without these
+//! rules admits no new founder, because that founder may have run before.
+//!
+//! A sole founder has no peer to ask. Before it participates, it waits longer than other nodes pause between reconnect
+//! attempts. A node that knows its old instance then tells it (`net/PROTOCOL.md`, `expects`).
+//!
+//! Two cases are not covered. One is a sole founder while all nodes that know it are down: it exits when one of them
+//! returns, but the writes it acknowledged until then are lost. The other is nodes that speak protocol version 3.
 
 #[cfg_attr(feature = "mutants", path = "introductions/planted.rs")]
 mod rules;
@@ -27,32 +30,32 @@ use ringraft_net::wire::Introduction;
 
 use crate::topology::Topology;
 
-/// What a node remembers of the others, durably.
+/// A node's durable record of the other nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kept {
     /// The instance of each node that was met, by node.
     pub instances: BTreeMap<u64, u64>,
-    /// It has remembered them since its own beginning: whom it does not know has never taken part.
+    /// The node has recorded instances since its creation, so a node that it does not know has never participated.
     pub knows_all: bool,
-    /// The other founders that have let this one in, until it takes part.
+    /// The other founders that have admitted this node. Needed only until it participates.
     pub let_in_by: BTreeSet<u64>,
 }
 
-/// What a node knows of the data directories of the others, and how far it is known itself.
+/// The known instances of the other nodes, and the progress of this node's own admission.
 #[derive(Clone, Debug, Default)]
 pub struct Introductions {
     met: Arc<BTreeMap<u64, Met>>,
     knows_all: bool,
-    /// This node is none of the founders.
+    /// This node is not a founder.
     joined: bool,
-    /// Only of a founder that does not take part yet.
+    /// Present only for a founder that does not participate yet.
     newcomer: Option<Newcomer>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Met {
     instance: u64,
-    /// It is durable.
+    /// Whether the instance is stored durably.
     kept: bool,
 }
 
@@ -60,12 +63,12 @@ struct Met {
 struct Newcomer {
     other_founders: BTreeSet<u64>,
     let_in_by: BTreeSet<u64>,
-    /// So many of them are durable.
+    /// How many elements of `let_in_by` are durable.
     kept: usize,
 }
 
 impl Introductions {
-    /// With what this node has kept; for a new founder also with all the others.
+    /// Starts from the stored record. `other_founders` is given only for a new founder.
     #[must_use]
     pub fn new(kept: Kept, other_founders: Option<BTreeSet<u64>>) -> Self {
         let met = kept.instances.into_iter().map(|(node, instance)| (node, Met { instance, kept: true }));
@@ -75,14 +78,14 @@ impl Introductions {
         Self { met: Arc::new(met.collect()), knows_all: kept.knows_all, joined: false, newcomer }
     }
 
-    /// Of a node that joined a cluster that was there: it cannot tell a new founder from a wiped one, and no founder needs
-    /// it to begin. So it keeps the instance of a founder only when that takes part.
+    /// Sets whether this node joined an existing cluster. Such a node cannot distinguish a new founder from a wiped
+    /// one, and no founder needs its admission. So it stores a founder's instance only once that founder participates.
     #[must_use]
     pub fn of_joined(self, joined: bool) -> Self {
         Self { joined, ..self }
     }
 
-    /// Node and instance of everybody who is known. Who was met counts more than what an operator told the topology.
+    /// All known (node, instance) pairs. An introduction overrides the instance that an operator put in the topology.
     #[must_use]
     pub fn instances(&self, topology: &Topology) -> Vec<(u64, u64)> {
         rules::expected_instances(self, topology)
@@ -94,7 +97,8 @@ impl Introductions {
         rules::unknown_nodes_are_new(self)
     }
 
-    /// A member introduced itself. `true`: it may be answered; `false`: not before its instance is durable, or not at all.
+    /// Handles a member's introduction. Returns `false` if it must not be answered: its instance is wrong, or it is a
+    /// new founder whose instance is not durable yet.
     pub fn meet(&mut self, node: u64, said: Introduction) -> bool {
         let instance = said.instance;
         let met = match self.met.get(&node) {
@@ -105,13 +109,13 @@ impl Introductions {
         rules::may_answer(met, said)
     }
 
-    /// The instance that a node was met with, if it is not this one.
+    /// The instance that a node introduced itself with, if it differs from `instance`.
     #[must_use]
     pub fn contradicts(&self, node: u64, instance: u64) -> Option<u64> {
         self.met.get(&node).map(|met| met.instance).filter(|known| *known != instance)
     }
 
-    /// What is to be made durable now, if anything: the instances of all members that were met, and who let this one in.
+    /// The record to persist, if it has changed: the members' instances, and the founders that admitted this node.
     pub fn to_keep(&mut self, topology: &Topology) -> Option<Kept> {
         let let_in_by = self.newcomer.as_ref().map(|newcomer| newcomer.let_in_by.clone()).unwrap_or_default();
         if self.met.values().all(|met| met.kept)
@@ -126,7 +130,7 @@ impl Introductions {
         Some(Kept { instances, knows_all: self.knows_all, let_in_by })
     }
 
-    /// These are durable.
+    /// Marks the contents of `kept` as durable.
     pub fn kept(&mut self, kept: &Kept) {
         let all = Arc::make_mut(&mut self.met);
         for (node, instance) in &kept.instances {
@@ -139,19 +143,19 @@ impl Introductions {
         }
     }
 
-    /// Whether this node takes no part yet.
+    /// Whether this node does not participate yet.
     #[must_use]
     pub fn is_newcomer(&self) -> bool {
         self.newcomer.is_some()
     }
 
-    /// Whether it is to found a cluster alone.
+    /// Whether this node is a newcomer and the only founder.
     #[must_use]
     pub fn is_alone(&self) -> bool {
         self.newcomer.as_ref().is_some_and(|newcomer| newcomer.other_founders.is_empty())
     }
 
-    /// Another node has accepted an introduction of this one.
+    /// Records that another node has accepted this node's introduction.
     pub fn let_in_by(&mut self, node: u64) {
         if let Some(newcomer) = &mut self.newcomer
             && newcomer.other_founders.contains(&node)
@@ -160,7 +164,8 @@ impl Introductions {
         }
     }
 
-    /// The founders that have not let this newcomer in; none if it may take part as soon as that is durable.
+    /// The founders that have not admitted this newcomer. Empty if enough have: it may participate once that is
+    /// durable.
     #[must_use]
     pub fn missing(&self) -> Vec<u64> {
         let Some(Newcomer { other_founders, let_in_by, .. }) = &self.newcomer else { return Vec::new() };
@@ -171,7 +176,7 @@ impl Introductions {
         other_founders.difference(let_in_by).copied().collect()
     }
 
-    /// It is durable that this node is no newcomer any more.
+    /// Ends the newcomer state. Call it only after the change is durable.
     pub fn take_part(&mut self) {
         self.newcomer = None;
     }
@@ -266,7 +271,7 @@ mod tests {
                 count += 1;
             }
             assert_eq!(count, needed, "of {founders}");
-            // Those that remember it, less the others that may be lost with it.
+            // The nodes that remember the founder must outnumber the others whose disks may be lost along with its own.
             let (others, lost) = (founders as usize - 1, (founders as usize - 1) / 2);
             assert!(founders == 1 || 2 * count - others > lost - lost.min(1), "of {founders}");
             assert!(here.is_newcomer() && here.missing().is_empty());

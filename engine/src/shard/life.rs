@@ -1,33 +1,33 @@
-//! Why a node is going to end.
+//! The reason why a node shuts down.
 //!
-//! Invariant: of several reasons the one stays that an operator must know.
+//! Invariant: of several reasons, the one that matters most to the operator is kept.
 
 /// Why a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum End {
-    /// Somebody asked for it.
+    /// A stop was requested.
     Asked,
     /// The cluster removed it.
     Removed,
-    /// It is new, and others know it with other data.
+    /// Its data directory is new, and other nodes know it with a different one.
     Wiped,
-    /// One of its shards stopped because going on would be wrong.
+    /// One of its shards could not continue safely.
     Failed,
 }
 
-/// Whether a node is going to end. Each of its shards then stops by itself.
+/// Whether a node is shutting down. Each of its shards then stops by itself.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NodeLife {
     end: Option<End>,
 }
 
 impl NodeLife {
-    /// There is a reason to end.
+    /// Requests a shutdown for this reason.
     pub fn end_as(&mut self, end: End) {
         self.end = self.end.max(Some(end));
     }
 
-    /// Why it is going to end; `None`: it goes on.
+    /// The reason for the shutdown; `None` if the node keeps running.
     #[must_use]
     pub fn end(&self) -> Option<End> {
         self.end

@@ -1,12 +1,12 @@
-//! Settings that change while a node runs: they come by way of the node's board, after a tick.
+//! Applies reloaded settings to a running shard. They arrive through the node's board, after a tick.
 //!
 //! ```text
-//!   operator ── Reload ──> shard ── asks ──> board ──> host: reads the configuration again
+//!   operator ── Reload ──> shard ── asks ──> board ──> host: reloads the configuration
 //!   SIGHUP ──────────────────────────────────────────> host
-//!   host ── live settings, what came of it ──> board ──> every shard takes them; who asked is answered
+//!   host ── live settings, result ──> board ──> every shard applies them; the requester is answered
 //! ```
-//! Invariants: nothing here changes what a log means or what is acknowledged; all shards of a node get the same values; an
-//! operator's question is answered by a reading of the configuration that began after it was asked.
+//! Invariants: a reload changes neither the meaning of a log nor what is acknowledged. All shards of a node get the
+//! same values. An operator's request is answered by a reload that began after the request arrived.
 
 use std::sync::Arc;
 
@@ -18,19 +18,19 @@ use super::board::{NodeBoard, Reloaded};
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
 
-/// A shard's part in a reading of the configuration.
+/// A shard's state for configuration reloads.
 #[derive(Debug, Default)]
 pub(super) struct Reloads {
     taken: Option<Arc<LiveSettings>>,
-    /// Who asked, and the number of the question once the board has it.
+    /// The requesters, each with its request number once the board has assigned one.
     requesters: Vec<(Requester, Option<u64>)>,
 }
 
-/// Operators that may wait in one shard.
+/// Limit on pending reload requests per shard.
 const REQUESTERS_MAX: usize = 64;
 
 impl<D: Disk> Shard<D> {
-    /// An operator wants the configuration read again.
+    /// Queues an operator's reload request.
     pub(super) fn ask_reload(&mut self, requester: Requester) {
         if self.reloads.requesters.len() < REQUESTERS_MAX {
             return self.reloads.requesters.push((requester, None));

@@ -1,6 +1,6 @@
-//! What a shard shows once a second.
+//! Builds the metrics sample that a shard publishes once a second.
 //!
-//! Invariant: a sample is a copy; nothing here decides anything.
+//! Invariant: a sample is a copy, and taking it does not affect behaviour.
 
 use ringraft_wal::Disk;
 
@@ -9,12 +9,12 @@ use crate::metrics::counters::Counters;
 use crate::metrics::sample::{GROUPS_MAX, GroupSums, ShardSample};
 
 impl<D: Disk> Shard<D> {
-    /// What was counted, by the connections too.
+    /// The shard's counters, including those kept by the client connections.
     pub(super) fn counters(&self) -> Counters {
         Counters { clients_overflowed: self.io.clients.overflowed(), ..self.io.counters }
     }
 
-    /// This shard as it is.
+    /// Takes a sample of this shard.
     #[must_use]
     pub fn sample(&self) -> ShardSample {
         let (io, stats) = (&self.io, self.io.storage.wal.stats());

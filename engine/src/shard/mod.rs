@@ -1,10 +1,10 @@
 //! One shard: all groups of one core, their WAL, their clients and peers, as a state machine without I/O.
 //!
-//! Data path 2/9 (router), 3/9 (admission) and 6a/9 (what a turn brings goes to the disk).
-//! The host hands it events (`tick`, bytes of a client or peer, a finished disk operation), calls [`Shard::turn`] when
-//! the events at hand are in, then moves the outgoing bytes. Two hosts drive it: glommio in production, the simulator.
-//! Invariants: it never waits, never looks at a clock (it is told the time) and never blocks; its memory is bounded by its limits;
-//! it reaches no other shard.
+//! Data path 2/9 (router), 3/9 (admission) and 6a/9 (a turn's records go to the disk).
+//! The host (glommio or the simulator) delivers events: ticks, bytes from clients or peers, and disk completions. After
+//! the available events it calls [`Shard::turn`], and then sends the outgoing bytes.
+//! Invariants: a shard never waits or blocks, and reads no clock: the host passes the time in. Its limits bound its
+//! memory. It accesses no other shard.
 
 pub mod admission;
 pub mod board;
@@ -75,18 +75,18 @@ pub struct Shard<D: Disk> {
     frame_limits: Limits,
     io: Io<D>,
     durables: Vec<Durable>,
-    /// Of the command that is read, if a client speaks the Redis protocol.
+    /// The arguments of the Redis command that is being parsed.
     arguments: Arguments,
     /// Scripts of Redis clients.
     scripts: redis::Known,
-    /// How long scripts ran, beyond what they may.
+    /// Run time of scripts that the per-tick budget has not paid off yet.
     scripts_us: u64,
     spare_buffers: Vec<Rc<ReceiveBuffer>>,
     held_buffers: Vec<Rc<ReceiveBuffer>>,
     ticks: u64,
     /// Tick at which the WAL last made progress while something was in flight.
     flush_progress_tick: u64,
-    /// Tick at which a read of the disk last ended while one was under way.
+    /// The last tick at which a disk read completed, or none was in flight.
     read_progress_tick: u64,
     stalled: bool,
     stopping: bool,
@@ -167,15 +167,15 @@ impl<D: Disk> Shard<D> {
         &mut self.io.storage.disk
     }
 
-    /// What the host's clocks show. To be told before every event, after what the event brings was received: leases and the
-    /// age of reads are counted by the one, keys expire by the other. A host that does not tell has none of these.
+    /// Sets the time. Call it before every event, with a time taken after the event's data arrived. Leases and read
+    /// staleness use the monotonic clock, and key expiry the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
         self.io.unix_ms = now.unix_ms;
     }
 
-    /// One tick of logical time. A tick that is late comes once, however late it is: ticks never come faster than they
-    /// should, since followers count by them for how long they vote for nobody.
+    /// Advances logical time by one tick. Missed ticks are not made up: ticks must never come too fast, because
+    /// followers use them to measure how long they withhold their votes.
     pub fn tick(&mut self) {
         self.ticks += 1;
         if self.settings.shard == 0 {
@@ -189,7 +189,7 @@ impl<D: Disk> Shard<D> {
         self.watch_disk();
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
-            // No heartbeats and no candidacy while our own flushes do not end, or before this node takes part.
+            // No heartbeats and no candidacy while the local disk is stalled, or before this node participates.
             return self.groups.for_each(|group| group.read_server(io).tick_follower_reads());
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
@@ -207,10 +207,10 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Leaders here give up when the WAL has not finished a flush, or a read that a follower waits for, for too long,
-    /// whatever the disk says (etcd #15247).
+    /// Makes leaders step down if a flush, or a read that a follower waits for, takes too long, even if the disk
+    /// reports no error (etcd #15247).
     fn watch_disk(&mut self) {
-        // A log that is full until a segment is made hangs with the making of it.
+        // A full log that waits for a new segment also counts as waiting for the disk.
         let full = || self.io.storage.wal.is_making_segment() && !self.io.storage.has_room_to_lead();
         if self.io.storage.wal.in_flight() == 0 && !full() {
             self.flush_progress_tick = self.ticks;
@@ -232,11 +232,11 @@ impl<D: Disk> Shard<D> {
         self.stalled = stalled;
     }
 
-    /// Bytes of the link from `from`. Returns how many were taken; the rest is an incomplete frame.
+    /// Processes bytes from the peer `from`. Returns how many were consumed; the rest is an incomplete frame.
     ///
     /// # Errors
     /// The link must close: a frame or its records are damaged or do not belong here, or `from` was removed from the
-    /// cluster, which it hears when it dials again.
+    /// cluster, which it learns when it dials again.
     pub fn peer_bytes(&mut self, from: NodeId, bytes: &[u8]) -> Result<usize, String> {
         if self.settings.topology.removed().binary_search(&from.0).is_ok() {
             return Err(format!("node {from} was removed from the cluster"));
@@ -307,7 +307,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The replica a peer's frame is for; `None` if this node holds none, which is counted and no fault: members change.
+    /// The replica that a peer's frame is for. A missing one is counted but is not an error: members change.
     fn replica(&mut self, group: GroupId) -> Result<Option<(&mut Group, &mut Io<D>)>, String> {
         if !self.groups.lives_here(group) {
             return Err(format!("group {group} does not live here"));
@@ -324,7 +324,7 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// Takes what replicas ask each other beside the core's messages; whether it was that.
+    /// Handles the read-index requests and responses of follower reads. Returns `false` for any other message.
     fn on_read_index_message(&mut self, from: NodeId, message: &PeerMessage) -> Result<bool, String> {
         let group = GroupId(message.group);
         match message.body {
@@ -341,7 +341,7 @@ impl<D: Disk> Shard<D> {
         Ok(true)
     }
 
-    /// The link to `node` stands, in this version of the protocol.
+    /// The link to `node` is up, with this protocol version.
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.io.peers.connected(node, protocol);
         self.forget_epoch_of(node);
@@ -354,7 +354,7 @@ impl<D: Disk> Shard<D> {
         self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
     }
 
-    /// A disk operation ended.
+    /// Handles a disk completion.
     pub fn disk_done(&mut self, completion: DiskCompletion<D::Buffer>) {
         self.io.metrics.timeline.caused_by(0);
         let mut durables = std::mem::take(&mut self.durables);
@@ -408,7 +408,7 @@ impl<D: Disk> Shard<D> {
         }
         self.io.clients.begin_slice();
         self.answer_held();
-        // While as many flushes as allowed are in flight, requests gather; and a little longer when more are expected.
+        // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let is_late = self.io.rounds.is_late(self.io.now_us);
         let may_propose = self.io.rounds.begins(self.io.now_us, open, can_flush);
@@ -424,7 +424,7 @@ impl<D: Disk> Shard<D> {
         self.reclaim_buffers();
     }
 
-    /// Hands what waits for the disk over, and notes when.
+    /// Submits pending records to the disk, and records the time.
     fn submit(&mut self) {
         let before = self.io.storage.wal.submitted_sequence();
         if let Err(error) = self.io.storage.wal.submit(&mut self.io.storage.disk) {
@@ -437,8 +437,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// When the host gives another turn, by its clock, if no event brings one before. `unread`: it left in their sockets what
-    /// clients sent.
+    /// When the next turn is due on the host's clock, unless an event triggers one earlier. `unread` says whether the
+    /// host has deferred reading some client sockets.
     #[must_use]
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
         let rounds = &self.io.rounds;
@@ -446,21 +446,21 @@ impl<D: Disk> Shard<D> {
         [rounds.held_until_us(), rounds.late_us(), next_look_us].into_iter().flatten().min()
     }
 
-    /// Requests wait for others until then.
+    /// The time until which requests are held for batching.
     #[must_use]
     pub fn held_until_us(&self) -> Option<u64> {
         self.io.rounds.held_until_us()
     }
 
-    /// Until then the host may leave in their sockets what clients send, if it gives a turn then, after it read that; `None`:
-    /// it may not.
+    /// The time until which the host may leave client input in the sockets. It must then read that input and run a
+    /// turn. `None` if it must read at once.
     #[must_use]
     pub fn next_look_us(&self) -> Option<u64> {
         self.io.rounds.next_look_us()
     }
 
-    /// Whether the host should give another turn soon although no event came. To be asked after it took bytes to send too:
-    /// there may be room now for answers that waited.
+    /// Whether the host should run another turn soon even without an event. The host must also check this after taking
+    /// outgoing bytes, because held replies may now have room.
     #[must_use]
     pub fn wants_turn(&self) -> bool {
         self.io.more_work || self.io.clients.has_relieved()

@@ -1,13 +1,16 @@
-//! Replicas that come and go while a shard runs, the nodes it is linked to, and the members its groups are to have.
+//! Creates and drops replicas in a running shard, and sets its peers and the target members of its groups.
 //!
 //! ```text
-//!   create_replica: beginning (held) in the log -> an empty replica that knows no members -> the leader adds and feeds it
-//!   drop_replica:   beginning (given up) in the log -> durable -> its snapshot files are removed, one per tick
+//!   create_replica: beginning (held) in the log -> an empty replica without members -> the leader adds and fills it
+//!   drop_replica:   beginning (not held) in the log -> durable -> its snapshot files are removed, one per tick
 //! ```
-//! Invariants: what a node holds is what its log says, so a restart neither brings back a replica that was given up nor
-//! loses one that was made; a replica is given up only with proof that nothing of it is needed, and when it comes back it
-//! votes for nobody who lacks what it may have acknowledged; terms and votes outlive it.
-//! It does not decide who ought to be where.
+//! Invariants:
+//! - The log records which replicas a node holds, so a restart neither revives a dropped one nor loses a new one.
+//! - A replica is dropped only with proof that it is no longer needed.
+//! - A recreated replica votes for no candidate that lacks entries which the old one may have acknowledged.
+//! - Term and vote outlive a replica.
+//!
+//! Placement is decided elsewhere.
 
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::{Beginning, Disk, RecoveredGroup, SnapshotName, WalError};
@@ -19,35 +22,35 @@ use crate::group::Group;
 use crate::group::membership::plan::Target;
 use crate::ports::fatal::Fatal;
 
-/// Why a replica was not made or given up.
+/// Why a replica was not created or dropped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicaError {
     /// There is no such group, or it belongs to another shard.
     #[error("group {0} does not belong to this shard")]
     NotHere(u32),
-    /// It is here already.
+    /// The replica already exists.
     #[error("this node holds a replica of group {0} already")]
     Exists(u32),
-    /// There is none.
+    /// The replica does not exist.
     #[error("this node holds no replica of group {0}")]
     Absent(u32),
-    /// The one before is not gone from the disk yet.
+    /// The previous replica's files are not deleted yet.
     #[error("the replica of group {0} that this node gave up is still being deleted; try again later")]
     Busy(u32),
     /// The log has no room.
     #[error("the log is full: {0}; try again later")]
     Full(String),
-    /// A leader of the group speaks to this replica, or it leads itself: it is a member.
+    /// The replica leads or is in contact with a leader, so it is still a member.
     #[error("the replica of group {0} is in use: its leader speaks to it")]
     InUse(u32),
-    /// Its log is ahead of what was proved.
+    /// The replica's log extends beyond the proof.
     #[error("the replica of group {group} holds entries up to {last}, behind {proof}: they may still be needed")]
     Needed {
         /// The group.
         group: u32,
         /// Its last entry.
         last: EntryId,
-        /// What was proved.
+        /// The last entry that the proof covers.
         proof: EntryId,
     },
 }
@@ -60,17 +63,17 @@ impl ReplicaError {
     }
 }
 
-/// A replica that was given up and whose files are not removed yet.
+/// A dropped replica whose files are not removed yet.
 #[derive(Debug)]
 pub(super) struct Dropped {
     group: GroupId,
-    /// The batch that gives it up.
+    /// The WAL batch that records the drop.
     sequence: u64,
     files: Vec<u64>,
 }
 
 impl<D: Disk> Shard<D> {
-    /// Tells the replica of a group, if there is one, which members the group is to have.
+    /// Sets the target members of a group, if it has a replica here.
     pub fn set_target(&mut self, group: u32, target: Target) {
         let is_news = |replica: &Group| replica.members.target() != Some(&target);
         if self.groups.get(GroupId(group)).is_some_and(is_news)
@@ -80,7 +83,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The nodes to be linked to from now on, without this one. Links to others are forgotten.
+    /// Sets the peers to `nodes`, except this node. Links to all others are dropped.
     pub fn set_peers(&mut self, nodes: &[NodeId]) {
         let mut peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != self.settings.node).collect();
         peers.sort_unstable();
@@ -95,10 +98,10 @@ impl<D: Disk> Shard<D> {
         self.groups.iter().map(|group| group.id().0)
     }
 
-    /// Makes an empty replica of a group. It knows no members until its leader sends them.
+    /// Creates an empty replica of a group. It knows no members until its leader sends them.
     ///
     /// # Errors
-    /// It is here, does not belong here, or cannot be made now.
+    /// The replica exists, does not belong to this shard, or cannot be created now.
     pub fn create_replica(&mut self, group: u32) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         if !self.groups.lives_here(id) {
@@ -123,18 +126,18 @@ impl<D: Disk> Shard<D> {
                 self.groups.insert(made);
                 self.io.counters.replicas_created += 1;
             }
-            // The same settings made the other replicas.
+            // Not expected: the other replicas were created with the same settings.
             Err(error) => self.io.storage.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
         }
         Ok(())
     }
 
-    /// Gives up the replica of a group that this node is no member of any more: its log and snapshots are removed, its term
-    /// and vote stay. `proof` is what a leader of the group told: an entry that is committed under a configuration
-    /// without this node ([`crate::ports::views::MembershipView::excludes`]). Whoever waits here is told that it is not the leader.
+    /// Drops the replica of a group that this node has left. Its log and snapshots are removed; its term and vote stay.
+    /// `proof` comes from a leader of the group: an entry that is committed under a configuration without this node
+    /// ([`crate::ports::views::MembershipView::excludes`]). Pending requests are told that this node is not the leader.
     ///
     /// # Errors
-    /// There is none, it may be needed, or cannot be given up now.
+    /// The replica does not exist, may still be needed, or cannot be dropped now.
     pub fn drop_replica(&mut self, group: u32, proof: EntryId) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         let replica = self.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
@@ -165,7 +168,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Snapshot files of groups without a replica are of no use: left over by a crash.
+    /// Schedules the removal of snapshot files that a crash left behind for groups without a replica.
     pub(super) fn note_leftovers(&mut self, files: impl Iterator<Item = SnapshotName>) {
         for SnapshotName { group, index } in files {
             let id = GroupId(group);
@@ -179,7 +182,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// A tick: removes a file of each replica that is given up for good.
+    /// On each tick, removes one file of each replica whose drop is durable.
     pub(super) fn remove_dropped(&mut self) {
         let durable = self.io.storage.wal.durable_sequence();
         let io = &mut self.io;

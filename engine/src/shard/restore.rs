@@ -1,7 +1,8 @@
-//! From what recovery found in the WAL to a shard that can take events.
+//! Builds a shard from the recovered WAL.
 //!
-//! Invariants: everything in the recovered log is durable, so a core starts with all of it; a replica comes back as a
-//! follower; nothing is applied before a leader says what is committed, the entries are then read back from the WAL.
+//! Invariants: the whole recovered log is durable, so each Raft core starts with all of it. A replica restarts as a
+//! follower. No entry is applied before a leader supplies the commit index; the entries are then read back from the
+//! WAL.
 
 use std::collections::BTreeMap;
 
@@ -20,12 +21,12 @@ use crate::snapshot::Loaded;
 use crate::state_machine::StateMachine;
 
 impl<D: Disk> Shard<D> {
-    /// A shard over what recovery found.
+    /// Builds a shard from the result of recovery.
     ///
-    /// `loaded` holds what was loaded from the snapshots of groups that have one, see [`Loaded`].
+    /// `loaded` holds the state of each group that has a snapshot; see [`Loaded`].
     ///
     /// # Errors
-    /// The consensus settings are out of their bounds, or an entry brings no configuration that can be read.
+    /// The consensus settings are out of bounds, or an entry's configuration cannot be decoded.
     pub fn restore(
         settings: ShardSettings,
         wal_config: ValidWalConfig,
@@ -52,13 +53,13 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// Why what recovery found makes no shard.
+/// Why a shard cannot be built from the recovered state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     /// The consensus settings are out of their bounds.
     #[error(transparent)]
     Settings(#[from] ConfigError),
-    /// An entry brings what this program does not know as a configuration.
+    /// An entry's configuration cannot be decoded.
     #[error("entry {index} of group {group} holds a configuration that cannot be read: {error}; replace this replica")]
     Configuration {
         /// The group.
@@ -70,14 +71,14 @@ pub enum RestoreError {
     },
 }
 
-/// Whether a node holds a replica of a group: the log says, or `initial`, the members when the cluster was made.
+/// Whether a node holds a replica of a group, according to the log, or else to the group's `initial` members.
 pub(crate) fn is_held(initial: Option<&Membership>, node: NodeId, found: &RecoveredGroup) -> bool {
     let is_founder = initial.is_some_and(|members| members.contains(node));
     let is_there = is_founder || !found.entries.is_empty() || !found.marks.is_empty();
     found.beginning.map_or(is_there, |beginning| beginning.held)
 }
 
-/// A replica over what recovery found of it.
+/// Builds a replica from its recovered state.
 pub(super) fn make_group(
     settings: &ShardSettings,
     group: GroupId,
@@ -119,14 +120,14 @@ pub(super) fn make_group(
     Ok(Group::new(group, core, machine, snapshot_files, &settings))
 }
 
-/// The members at the very beginning of a log: those of the brand-new group, unless this replica was made later.
+/// The members at the start of a log: the group's initial members, or none if this replica was created later.
 pub(crate) fn first_members(initial: Option<&Membership>, found: &RecoveredGroup) -> Membership {
     let is_first = found.beginning.is_none_or(|beginning| beginning.is_first);
     initial.filter(|_| is_first).cloned().unwrap_or_else(|| Membership::new(Vec::new()))
 }
 
-/// The recovered hard state; a log may reach into a newer term than it when the crash came between the two records of
-/// one turn, the term then counts and no vote of it was given away.
+/// The recovered hard state. The log can have a newer term if the crash came between two records of one turn. That term
+/// then applies, and no vote was granted in it.
 fn hard_state(found: &RecoveredGroup, last_term: Term) -> HardState {
     let stored = found.hard_state.map_or_else(HardState::default, rules::restore_hard_state);
     if last_term > stored.current_term {
@@ -135,7 +136,7 @@ fn hard_state(found: &RecoveredGroup, last_term: Term) -> HardState {
     stored
 }
 
-/// Up to where the earlier logs of a replica may have been acknowledged.
+/// The last entry that earlier logs of this replica may have acknowledged.
 pub(crate) fn floor(beginning: Option<Beginning>) -> EntryId {
     beginning.map_or(EntryId::ZERO, |before| EntryId { term: before.term, index: before.index })
 }

@@ -1,7 +1,7 @@
-//! What a shard runs with.
+//! The settings of a shard.
 //!
-//! `config` makes it of a node's configuration; whoever drives a shard without one begins with [`ShardSettings::new`].
-//! Invariant: a value has one name from the configuration to where it is used, and one place in here.
+//! `config` derives them from a node's configuration. Code without one starts from [`ShardSettings::new`].
+//! Invariant: a value keeps its name from the configuration to its use, and appears here only once.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::limits::Limits;
 use crate::ports::settings::LiveSettings;
 use crate::topology::Topology;
 
-/// What a shard needs to know besides its groups.
+/// All settings of one shard.
 #[derive(Clone, Debug)]
 pub struct ShardSettings {
     /// This node.
@@ -23,51 +23,50 @@ pub struct ShardSettings {
     pub shards: u16,
     /// Groups of the cluster.
     pub groups: u32,
-    /// The newest topology this node knows: whom to link to, and where everybody is.
+    /// The newest topology that this node knows. It names the peers and their addresses.
     pub topology: Arc<Topology>,
-    /// The members that each group of the cluster began with, by group; the same at every start, on every node that was
-    /// there then. Such a node holds a replica from its first start on, unless its log says that it gave it up. A node that
-    /// joined later has none.
+    /// The initial members of each group, by group. They are the same on every founder and at every start. An initial
+    /// member holds a replica from its first start, unless its log records a drop. Empty on a node that joined later.
     pub initial: Vec<Membership>,
     /// The settings that all nodes share, for nodes that join.
     pub shared: Arc<Vec<(String, String)>>,
     /// Bounds on frames, keys, values and sessions, which all nodes share.
     pub limits: Limits,
-    /// What the core of every group is made of, see [`ShardSettings::core`].
+    /// The base configuration of every group's Raft core; see [`ShardSettings::core`].
     pub consensus: Config,
     /// Bytes of requests in one entry.
     pub entry_bytes_max: usize,
     /// Unsent bytes per peer.
     pub peer_queue_bytes_max: usize,
-    /// Of the nodes that could lead a group those with the highest number do.
+    /// Among the nodes that could lead a group, those with the highest priority are preferred.
     pub leader_priority: u32,
-    /// How many may watch, and how far back.
+    /// Limits on watches and their history.
     pub watches: WatchSettings,
     /// Ticks between two reports to other nodes: a second.
     pub report_ticks: u32,
     /// Ticks after which the preferred node of a brand-new group starts the first election.
     pub first_election_ticks: u32,
-    /// Names this run of the node's process: no two runs of a node have the same.
+    /// Identifies this run of the node's process. No two runs of a node share it.
     pub incarnation: u64,
-    /// How it knows who somebody is.
+    /// Settings for authentication.
     pub security: SecuritySettings,
-    /// Those that may change while it runs.
+    /// The reloadable settings.
     pub live: LiveSettings,
 }
 
-/// How a shard knows who somebody is, and keeps what nobody may guess.
+/// Settings for authentication and for unpredictable session ids.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SecuritySettings {
-    /// The cluster, by which certificates of nodes are known.
+    /// The cluster id, by which node certificates are recognized.
     pub cluster: [u8; 16],
-    /// Which connections show a certificate.
+    /// Which connections use TLS.
     pub tls: Mode,
-    /// Gives a random number each time; `None`: ids of sessions can be guessed.
+    /// The source of random numbers. Without one, session ids are predictable.
     pub random: Option<fn() -> u64>,
 }
 
 impl ShardSettings {
-    /// Of a node that founds a cluster with this topology. Everything else is what a node's configuration says by default.
+    /// The settings of a founder with this topology. All other values are the defaults of the node configuration.
     #[must_use]
     pub fn new(node: NodeId, shard: u16, topology: Arc<Topology>) -> Self {
         Self {
@@ -110,10 +109,10 @@ impl ShardSettings {
     }
 }
 
-/// The links stand by then.
+/// Long enough for the links to come up.
 pub const FIRST_ELECTION_TICKS: u32 = 8;
 
-/// How many may watch, and how far back.
+/// Limits on watches and their history.
 #[derive(Clone, Copy, Debug)]
 pub struct WatchSettings {
     /// Watches of all clients of a shard at once.
@@ -122,7 +121,7 @@ pub struct WatchSettings {
     pub ring_bytes: usize,
 }
 
-/// The part of a group in [`WatchSettings::ring_bytes`], however many groups there are.
+/// A group's minimum share of [`WatchSettings::ring_bytes`], however many groups there are.
 const RING_BYTES_MIN: usize = 16 << 10;
 
 impl WatchSettings {
@@ -134,7 +133,7 @@ impl WatchSettings {
 }
 
 impl Default for WatchSettings {
-    /// What a node's configuration says by default.
+    /// The defaults of the node configuration.
     fn default() -> Self {
         Self { watches_max: 1_024, ring_bytes: 4 << 20 }
     }

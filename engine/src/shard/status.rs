@@ -1,4 +1,4 @@
-//! What a shard says about itself, as JSON.
+//! The status of a shard, as JSON.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub struct ShardStatus {
     pub shard: u16,
     /// The cluster, 32 hexadecimal digits.
     pub cluster_id: String,
-    /// The node's clock, microseconds: one that never goes back.
+    /// The node's monotonic clock, in microseconds.
     pub now_us: u64,
     /// Groups hosted here.
     pub groups: Vec<GroupStatus>,
@@ -29,36 +29,36 @@ pub struct ShardStatus {
     pub peer_messages_dropped: u64,
     /// Epoch of the topology this shard acts on.
     pub topology_epoch: u64,
-    /// What shard 0 knows of the other nodes; empty in other shards.
+    /// The status of the other nodes; empty except in shard 0.
     pub nodes: Vec<NodeStatus>,
-    /// Groups of this shard without a replica here, as far as their leaders told.
+    /// Groups of this shard without a replica here, as reported by their leaders.
     pub elsewhere: Vec<ElsewhereStatus>,
-    /// Where this node's HTTP is; empty: nowhere.
+    /// This node's HTTP address; empty if it has none.
     pub http_address: String,
-    /// Where its gRPC is; empty: nowhere.
+    /// This node's gRPC address; empty if it has none.
     pub grpc_address: String,
     /// Which connections are TLS: `off`, `accept`, `prefer` or `require`.
     pub tls: &'static str,
-    /// When the node's certificate ends, seconds since 1970; 0: it has none.
+    /// When the node's certificate expires, in seconds since 1970; 0 if it has none.
     pub certificate_ends_s: u64,
     /// Open connections to this node that are not TLS, those to `metrics_address` and `pprof_address` not counted.
     pub plain_connections: u64,
-    /// All of them since the node started.
+    /// Connections without TLS since the node started.
     pub plain_connections_ever: u64,
-    /// Number of the latest change of users and roles that this shard goes by; 0: none.
+    /// The epoch of the users and roles that this shard uses; 0 if there are none.
     pub access_epoch: u64,
     /// Whether users may do only what their roles allow.
     pub access_enforced: bool,
-    /// Peers whose link stands.
+    /// Peers whose link is up.
     pub peers_connected: Vec<u64>,
-    /// Nodes that more than one process speaks as: somebody runs a copy of a data folder.
+    /// Nodes that run as more than one process, because a copy of their data directory was started.
     pub doubled_nodes: Vec<u64>,
-    /// This node is new and takes no part before enough of these have met it.
+    /// The founders that have not admitted this new node yet. It participates once enough of them have.
     pub missing_founders: Vec<u64>,
-    /// The instance of the data directory of each node that is known here. As text, since many programs round such numbers.
+    /// The instance of each known node's data directory. It is text, because many programs round large numbers.
     pub instances: BTreeMap<u64, String>,
-    /// Entries that nodes lost after they had acknowledged them, the latest since this shard started: of this node, and of
-    /// those that follow leaders here.
+    /// The latest losses of acknowledged entries since this shard started, on this node and on the followers of its
+    /// leaders.
     pub losses: Vec<LossStatus>,
     /// Open client connections.
     pub clients: usize,
@@ -132,13 +132,13 @@ impl<D: Disk> Shard<D> {
         self.io.storage.wal.stats().disk_full
     }
 
-    /// Whether a flush, or a read that a follower waits for, has not ended for too long.
+    /// Whether a flush, or a read that a follower waits for, has been pending for too long.
     #[must_use]
     pub fn is_disk_stalled(&self) -> bool {
         self.stalled
     }
 
-    /// What was lost since the last call, to be written to the node's log.
+    /// The losses since the last call, for the node's log.
     pub fn take_losses(&mut self) -> impl Iterator<Item = LossStatus> + '_ {
         self.io.losses.take_unreported()
     }
@@ -169,7 +169,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// What stands in the place of a status that cannot be told.
+/// The JSON that is sent instead of a status that cannot be provided.
 pub(super) fn error_json(message: &str) -> String {
     serde_json::json!({ "error": message }).to_string()
 }

@@ -17,7 +17,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Whether nobody waits for an answer, no leadership is on its way, and everything accepted is durable.
+    /// Whether all requests are answered, no leadership transfer is pending, and all accepted records are durable.
     #[must_use]
     pub fn is_drained(&self) -> bool {
         let waiting: usize = self.groups.iter().map(Group::waiting).sum();
@@ -26,8 +26,8 @@ impl<D: Disk> Shard<D> {
         is_answered && handed_over && self.io.storage.wal.durable_sequence() >= self.io.storage.wal.accepted_sequence()
     }
 
-    /// Whether the end of the log is marked as durable as often as it is going to be. A log that is still written to, as
-    /// a follower's is for as long as its leader sends, does not come to that.
+    /// Whether the end of the log has all of its durability marks. This never happens while the log is still being
+    /// written, as a follower's is while its leader sends entries.
     #[must_use]
     pub fn is_marked(&self) -> bool {
         !self.io.storage.wal.wants_mark()

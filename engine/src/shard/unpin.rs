@@ -1,7 +1,7 @@
-//! A log that is too long: who has to take a snapshot, so that its oldest segment can go.
+//! Shortens a log that is too long: makes the groups in its oldest segment take snapshots, so that it can be freed.
 //!
-//! Invariants: nobody writes its state more often than `snapshot_state_percent` asks, unless room on the disk demands it; of
-//! a log that is too long first goes what leaders keep for members.
+//! Invariants: no group writes its state more often than `snapshot_state_percent` implies, unless disk space requires
+//! it. Entries that leaders retain for other members are released first.
 
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, Stats, WalConfig};
@@ -14,11 +14,12 @@ use crate::ports::settings::SnapshotSettings;
 const KEPT: u64 = 2;
 
 impl SnapshotSettings {
-    /// Whether the groups in the oldest segment of a log take snapshots, however little they wrote. All groups together
-    /// have `state_bytes`. Whoever writes takes a snapshot for each `state_percent` of its state by itself, and the log
-    /// goes back to the second newest: that much is no reason. Else a state larger than the log may be would be written
-    /// again and again. A full disk is one, and so is a log of half the files that it may have.
-    /// Those that keep their log for members may have `kept_bytes` more: as much as their states.
+    /// Whether the groups in the log's oldest segment must take snapshots, however little they wrote.
+    ///
+    /// `state_bytes` is the size of all states. An active group takes a snapshot after each `state_percent` of its
+    /// state anyway, and the log goes back to the second newest one. That much log is allowed, or a state larger than
+    /// the log's limit would be rewritten constantly. Groups that retain their log for members add `kept_bytes`, the
+    /// size of their states. Neither allowance applies if the disk is full or the log has half of its maximum files.
     fn is_too_long(&self, log: &Stats, config: &WalConfig, state_bytes: u64, kept_bytes: u64) -> bool {
         let asked_bytes = KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
         let asked = usize::try_from(asked_bytes.div_ceil(config.segment_bytes)).unwrap_or(usize::MAX);
@@ -27,13 +28,13 @@ impl SnapshotSettings {
     }
 }
 
-/// Whether the log has half of the files that it may have.
+/// Whether the log has more than half of its maximum number of files.
 fn is_half_full(log: &Stats, config: &WalConfig) -> bool {
     log.segments > config.segments_max as usize / 2
 }
 
 impl<D: Disk> Shard<D> {
-    /// Once a second: a log of too many segments is kept by those who have entries in the oldest one.
+    /// Once a second, if the log is too long, tells the groups with entries in the oldest segment to release them.
     pub(super) fn unpin_log(&mut self) {
         let (log, snapshots) = (self.io.storage.wal.stats(), &self.settings.live.snapshots);
         let is_time = self.ticks.is_multiple_of(u64::from(self.settings.report_ticks.max(1)));
@@ -58,7 +59,7 @@ impl<D: Disk> Shard<D> {
 mod tests {
     use super::*;
 
-    /// Whether a log of so many segments of 1 MiB, of 100 that it may have, is too long beside a state of so many MiB.
+    /// Whether a log of `segments` segments of 1 MiB, out of at most 100, is too long for a state of `state_mib` MiB.
     fn is_too_long(segments: usize, state_mib: u64, state_percent: u32, disk_full: bool) -> bool {
         let settings = SnapshotSettings { segments: 4, state_percent, ..SnapshotSettings::default() };
         let config = WalConfig { segment_bytes: 1 << 20, segments_max: 100, ..WalConfig::default() };

@@ -1,7 +1,7 @@
-//! Watches of clients: to the replica of their group, within the bounds of the shard.
+//! Routes client watches to the replica of their group, within the shard's limits.
 //!
-//! Invariant: a watch that cannot begin is told why, at once.
-//! What a watch is told, `group::watches` decides.
+//! Invariant: a watch that cannot start is told the reason at once.
+//! `group::watches` decides which events a watch receives.
 
 use ringraft_net::wire::{WatchEnd, WatchRequest};
 use ringraft_raft::GroupId;
@@ -14,7 +14,7 @@ use crate::ports::clients::Requester;
 use crate::state_machine::RESERVED;
 
 impl<D: Disk> Shard<D> {
-    /// Takes a client's wish to hear the changes of a group.
+    /// Handles a client's request to watch the changes of a group.
     pub(super) fn watch(&mut self, requester: Requester, request: WatchRequest) {
         let group = GroupId(request.group);
         let may_watch = self.io.clients.caller(requester.connection).check_watch(&request.prefix);

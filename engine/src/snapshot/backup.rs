@@ -1,4 +1,4 @@
-//! Backups: the snapshots of all groups of a cluster, one behind the other.
+//! The backup format: the snapshots of all groups of a cluster, one after the other.
 //!
 //! ```text
 //!  | head, one block | snapshot of group 0 | snapshot of group 1 | ... | end, one block |
@@ -6,9 +6,9 @@
 //!  head, end:   0       4        8         10     12       16
 //!               | RBAK | crc32c | version | kind | length | JSON, or the checksum of all before | zeros |
 //! ```
-//! Invariants: a backup that ends early, or of which a byte is changed, lost or out of its place, is an error that says where; a
-//! reader holds one chunk and one record. There is no I/O here.
-//! The snapshots are drawn in `SNAPSHOT.md`, and so is the head.
+//! Invariants: truncation, or a changed, missing or misplaced byte, causes an error that names the location. A reader
+//! buffers one chunk and one record. There is no I/O here.
+//! `SNAPSHOT.md` specifies the snapshots and the head.
 
 use ringraft_raft::{EntryId, GroupId};
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,7 @@ use crate::state_machine::{KeyReader, KeyRecord, RecordError};
 
 const MAGIC: [u8; 4] = *b"RBAK";
 pub(super) const VERSION: u16 = 1;
-/// Before the JSON.
+/// Bytes of a block before its content.
 const FIXED_BYTES: usize = 16;
 const CHECKED_FROM: usize = 8;
 
@@ -62,38 +62,38 @@ fn decode(kind: BlockKind, block: &[u8]) -> Result<&[u8], BackupError> {
     if block[10] == kind as u8 { Ok(&content[FIXED_BYTES..]) } else { Err(damaged) }
 }
 
-/// What a backup says of itself.
+/// The metadata of a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHead {
     /// The cluster, 32 hexadecimal digits.
     pub cluster_id: String,
     /// Groups, each with a snapshot.
     pub groups: u32,
-    /// When it was begun, in seconds since 1970: whatever was acknowledged by then is in it.
+    /// The start time, in seconds since 1970. The backup contains every write acknowledged before then.
     pub begun_s: u64,
     /// The release that made it.
     pub release: String,
-    /// Which part it is, if a recovered cluster gave it; else it is whole.
+    /// Present if this is a partial backup from a recovery.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part: Option<BackupPart>,
 }
 
-/// What one node gives of a cluster that lost its majority. Only the parts of all surviving nodes have everything.
+/// One survivor's share of a cluster that lost its majority. A restore needs the parts of all surviving nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupPart {
     /// Digest of the plan.
     pub plan: String,
-    /// The node that gave it.
+    /// The node that supplied this part.
     pub node: u64,
     /// All nodes of the plan.
     pub nodes: Vec<u64>,
 }
 
 impl BackupHead {
-    /// Its block.
+    /// Encodes the first block of a backup.
     ///
     /// # Panics
-    /// Never: it is far shorter than a block.
+    /// Never: the metadata is far shorter than a block.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(BlockKind::Head, &serde_json::to_vec(self).expect("texts and numbers"))
@@ -107,7 +107,7 @@ impl BackupHead {
 /// What is wrong with a backup.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupError {
-    /// It is something else.
+    /// The file is not a backup.
     #[error("this is no backup of ringraft")]
     Other,
     /// Another release wrote it.
@@ -116,21 +116,21 @@ pub enum BackupError {
     /// Its first or last block is damaged.
     #[error("the {} block of this backup is damaged", if *is_end { "last" } else { "first" })]
     Block {
-        /// Which one.
+        /// Whether the damaged block is the last one.
         is_end: bool,
     },
-    /// Its parts are of several backups.
+    /// The file mixes parts of several backups.
     #[error("this backup is made of parts that do not belong together")]
     Mixed,
     /// It ends too early.
     #[error("this backup is not complete: it ends after {bytes} bytes, in group {group}")]
     Short {
-        /// Whole chunks so far.
+        /// Bytes of the complete chunks read.
         bytes: u64,
-        /// The group that is not whole.
+        /// The incomplete group.
         group: u32,
     },
-    /// Something follows.
+    /// Bytes follow the last block.
     #[error("this backup has more bytes than belong to it")]
     Long,
     /// A chunk is damaged.
@@ -138,10 +138,10 @@ pub enum BackupError {
     Chunk {
         /// The group.
         group: u32,
-        /// What is wrong; its place counts from the beginning of the group.
+        /// The error. Its offset is relative to the start of the group.
         error: ChunkError,
     },
-    /// What is in the chunks is no state.
+    /// The chunks contain an invalid record.
     #[error("the backup is damaged in group {group}: {error}")]
     Record {
         /// The group.
@@ -164,7 +164,7 @@ pub enum BackupError {
 /// A group in a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackupGroup {
-    /// Its last entry that is in it.
+    /// The last entry that the snapshot includes.
     pub last: EntryId,
     /// Live keys.
     pub keys: u64,
@@ -173,7 +173,7 @@ pub struct BackupGroup {
 }
 
 impl BackupGroup {
-    /// Whether the group is in it: a node that was recovered gives some groups, and the others are empty.
+    /// Whether the backup contains the group. In a partial backup, the groups of other survivors are empty.
     #[must_use]
     pub fn is_there(&self) -> bool {
         self.last != EntryId::ZERO
@@ -186,10 +186,10 @@ pub struct BackupReader {
     head: Option<BackupHead>,
     under_way: Option<GroupReader>,
     groups: Vec<BackupGroup>,
-    /// The beginning of a chunk whose end has not come.
+    /// The bytes of an incomplete chunk.
     partial: Vec<u8>,
     bytes: u64,
-    /// Checksum of all of these.
+    /// Checksum of all bytes consumed so far.
     checksum: u32,
     is_ended: bool,
 }
@@ -204,28 +204,28 @@ struct GroupReader {
 }
 
 impl BackupReader {
-    /// What it says of itself, once its first block was read.
+    /// The backup's metadata, once its first block has been read.
     #[must_use]
     pub fn head(&self) -> Option<&BackupHead> {
         self.head.as_ref()
     }
 
-    /// The groups that are whole.
+    /// The groups that have been read completely.
     #[must_use]
     pub fn groups(&self) -> &[BackupGroup] {
         &self.groups
     }
 
-    /// The last block, for whoever writes a backup and has all groups in it.
+    /// The last block. The writer of a backup appends it after pushing all groups through this reader.
     #[must_use]
     pub fn end(&self) -> Vec<u8> {
         encode(BlockKind::End, &self.checksum.to_le_bytes())
     }
 
-    /// Takes the next bytes; `each` gets every key, with its group.
+    /// Consumes the next bytes, and calls `each` with every key and its group.
     ///
     /// # Errors
-    /// [`BackupError`]. The reader is of no use then.
+    /// [`BackupError`]. The reader is unusable afterwards.
     pub fn push(&mut self, bytes: &[u8], mut each: impl FnMut(u32, KeyRecord<'_>)) -> Result<(), BackupError> {
         self.partial.extend_from_slice(bytes);
         let held = std::mem::take(&mut self.partial);
@@ -242,7 +242,7 @@ impl BackupReader {
         Ok(())
     }
 
-    /// Bytes of what comes next; `None`: it takes more to tell.
+    /// The length of the next block or chunk; `None` if more bytes are needed to know it.
     fn next_length(&self, bytes: &[u8]) -> Result<Option<usize>, BackupError> {
         let Some(head) = &self.head else { return Ok(Some(BLOCK_BYTES)) };
         if self.is_ended {
@@ -310,10 +310,10 @@ impl BackupReader {
         Ok(())
     }
 
-    /// Its head and groups, when its bytes are at their end.
+    /// Returns the metadata and the groups at the end of the input.
     ///
     /// # Errors
-    /// Something is missing.
+    /// The input is incomplete or is not a backup.
     pub fn finish(self) -> Result<(BackupHead, Vec<BackupGroup>), BackupError> {
         let short = BackupError::Short { bytes: self.bytes, group: self.group() };
         match self.head {

@@ -1,12 +1,12 @@
-//! One chunk: its header, how long it is, where it stands in a file, and what can be wrong with it.
+//! A snapshot chunk: its header, its length, its position in a file, and its errors.
 //!
 //! ```text
 //!  0       4        8         10     11  12               16      20         24           32          40         48
 //!  | magic | crc32c | version | kind | 0 | payload_length | group | head_crc | last_index | last_term | sequence | payload | zeros
 //! ```
-//! Invariants: the checksum covers everything behind it up to the payload's end, the zeros behind are checked one by one;
-//! a chunk has a whole number of blocks, the fewest that hold it.
-//! It does not know which chunk should come; `reader` does.
+//! Invariants: the checksum covers all bytes after it up to the end of the payload, and each padding byte is checked. A
+//! chunk takes the smallest whole number of blocks that holds it.
+//! The order of chunks is checked in `reader`.
 
 use std::ops::Range;
 
@@ -15,7 +15,7 @@ use ringraft_raft::EntryId;
 use super::members::MembersError;
 use super::{read_u32, read_u64};
 
-/// Unit of direct I/O: chunks are whole numbers of it.
+/// The unit of direct I/O. A chunk's length is a multiple of it.
 pub const BLOCK_BYTES: usize = 4_096;
 /// Bytes before the payload.
 pub(super) const HEADER_BYTES: usize = 48;
@@ -23,9 +23,9 @@ pub(super) const HEADER_BYTES: usize = 48;
 pub(super) const MAGIC: [u8; 4] = *b"RSNP";
 /// Version of the format, the records in the stream included.
 pub(super) const VERSION: u16 = 1;
-/// Bytes of the payload of the end.
+/// Payload bytes of the end chunk.
 pub(super) const END_BYTES: usize = 24;
-/// The checksum covers what is behind this place.
+/// The checksum covers the bytes from this offset on.
 const CHECKED_FROM: usize = 8;
 
 /// Bytes of a full data chunk, header included.
@@ -33,10 +33,10 @@ const CHECKED_FROM: usize = 8;
 pub struct ChunkBytes(u32);
 
 impl ChunkBytes {
-    /// The longest: a peer's frame holds it.
+    /// The largest chunk size. It fits in a peer frame.
     pub const MAX: Self = Self(4 << 20);
 
-    /// A whole number of blocks, up to [`ChunkBytes::MAX`]; nothing else is a chunk size.
+    /// Accepts only a positive whole number of blocks, up to [`ChunkBytes::MAX`].
     #[must_use]
     pub fn new(bytes: u32) -> Option<Self> {
         let blocks = bytes / BLOCK_BYTES as u32;
@@ -62,7 +62,7 @@ impl Default for ChunkBytes {
     }
 }
 
-/// What a chunk is.
+/// The type of a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ChunkKind {
     Head = 1,
@@ -70,7 +70,7 @@ pub(super) enum ChunkKind {
     End = 3,
 }
 
-/// The header without what is the same in every chunk, and without the checksum.
+/// The header, without its constant fields and the checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     pub(super) kind: ChunkKind,
@@ -82,8 +82,8 @@ pub(super) struct Header {
 }
 
 impl Header {
-    /// Writes the header into its room at the start of `chunk`, whose payload stands behind it, and appends the zeros.
-    /// Answers the checksum.
+    /// Writes the header into the space reserved before the payload in `chunk`, and appends the padding. Returns the
+    /// checksum.
     pub(super) fn seal(&self, chunk: &mut Vec<u8>) -> u32 {
         let payload_bytes = (chunk.len() - HEADER_BYTES) as u32;
         chunk[0..4].copy_from_slice(&MAGIC);
@@ -131,11 +131,11 @@ impl Header {
     }
 }
 
-/// Bytes of the chunk at the start of `bytes`, of which the header must be there; what else there is of it is not looked
-/// at, and may still be found wrong.
+/// The length of the chunk at the start of `bytes`, which must include its header. The rest of the chunk is not
+/// checked.
 ///
 /// # Errors
-/// When no chunk begins there.
+/// The bytes do not start with a chunk header.
 pub fn chunk_length(bytes: &[u8]) -> Result<usize, ChunkProblem> {
     if bytes.len() < HEADER_BYTES {
         return Err(ChunkProblem::Size { bytes: bytes.len(), expected: BLOCK_BYTES });
@@ -151,7 +151,7 @@ pub fn chunk_length(bytes: &[u8]) -> Result<usize, ChunkProblem> {
     Ok(chunk_bytes as usize)
 }
 
-/// Where the chunks of a whole file stand.
+/// The positions of the chunks in a complete file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Layout {
     chunk_bytes: ChunkBytes,
@@ -159,7 +159,7 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// That of a file of `file_bytes`; none when no snapshot has this length.
+    /// The layout of a file of `file_bytes`; `None` if no snapshot can have this length.
     #[must_use]
     pub fn new(chunk_bytes: ChunkBytes, file_bytes: u64) -> Option<Self> {
         let data_bytes = file_bytes.checked_sub(2 * BLOCK_BYTES as u64)?;
@@ -172,7 +172,7 @@ impl Layout {
         2 + self.data_bytes.div_ceil(self.chunk_bytes.get() as u64)
     }
 
-    /// The bytes of chunk `sequence`, if there is such a one.
+    /// The byte range of chunk `sequence`, if it exists.
     #[must_use]
     pub fn place(&self, sequence: u64) -> Option<Range<u64>> {
         let (block, chunk) = (BLOCK_BYTES as u64, self.chunk_bytes.get() as u64);
@@ -195,7 +195,7 @@ impl Layout {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the snapshot is wrong in chunk {sequence} (at byte {offset}): {problem}")]
 pub struct ChunkError {
-    /// Number of the chunk that should have come.
+    /// The expected chunk's sequence number.
     pub sequence: u64,
     /// Where it begins in the file.
     pub offset: u64,
@@ -204,7 +204,7 @@ pub struct ChunkError {
 }
 
 impl ChunkError {
-    /// The bytes were damaged or came out of order; the right ones, sent again, will do.
+    /// Whether resending can help, because the bytes were damaged or arrived out of order.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         use ChunkProblem::*;
@@ -212,19 +212,19 @@ impl ChunkError {
     }
 }
 
-/// What cannot be in a head.
+/// Why a head is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HeadProblem {
-    /// Not as many bytes as its counts say.
+    /// The length does not match the member counts.
     #[error("it has {bytes} bytes")]
     Length {
-        /// Those there are.
+        /// The actual length.
         bytes: usize,
     },
-    /// No chunk has this size.
+    /// The chunk size is invalid.
     #[error("chunks of {0} bytes")]
     ChunkBytes(u32),
-    /// These are no members.
+    /// The member lists are invalid.
     #[error(transparent)]
     Members(#[from] MembersError),
 }
@@ -232,81 +232,81 @@ pub enum HeadProblem {
 /// What is wrong with a chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkProblem {
-    /// Not as many bytes as its header says.
+    /// The length does not match the header.
     #[error("{bytes} bytes where the chunk has {expected}")]
     Size {
-        /// Those there are.
+        /// The actual length.
         bytes: usize,
-        /// Those there should be.
+        /// The expected length.
         expected: usize,
     },
-    /// Other bytes than the first ones of a chunk.
+    /// The magic number is wrong.
     #[error("no chunk begins here{}", if *zero { ", all is zero" } else { "" })]
     Magic {
-        /// Whether all of them are zero.
+        /// Whether all bytes are zero.
         zero: bool,
     },
-    /// More payload than any chunk has.
+    /// The payload length exceeds the maximum.
     #[error("its header claims a payload of {payload_bytes} bytes")]
     Length {
-        /// The claim.
+        /// The payload length in the header.
         payload_bytes: u32,
     },
-    /// Some of the bytes are not those that were written.
+    /// The checksum does not match.
     #[error("its checksum is {found:08x} but its bytes give {computed:08x}")]
     Checksum {
-        /// As it stands there.
+        /// The stored checksum.
         found: u32,
-        /// As it should be.
+        /// The computed checksum.
         computed: u32,
     },
-    /// Something stands between its payload and the end of its block.
+    /// The padding is not zero.
     #[error("the room behind its payload is not zero")]
     Padding,
-    /// Intact, and of another version.
+    /// The chunk is intact but has another format version.
     #[error("it is of format version {0}; this program knows version {VERSION}")]
     Version(u16),
-    /// Intact, and of no known kind, or not of the kind that may come here.
+    /// The chunk is intact, but its kind is unknown or not allowed here.
     #[error("a chunk of kind {0} cannot be here")]
     Kind(u8),
-    /// Intact, and not the next one.
+    /// The chunk is intact but out of order.
     #[error("it is chunk {found}")]
     Sequence {
-        /// The number it has.
+        /// Its sequence number.
         found: u64,
     },
-    /// Intact, and of another snapshot.
+    /// The chunk is intact but belongs to another snapshot.
     #[error("it is of another snapshot: {what} is {found}, not {expected}")]
     Other {
-        /// What differs.
+        /// The field that differs.
         what: &'static str,
-        /// As it stands in the chunk.
+        /// The value in the chunk.
         found: u64,
-        /// As it should be.
+        /// The expected value.
         expected: u64,
     },
-    /// Intact, and with too few or too many bytes for its place.
+    /// The chunk is intact, but its payload has the wrong length for its position.
     #[error("its payload has {payload_bytes} bytes; a chunk here has {expected}")]
     Payload {
-        /// As it is.
+        /// The actual length.
         payload_bytes: usize,
-        /// As it should be.
+        /// The expected length.
         expected: usize,
     },
-    /// A data chunk behind one that is not full.
+    /// A data chunk follows one that is not full.
     #[error("data behind the last data chunk")]
     BehindLast,
-    /// The head is intact and says what cannot be.
+    /// The head is intact but has invalid values.
     #[error("its head cannot be: {0}")]
     Head(HeadProblem),
-    /// The end does not fit what came before it.
+    /// The end chunk does not match the preceding chunks.
     #[error("its {what} is {found} but the chunks before give {expected}")]
     End {
-        /// What differs.
+        /// The field that differs.
         what: &'static str,
-        /// As it stands there.
+        /// The value in the end chunk.
         found: u64,
-        /// As it should be.
+        /// The expected value.
         expected: u64,
     },
     /// Nothing may follow the end.

@@ -1,4 +1,4 @@
-//! The payload of a snapshot's first chunk: what the snapshot is of, where it belongs, who the members are.
+//! The payload of a snapshot's first chunk: the cluster, a summary of the state, and the members.
 //!
 //! ```text
 //!  0          4             8               16       24           32          40              48       52         56
@@ -6,9 +6,9 @@
 //!  60
 //!  | ids of the voters, of the outgoing voters, of the learners: u64 each |
 //! ```
-//! Invariants: it fits in one block with the header before it; each list of members is sorted and without repetition,
-//! there is a voter, no voter is a learner.
-//! The last entry stands in the header of every chunk.
+//! Invariants: it fits in one block together with the chunk header. Each member list is sorted and has no duplicates.
+//! There is at least one voter, and no voter is a learner.
+//! The snapshot's last entry is in the header of every chunk.
 
 use ringraft_raft::{EntryId, NodeId};
 
@@ -21,18 +21,18 @@ use crate::state_machine::SnapshotHead;
 const FIXED_BYTES: usize = 48;
 const _: () = assert!(HEADER_BYTES + FIXED_BYTES + MEMBERS_BYTES_MAX <= BLOCK_BYTES);
 
-/// What a snapshot is.
+/// The metadata of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileHead {
     /// Checksum of the cluster's identity: protects against files of another cluster.
     pub identity: u32,
-    /// Digest of the limits that decide what a log yields.
+    /// Digest of the limits that affect the result of applying a log.
     pub limits_digest: u64,
-    /// The node that took it: two nodes' snapshots of the same entry have their bytes in another order.
+    /// The node that took the snapshot. Snapshots of the same entry by two nodes differ in the order of their records.
     pub source: NodeId,
     /// Bytes of a full data chunk.
     pub chunk_bytes: ChunkBytes,
-    /// What the state must be when it is loaded.
+    /// The values that the loaded state must match.
     pub state: SnapshotHead,
     /// The members as of the last entry.
     pub members: SnapshotMembers,

@@ -1,7 +1,7 @@
-//! From the bytes of a snapshot file to the state in it, at the start of a node.
+//! Loads the state from the bytes of a snapshot file when a node starts.
 //!
-//! Invariant: what comes out is whole and has the hash its head names; anything else is an error that says where.
-//! It reads no file: the caller hands it the bytes in order, in any portions.
+//! Invariant: a loaded state is complete and matches the hash in the head. Otherwise the error names the location.
+//! There is no I/O here: the caller passes the bytes in order, in pieces of any size.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use super::reader::{Chunk, ChunkReader, Expected};
 use crate::limits::Limits;
 use crate::state_machine::{LoadError, StateLoader, StateMachine};
 
-/// What a snapshot file held.
+/// The content of a snapshot file.
 #[derive(Debug)]
 pub struct Loaded {
-    /// What it says of itself.
+    /// The snapshot's metadata.
     pub head: FileHead,
     /// The state.
     pub machine: StateMachine,
@@ -26,10 +26,10 @@ pub struct Loaded {
 /// Why a file cannot be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadFailure {
-    /// Its chunks are not those of the snapshot.
+    /// A chunk is invalid or belongs to another snapshot.
     #[error(transparent)]
     Chunk(#[from] ChunkError),
-    /// What is in them is not a state.
+    /// The records do not form a valid state.
     #[error(transparent)]
     State(#[from] LoadError),
     /// It ends too early.
@@ -37,7 +37,7 @@ pub enum LoadFailure {
     Short(u64),
 }
 
-/// A group cannot start: its log has no beginning, and there is no snapshot to begin with.
+/// A group cannot start: its log was compacted, and it has no usable snapshot.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error(
     "group {group} has no snapshot that is whole, and its log begins at entry {first_index}: {reason}. Replace this \
@@ -52,11 +52,11 @@ pub struct NoBeginning {
     pub reason: String,
 }
 
-/// Loads the newest whole snapshot of every group that has one; `read` hands a file's bytes to the loader. `skipped` hears
-/// of those that cannot be used.
+/// Loads the newest intact snapshot of every group that has one. `read` feeds a file's bytes to the loader. `skipped`
+/// is called for each unusable snapshot.
 ///
 /// # Errors
-/// A group needs a snapshot and has none that is whole.
+/// A group needs a snapshot and has no intact one.
 pub fn load_newest(
     recovered: &Recovered,
     identity: u32,
@@ -73,10 +73,10 @@ pub fn load_newest(
     Ok(all)
 }
 
-/// The same for one group; `None`: its log has everything.
+/// Like `load_newest`, for one group. `None` if no snapshot was loaded and the log is complete.
 ///
 /// # Errors
-/// It needs a snapshot and has none that is whole.
+/// The group needs a snapshot and has no intact one.
 pub fn load_group(
     recovered: &Recovered,
     group: u32,
@@ -108,7 +108,7 @@ pub struct FileLoader {
     limits: Limits,
     reader: ChunkReader,
     content: Option<(FileHead, StateLoader)>,
-    /// The beginning of a chunk whose end has not come.
+    /// The bytes of an incomplete chunk.
     partial: Vec<u8>,
 }
 
@@ -120,10 +120,10 @@ impl FileLoader {
         Self { group, limits, reader: ChunkReader::new(expected), content: None, partial: Vec::new() }
     }
 
-    /// Takes the next bytes of the file.
+    /// Consumes the next bytes of the file.
     ///
     /// # Errors
-    /// They are not what stands there in a snapshot.
+    /// The bytes are not a valid continuation of the snapshot.
     pub fn push(&mut self, bytes: &[u8]) -> Result<(), LoadFailure> {
         self.partial.extend_from_slice(bytes);
         let held = std::mem::take(&mut self.partial);
@@ -159,10 +159,10 @@ impl FileLoader {
         Ok(())
     }
 
-    /// The state, when the file is at its end.
+    /// Returns the state at the end of the file.
     ///
     /// # Errors
-    /// Something is missing, or the state is not what the head says.
+    /// The file is incomplete, or the state does not match the head.
     pub fn finish(self) -> Result<Loaded, LoadFailure> {
         let whole = self.reader.is_complete() && self.partial.is_empty();
         match self.content {

@@ -1,22 +1,23 @@
-//! The members of a group as bytes: in the head of a snapshot, and in the entries that change them.
+//! The encoding of a group's members, used in snapshot heads and in membership entries.
 //!
 //! ```text
 //!  0        4          8          12
 //!  | voters | outgoing | learners | ids of the voters, of the outgoing voters, of the learners: u64 each |
 //! ```
-//! Invariants: each list is sorted and without repetition, there is a voter, no voter is a learner; reading never panics,
-//! and what was written is read unchanged. It does not say which members may follow which: the core does.
+//! Invariants: each list is sorted and has no duplicates. There is at least one voter, and no voter is a learner.
+//! Reading never panics, and returns exactly the members that were written.
+//! The Raft core decides which membership changes are allowed.
 
 use ringraft_raft::NodeId;
 
 use super::{read_u32, read_u64};
 
-/// Members of each kind at most.
+/// Maximum number of members of each kind.
 pub const MEMBERS_MAX: usize = 128;
 
 /// Bytes of the three counts.
 const COUNTS_BYTES: usize = 12;
-/// Bytes of all members at most.
+/// Maximum length of the encoding.
 pub(super) const MEMBERS_BYTES_MAX: usize = COUNTS_BYTES + 3 * MEMBERS_MAX * 8;
 
 /// The members of a group.
@@ -27,16 +28,16 @@ pub struct SnapshotMembers {
     learners: Vec<NodeId>,
 }
 
-/// Why lists are not those of a group's members.
+/// Why member lists are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembersError {
-    /// Too many.
+    /// A list is too long.
     #[error("more than {MEMBERS_MAX} members of one kind")]
     TooMany,
-    /// Out of order, or one twice.
+    /// A list is unsorted or has a duplicate.
     #[error("members that are not sorted or come twice")]
     Order,
-    /// Nobody has a vote.
+    /// There is no voter.
     #[error("no voter")]
     NoVoter,
     /// Both a voter and a learner.
@@ -45,10 +46,10 @@ pub enum MembersError {
 }
 
 impl SnapshotMembers {
-    /// Voters, the outgoing voters of a joint configuration, learners; each sorted.
+    /// Takes the voters, the outgoing voters of a joint configuration, and the learners. Each list must be sorted.
     ///
     /// # Errors
-    /// When no group has such members.
+    /// The lists are not a valid membership.
     pub fn new(voters: Vec<NodeId>, outgoing: Vec<NodeId>, learners: Vec<NodeId>) -> Result<Self, MembersError> {
         for list in [&voters, &outgoing, &learners] {
             if list.len() > MEMBERS_MAX {
@@ -86,13 +87,13 @@ impl SnapshotMembers {
     }
 }
 
-/// Why bytes are not members.
+/// Why members cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembersProblem {
-    /// Not as many bytes as the counts say.
+    /// The length does not match the counts.
     #[error("the length does not fit the counts")]
     Length,
-    /// These are no members.
+    /// The decoded lists are invalid.
     #[error(transparent)]
     Members(#[from] MembersError),
 }

@@ -1,15 +1,15 @@
-//! The snapshot's file and wire format: a stream cut into checked chunks.
+//! The file and wire format of snapshots: a stream cut into checksummed chunks.
 //!
-//! Invariants: what the writer produced the reader yields unchanged; a byte changed, lost, repeated or out of its place
-//! is an error that names the chunk, and so is a chunk of another snapshot; every chunk is a whole number of blocks, so
-//! that direct I/O can write it as it is.
+//! Invariants: the reader yields exactly the stream that was written. A changed, missing, repeated or misplaced byte
+//! causes an error that names the chunk, and so does a chunk of another snapshot. Every chunk is a whole number of
+//! blocks, so that direct I/O can write it as it is.
 //!
 //! ```text
 //!  state_machine::snapshot_slice -> bytes -> ChunkWriter -> chunks -> file, frames -> ChunkReader -> bytes -> StateLoader
 //!
 //!  | head | data | data | ... | data | end |          one block, chunk_bytes each (the last may be shorter), one block
 //! ```
-//! `SNAPSHOT.md` beside this crate draws every byte. There is no I/O here, and what is in the stream is not looked at.
+//! `engine/SNAPSHOT.md` specifies every byte. There is no I/O here, and chunking treats the stream as opaque.
 
 mod backup;
 mod chunk;
@@ -27,7 +27,7 @@ pub use members::{MEMBERS_MAX, MembersError, MembersProblem, SnapshotMembers};
 pub use reader::{Chunk, ChunkReader, Expected};
 pub use writer::{ChunkWriter, Written};
 
-/// Versions of the formats: of snapshots, of backups.
+/// The format versions of snapshots and of backups.
 pub const VERSIONS: [u16; 2] = [chunk::VERSION, backup::VERSION];
 
 fn read_u32(bytes: &[u8], at: usize) -> u32 {

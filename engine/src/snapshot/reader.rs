@@ -1,8 +1,8 @@
-//! Checks chunks, one after the other, and yields what is in them.
+//! Checks chunks in order and yields their content.
 //!
-//! Invariants: a chunk is taken as a whole or not at all, and one that is not taken changes nothing, so that the right one
-//! may follow; no bytes make it panic; it keeps nothing of the stream.
-//! From a file or from frames, all the same: `next_sequence` is where a broken transfer goes on.
+//! Invariants: a rejected chunk does not change the reader, so the correct one may follow. No input causes a panic. The
+//! reader buffers none of the stream.
+//! Chunks may come from a file or from frames. An interrupted transfer resumes at `next_sequence`.
 //!
 //! ```text
 //!  head ---> data (full) ---> ... ---> data (perhaps shorter) ---> end
@@ -14,19 +14,19 @@ use super::chunk::{ChunkError, ChunkKind, ChunkProblem, END_BYTES, Header};
 use super::head::FileHead;
 use super::{read_u32, read_u64};
 
-/// What the snapshot must belong to.
+/// The group, cluster and limits that the snapshot must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// The group.
     pub group: GroupId,
     /// Checksum of the cluster's identity.
     pub identity: u32,
-    /// Digest of the limits that decide what a log yields.
+    /// Digest of the limits that affect the result of applying a log.
     pub limits_digest: u64,
 }
 
 impl Expected {
-    /// What the first chunk of a snapshot says that it belongs to: for snapshots of any cluster.
+    /// Takes the expected values from the snapshot's own first chunk, to read snapshots of any cluster.
     pub(super) fn from_first_chunk(group: GroupId, chunk: &[u8]) -> Result<Self, ChunkProblem> {
         let (header, _, payload) = Header::open(chunk)?;
         if header.kind != ChunkKind::Head {
@@ -37,14 +37,14 @@ impl Expected {
     }
 }
 
-/// What is in a chunk.
+/// The content of a chunk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Chunk<'a> {
-    /// What the snapshot is.
+    /// The snapshot's metadata.
     Head(FileHead),
     /// The next bytes of the stream.
     Data(&'a [u8]),
-    /// Nothing follows; all of it was there.
+    /// The snapshot is complete.
     End,
 }
 
@@ -54,7 +54,7 @@ pub struct ChunkReader {
     expected: Expected,
     sequence: u64,
     offset: u64,
-    /// The header that data chunks have, but for the sequence, and the payload of a full one.
+    /// The expected header of data chunks, apart from the sequence, and the payload length of a full chunk.
     stream: Option<(Header, usize)>,
     chain_crc: u32,
     payload_bytes: u64,
@@ -77,22 +77,22 @@ impl ChunkReader {
         self.sequence
     }
 
-    /// Bytes of the chunks so far: where the next one stands in the file.
+    /// The file offset of the next chunk.
     #[must_use]
     pub fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// The end came, and everything before it.
+    /// Whether all chunks have been read, including the end.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.ended
     }
 
-    /// Takes the next chunk, all of its bytes.
+    /// Consumes the next complete chunk.
     ///
     /// # Errors
-    /// When they are not the next chunk of this snapshot; the reader is as it was.
+    /// The bytes are not the next chunk of this snapshot. The reader is unchanged.
     pub fn take<'a>(&mut self, chunk: &'a [u8]) -> Result<Chunk<'a>, ChunkError> {
         let (sequence, offset) = (self.sequence, self.offset);
         self.check(chunk).map_err(|problem| ChunkError { sequence, offset, problem })
@@ -109,7 +109,7 @@ impl ChunkReader {
         let taken = match self.stream {
             None => Chunk::Head(self.head(header, crc, payload)?),
             Some((stream, full)) => {
-                // A head that comes again has no checksum of a head.
+                // A repeated head has no `head_crc` to compare.
                 if header.kind != ChunkKind::Head {
                     same_stream(&header, &stream)?;
                 }

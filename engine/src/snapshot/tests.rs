@@ -1,4 +1,4 @@
-//! Tests of the chunks: their bytes, what is seen of damage, where they stand in a file.
+//! Tests of chunks: their bytes, the detection of damage, and their positions in a file.
 
 use proptest::prelude::*;
 use ringraft_net::wire::{Operation, Request};
@@ -48,7 +48,7 @@ fn stream(bytes: usize) -> Vec<u8> {
     (0..bytes).map(|number| (number * 7 + number / 251) as u8).collect()
 }
 
-/// Reads all chunks; the head and the stream.
+/// Reads all chunks, and returns the head and the stream.
 fn read<T: AsRef<[u8]>>(chunks: &[T]) -> Result<(Option<FileHead>, Vec<u8>, bool), ChunkError> {
     let (mut reader, mut head, mut stream) = (ChunkReader::new(EXPECTED), None, Vec::new());
     for chunk in chunks {
@@ -65,7 +65,7 @@ fn problem<T: AsRef<[u8]>>(chunks: &[T]) -> ChunkProblem {
     read(chunks).unwrap_err().problem
 }
 
-/// The bytes up to the zeros at the end.
+/// The chunk without its trailing zeros.
 fn without_zeros(chunk: &[u8]) -> &[u8] {
     &chunk[..chunk.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]
 }
@@ -179,13 +179,13 @@ fn chunks_of_two_snapshots_do_not_mix() {
     assert_eq!(mixed(|head| head.state.last.index += 1), "the last index");
     assert_eq!(mixed(|head| head.state.last.term += 1), "the last term");
     assert_eq!(mixed(|head| head.source = NodeId(3)), "the checksum of the head");
-    // The same head twice, as of a node that took the same snapshot again with its keys in another order.
+    // Two snapshots with the same head, as if a node took the snapshot again with its keys in another order.
     let other = file(&stream.iter().rev().copied().collect::<Vec<_>>());
     let what = problem(&[&one[..2], &other[2..]].concat());
     assert!(matches!(what, ChunkProblem::End { what: "checksum of checksums", .. }), "{what}");
 }
 
-/// A chunk with some of its bytes changed and a checksum that is right.
+/// A modified chunk with a valid checksum.
 fn forged(chunk: &[u8], change: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut chunk = chunk.to_vec();
     change(&mut chunk);

@@ -1,15 +1,15 @@
 //! Cuts a stream into chunks.
 //!
-//! Invariants: the chunks depend on the stream alone and not on the portions it came in; all data chunks but the last are
-//! full; it holds at most one chunk.
-//! It does no I/O: every chunk is handed to the caller as soon as it is whole.
+//! Invariants: the chunks depend only on the stream, not on how it was split across calls. All data chunks but the last
+//! are full. The writer buffers at most one chunk.
+//! It does no I/O: each chunk is handed to the caller as soon as it is complete.
 
 use ringraft_raft::GroupId;
 
 use super::chunk::{ChunkKind, END_BYTES, HEADER_BYTES, Header};
 use super::head::FileHead;
 
-/// What was written.
+/// The size of a written snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Written {
     /// Chunks, head and end included.
@@ -18,7 +18,7 @@ pub struct Written {
     pub bytes: u64,
 }
 
-/// The chunks of one snapshot, one after the other.
+/// Produces the chunks of one snapshot in order.
 #[derive(Debug)]
 pub struct ChunkWriter {
     next: Header,
@@ -57,7 +57,7 @@ impl ChunkWriter {
         }
     }
 
-    /// Ends the snapshot: what is left of the stream and the end are handed to `emit`.
+    /// Ends the snapshot: hands the rest of the stream and the end chunk to `emit`.
     pub fn finish(mut self, emit: &mut impl FnMut(&[u8])) -> Written {
         if self.chunk.len() > HEADER_BYTES {
             self.seal(emit);

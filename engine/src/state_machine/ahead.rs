@@ -6,8 +6,8 @@ use super::ApplyError;
 use super::store::AHEAD;
 use crate::payload::{self, Requests};
 
-/// Requests of an entry, viewed a few at a time before they are applied, so that their keys are fetched together. Each is handed
-/// out once, in its order; what is behind the first that cannot be understood is not.
+/// Decodes the requests of an entry a few at a time, so that their keys can be prefetched together. It yields each
+/// request once, in order, and stops at the first malformed one.
 pub(super) struct Ahead<'a> {
     rest: Requests<'a>,
     views: [Option<&'a ArchivedRequest>; AHEAD],
@@ -42,7 +42,7 @@ impl<'a> Ahead<'a> {
         self.count > 0
     }
 
-    /// What was viewed, with the positions in the entry.
+    /// The current requests, with their positions in the entry.
     #[inline]
     pub(super) fn requests(&self) -> impl ExactSizeIterator<Item = (u32, &'a ArchivedRequest)> {
         (self.first..self.first + self.count)

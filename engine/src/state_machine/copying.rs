@@ -1,8 +1,9 @@
-//! What a running snapshot keeps beside the part of the state it walks: how far it is, and what changed before it came by.
+//! The state of a running snapshot: the progress of its walk, and pre-images of parts that changed before it reached
+//! them.
 //!
-//! A change of what is not copied yet passes through it, data path 8/9.
-//! Relations: `left` is the number of parts that are neither in `pending` nor taken from there; whole records are added
-//! to `pending`, bytes are taken in the same order, so that records never mix.
+//! Every change to a part that is not copied yet passes through here, data path 8/9. Relations: `left` is the number of
+//! parts that are neither in `pending` nor taken from there; whole records are added to `pending` and bytes are taken
+//! in the same order, so that records never mix.
 //!
 //! ```text
 //!   parts   | copied, or newer than the snapshot |  not copied: `left` of them, in any place  |
@@ -14,7 +15,7 @@
 
 use std::collections::VecDeque;
 
-/// Memory of an emptied queue that is worth giving back.
+/// An empty queue with more capacity than this is freed.
 const SLACK_BYTES: usize = 1 << 20;
 
 /// One walk of a snapshot.
@@ -24,14 +25,14 @@ pub(super) struct Copying {
     pub(super) epoch: u32,
     /// Parts not copied yet.
     pub(super) left: usize,
-    /// Where the next slice goes on.
+    /// Where the next slice resumes.
     pub(super) cursor: usize,
     /// Records for the next slice.
     pub(super) pending: VecDeque<u8>,
 }
 
 impl Copying {
-    /// The beginning of snapshot `epoch` over `parts`.
+    /// Starts snapshot `epoch`, which has `parts` parts to copy.
     pub(super) fn new(epoch: u32, parts: usize) -> Self {
         Self { epoch, left: parts, cursor: 0, pending: VecDeque::new() }
     }
@@ -49,7 +50,7 @@ impl Copying {
         }
     }
 
-    /// Everything is copied and taken.
+    /// Whether every part is copied and drained.
     pub(super) fn is_done(&self) -> bool {
         self.left == 0 && self.pending.is_empty()
     }

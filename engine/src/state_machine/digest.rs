@@ -1,16 +1,16 @@
-//! The rolling hash of a group's state: what replicas compare at equal index.
+//! The rolling hash of a group's state, which replicas compare at the same index.
 //!
 //! Data path: a few multiplications per request.
-//! Invariants: the hash is a function of the state alone, not of how it came about or of any map's order; a change of one
-//! part costs that part's hash, never a pass over the state; the functions never change within a format version, since
-//! replicas of different releases compare their hashes.
-//! It detects faults (memory, bugs, lost or doubled applies), not attackers.
+//! Invariants: the hash is a function of the state alone, not of how it came about or of any map's order; a change of
+//! one part costs that part's hash, never a pass over the state; the functions never change within a format version,
+//! since replicas of different releases compare their hashes. It detects faults (memory, bugs, lost or doubled
+//! applies), not attackers.
 //!
 //! ```text
 //!  state hash = combine( XOR over live keys     xxh3(key . value, seed = combine(version, key length)),
 //!                        XOR over sessions      combine(client, acknowledged, last used)
 //!                        XOR over kept answers  combine(client, sequence, place in the log, content) )
-//!              combined with the time of the log, once it was told one
+//!              combined with the time of the log, once it has one
 //! ```
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -36,7 +36,7 @@ pub(super) fn combine(left: u64, right: u64) -> u64 {
     ((product >> 64) as u64 ^ product as u64).wrapping_add(left.rotate_left(17)).wrapping_add(right)
 }
 
-/// Hash of a whole state. The time counts once the log has told one.
+/// Hash of a whole state. The time is included once the log has one.
 #[inline]
 pub(super) fn state_hash(keys: u64, sessions: u64, now_ms: u64) -> u64 {
     let hash = combine(keys, sessions);

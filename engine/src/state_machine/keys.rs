@@ -1,6 +1,6 @@
-//! The keys in a snapshot's stream, without a state machine: for whoever counts them, or copies them into other snapshots.
+//! Reads the keys of a snapshot's stream without a state machine, to count them or copy them into other snapshots.
 //!
-//! Invariants: no bytes make it panic; it keeps at most one record; sessions and their answers are passed over.
+//! Invariants: no input causes a panic; at most one record is buffered; sessions and their answers are skipped.
 
 use ringraft_net::limits::{CLIENT_FRAME_BYTES_MAX, KEY_BYTES_MAX, OPERATIONS_MAX, VALUE_BYTES_MAX};
 use ringraft_raft::EntryId;
@@ -32,10 +32,10 @@ impl Default for KeyReader {
 }
 
 impl KeyReader {
-    /// Takes the next bytes of the stream; `each` gets the keys that are whole.
+    /// Takes the next bytes of the stream and calls `each` for every complete key.
     ///
     /// # Errors
-    /// They are no records. The reader is of no use then.
+    /// The bytes are not valid records. The reader is unusable afterwards.
     pub fn push(&mut self, bytes: &[u8], mut each: impl FnMut(KeyRecord<'_>)) -> Result<(), RecordError> {
         self.splitter.push(bytes, &self.bounds, |record| {
             if let Record::Key { key, content: Content { value, expires_ms }, version } = records::decode(record) {
@@ -55,7 +55,7 @@ impl KeyReader {
 /// A key of a snapshot.
 #[derive(Clone, Copy, Debug)]
 pub struct KeyRecord<'a> {
-    /// All of it, as it stands in a stream.
+    /// The whole encoded record.
     pub record: &'a [u8],
     /// The key.
     pub key: &'a [u8],
@@ -67,16 +67,16 @@ pub struct KeyRecord<'a> {
     pub version: u64,
 }
 
-/// What a state of these keys alone is: its head, without the state.
+/// Computes the snapshot head of a state that holds only the added keys, without building that state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeysDigest {
-    /// How many there are.
+    /// The number of keys.
     pub keys: u64,
     hash: u64,
 }
 
 impl KeysDigest {
-    /// One more.
+    /// Adds a key.
     pub fn add(&mut self, key: &KeyRecord<'_>) {
         self.keys += 1;
         let content = Content { value: key.value, expires_ms: key.expires_ms };

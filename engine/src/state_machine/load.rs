@@ -1,8 +1,8 @@
-//! Loading a snapshot: the bytes of a stream, cut anywhere, become a state machine.
+//! Loads a snapshot: builds a state machine from a stream that may be split anywhere.
 //!
-//! Invariants: no bytes make it panic; a length is held against the limits before memory is taken for it, and what it
-//! buffers is at most one record; the state that comes out has the counts and the hash of the head, or there is none.
-//! It knows nothing of files and chunks; `crate::snapshot` does.
+//! Invariants: no input causes a panic; lengths are checked against the limits before memory is allocated; at most one
+//! record is buffered; loading fails unless the state has the counts and the hash of the head. It knows nothing of
+//! files and chunks; `crate::snapshot` does.
 
 use ringraft_raft::GroupId;
 
@@ -13,10 +13,10 @@ use super::store::{Content, Store};
 use super::{SnapshotHead, StateMachine, rules};
 use crate::limits::Limits;
 
-/// Indexes are below, see `session`.
+/// All log indexes are below this; see `session`.
 const INDEX_END: u64 = 1 << 48;
 
-/// A state machine in the making.
+/// Builds a state machine from a snapshot's stream.
 #[derive(Debug)]
 pub struct StateLoader {
     group: GroupId,
@@ -29,7 +29,7 @@ pub struct StateLoader {
 }
 
 impl StateLoader {
-    /// The beginning of a stream with this head.
+    /// Starts loading a stream with this head.
     #[must_use]
     pub fn new(group: GroupId, limits: Limits, head: SnapshotHead) -> Self {
         Self {
@@ -46,7 +46,7 @@ impl StateLoader {
     /// Takes the next bytes of the stream.
     ///
     /// # Errors
-    /// When they cannot be part of a snapshot. The loader is of no use then.
+    /// The bytes are not valid in a snapshot. The loader is unusable afterwards.
     pub fn push(&mut self, bytes: &[u8]) -> Result<(), LoadError> {
         let (mut splitter, bounds) = (std::mem::take(&mut self.splitter), self.bounds);
         let taken = splitter.push(bytes, &bounds, |record| self.take(records::decode(record)));
@@ -86,10 +86,10 @@ impl StateLoader {
         if self.store.load(key, content, version) { Ok(()) } else { Err(LoadProblem::KeyTwice) }
     }
 
-    /// The state, when everything came that the head speaks of.
+    /// Returns the state once the whole stream has been pushed.
     ///
     /// # Errors
-    /// When it is not what the head says.
+    /// The stream is incomplete, or the state does not match the head.
     pub fn finish(self) -> Result<StateMachine, LoadError> {
         let Self { group, limits, head, store, sessions, splitter, .. } = self;
         let (offset, bytes) = (splitter.offset(), splitter.partial_bytes());

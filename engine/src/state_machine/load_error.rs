@@ -2,7 +2,7 @@
 
 use super::RecordError;
 
-/// Why a snapshot cannot be loaded. It is of no use; another one may be.
+/// Why a snapshot cannot be loaded. Another snapshot may still be usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the snapshot's stream is wrong at byte {offset}: {problem}")]
 pub struct LoadError {
@@ -13,7 +13,7 @@ pub struct LoadError {
 }
 
 impl LoadError {
-    /// The same bytes will never be a state.
+    /// Always false: the same bytes would fail again.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         false
@@ -23,34 +23,34 @@ impl LoadError {
 /// What is wrong with a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoadProblem {
-    /// Bytes that are no record.
+    /// The bytes are not a valid record.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// A version is of an entry behind the snapshot.
+    /// A key's version refers to an entry after the snapshot's last one.
     #[error("a key was written by entry {index}, behind the snapshot's last one")]
     Version {
         /// The index.
         index: u64,
     },
-    /// A key stands there twice.
+    /// A key appears twice.
     #[error("a key comes a second time")]
     KeyTwice,
     /// More keys than the head says.
     #[error("more than the {key_count} keys of its head")]
     Keys {
-        /// What the head says.
+        /// The count in the head.
         key_count: u64,
     },
     /// A session contradicts itself, the others or the head.
     #[error("the session of client {client} has places or counts that cannot be")]
     Session {
-        /// Whose.
+        /// The session's client id.
         client: u64,
     },
-    /// A session stands there twice.
+    /// A session appears twice.
     #[error("the session of client {client} comes a second time")]
     SessionTwice {
-        /// Whose.
+        /// The session's client id.
         client: u64,
     },
     /// More sessions than a group may have.
@@ -65,24 +65,24 @@ pub enum LoadProblem {
         /// The limit.
         bytes_max: u64,
     },
-    /// An answer that no session can have.
+    /// An answer is out of order or out of bounds for its session.
     #[error("the answer {ahead} ahead in the session of client {client} is out of order or out of bounds")]
     Answer {
-        /// Whose.
+        /// The session's client id.
         client: u64,
-        /// Which.
+        /// The answer's sequence, relative to the session's `acknowledged`.
         ahead: u32,
     },
     /// An answer without a session before it.
     #[error("an answer without its session")]
     StrayAnswer,
-    /// Another record where an answer should stand.
+    /// Another record appears where an answer is expected.
     #[error("{left} answers of the session before are missing")]
     MissingAnswers {
-        /// How many.
+        /// The number of missing answers.
         left: u32,
     },
-    /// The head names a place that no log has.
+    /// The head's index is too large for any log.
     #[error("its head is as of index {index}, beyond any log")]
     Index {
         /// The index.
@@ -91,25 +91,25 @@ pub enum LoadProblem {
     /// The stream ends in the middle of a record.
     #[error("it ends {bytes} bytes into a record")]
     Unfinished {
-        /// What there is of it.
+        /// The bytes of the partial record.
         bytes: usize,
     },
     /// Fewer or more parts than the head says.
     #[error("it has {found} {what} but its head says {expected}")]
     Count {
-        /// Of what.
+        /// The kind of part that was counted.
         what: &'static str,
-        /// How many came.
+        /// The count in the stream.
         found: u64,
-        /// How many should.
+        /// The count in the head.
         expected: u64,
     },
-    /// The state is not the one the head speaks of.
+    /// The hash of the loaded state differs from that in the head.
     #[error("the loaded state has the hash {found:016x} but its head says {expected:016x}")]
     Hash {
-        /// Of what was loaded.
+        /// The hash of the loaded state.
         found: u64,
-        /// Of the head.
+        /// The hash in the head.
         expected: u64,
     },
 }

@@ -1,11 +1,10 @@
-//! The state machine of one group: keys, values and sessions, changed by nothing but the log.
+//! The state machine of one group: keys, values and sessions, changed only by the log.
 //!
 //! Data path 8/9.
-//! Invariants: the state is a function of the applied log and of [`Limits`] (no clock but what the log tells, no randomness,
-//! no order of a hash map); entries are applied strictly by index; a request takes effect as a whole or not at all, and in a session at most
-//! once; `digest` is kept as it goes and costs no pass over the state.
-//! Applying one put into a value with room allocates nothing.
-//! It does no I/O, and does not know who waits for an answer.
+//! Invariants: the state is a function of the applied log and of [`Limits`] (not of a local clock, randomness or hash
+//! map order); entries are applied strictly by index; a request takes effect as a whole or not at all, and in a session
+//! at most once; `digest` is updated incrementally. A put that fits the old value's capacity allocates nothing. The
+//! state machine does no I/O, and does not know who waits for an answer.
 //!
 //! ```text
 //!  entry payload -> payload::requests -> wire::view_request -> [session: seen? expired?] -> store -> [session: keep]
@@ -53,43 +52,43 @@ use crate::limits::Limits;
 use crate::opening::session_salt;
 use crate::payload::PayloadError;
 
-/// Keys with this beginning are the cluster's own: clients may read and not write them.
+/// The prefix of the cluster's internal keys. Clients may read them but not write them.
 pub const RESERVED: &[u8] = b"\0ringraft/";
 
-/// Group 0 keeps the topology there, and every other group the epoch of the newest one that a leader of it acted on.
+/// Group 0 stores the topology under this key. Every other group stores the newest epoch that its leaders acted on.
 pub const TOPOLOGY_KEY: &[u8] = b"\0ringraft/topology";
 
-/// Group 0 keeps the users and roles there, once somebody has made some.
+/// Group 0 stores the users and roles under this key, once any exist.
 pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 
-/// What became of a request, borrowed from the state machine, ready to be encoded.
+/// The outcome of a request, borrowed from the state machine, ready to be encoded.
 pub type Applied<'a> = OutcomeRef<'a>;
 
 /// When a client whose session is full should try again.
 const WINDOW_RETRY_AFTER_US: u64 = 1_000;
 
-/// When the commands of an entry have written more than that, those behind them are not done: an entry is applied in one go.
-/// Part of the log's format.
+/// Once an entry's commands have written more than this, its remaining requests with commands are refused, because an
+/// entry is applied without yielding. Part of the log's format.
 const ENTRY_WRITTEN_BYTES_MAX: usize = 8 << 20;
 
-/// Why a committed entry cannot be applied. The node must stop: going on would lose what others have.
+/// Why a committed entry cannot be applied. The node must stop, or it would diverge from the other replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApplyError {
     /// The payload is not a sequence of requests.
     #[error("its payload is malformed: {0}")]
     Payload(#[from] PayloadError),
-    /// A request's bytes are not an archive of one.
+    /// A request's bytes are not a valid archive.
     #[error("request {position} of it cannot be understood: {error}")]
     Request {
         /// Which request of the entry.
         position: u32,
-        /// What the view said.
+        /// The decoding error.
         error: wire::WireError,
     },
 }
 
 impl ApplyError {
-    /// The same bytes will never be understood.
+    /// Always false: the same bytes would fail again.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         false
@@ -105,11 +104,11 @@ pub struct StateMachine {
     last_applied: EntryId,
     store: Store,
     sessions: Sessions,
-    /// `None`: nobody can watch.
+    /// Recent changes for watches; `None` if they are not kept.
     recent: Option<Box<Recent>>,
-    /// Bytes of values that commands wrote since the host asked for it.
+    /// Bytes of values that commands wrote since the host last took this count.
     written_bytes: usize,
-    /// The same of the entry that is applied.
+    /// Bytes of values that the commands of the current entry wrote.
     entry_written_bytes: usize,
 }
 
@@ -152,7 +151,7 @@ impl StateMachine {
         self.last_applied
     }
 
-    /// Live keys that users wrote: the cluster's own are not among them.
+    /// The number of live user keys, excluding the cluster's internal keys.
     #[must_use]
     pub fn key_count(&self) -> usize {
         self.store.user_keys()
@@ -182,7 +181,7 @@ impl StateMachine {
         self.store.get(key)
     }
 
-    /// The hash of the state as it is; replicas that applied the same index have the same.
+    /// The hash of the current state. Replicas at the same applied index have the same hash.
     #[must_use]
     pub fn digest(&self) -> StateDigest {
         let hash = digest::state_hash(self.store.hash(), self.sessions.hash(), self.store.now_ms());
@@ -201,13 +200,13 @@ impl StateMachine {
         StateDigest { index: self.last_applied.index, hash }
     }
 
-    /// Applies one committed entry and calls `reply` once per request, in their order, with the place of the request in
-    /// the log and what became of it. For a repeated request of a session that is the first place and the first answer.
+    /// Applies one committed entry and calls `reply` once per request, in order, with the request's log position and
+    /// outcome. A repeated request of a session gets its original position and answer.
     ///
     /// An empty payload (a leader's first entry) changes nothing but `last_applied`.
     ///
     /// # Errors
-    /// When the payload cannot be understood; requests before the damage have been applied, `last_applied` stays.
+    /// When the payload cannot be decoded; requests before the damage have been applied, `last_applied` stays.
     ///
     /// # Panics
     /// When the entry is not the next one.
@@ -238,7 +237,7 @@ impl StateMachine {
         Ok(())
     }
 
-    /// Applies one request. Everything it needs to decide is in the log: what the leader checked is checked again.
+    /// Applies one request. The result must depend only on the log, so the leader's checks are repeated.
     #[inline]
     fn apply(
         &mut self,
@@ -286,7 +285,7 @@ impl StateMachine {
         }
     }
 
-    /// The leader tells the time: keys whose time has come are absent from now on, and the items of some of them are removed.
+    /// Advances the time of the log. Expired keys are absent from now on, and a bounded number of them is removed.
     #[cold]
     fn tell_time(&mut self, place: RequestPosition, unix_ms: u64) {
         self.store.tell_time(unix_ms);
@@ -302,7 +301,7 @@ impl StateMachine {
         }
     }
 
-    /// Lets a request take effect and hands its outcome, borrowed from the store, to `done`.
+    /// Executes a request and passes its outcome, borrowed from the store, to `done`.
     #[inline]
     fn execute(
         &mut self,
@@ -355,39 +354,39 @@ impl StateMachine {
         }
     }
 
-    /// Whether the keys must be put in order before [`StateMachine::read`] can answer this request.
+    /// Whether the sorted key index must be built before [`StateMachine::read`] can answer this request.
     #[must_use]
     pub fn wants_order(&self, request: &ArchivedRequest) -> bool {
         let listing = request.operations().next().as_ref().and_then(listing_of);
         listing.is_some_and(|listing| !listing.is_of_one_key() && !self.store.is_ordered())
     }
 
-    /// Goes on with putting the keys in order, a bounded amount of work; answers whether they all are. They stay so.
+    /// Builds a bounded part of the sorted key index. Returns whether it is complete; it then stays complete.
     pub fn build_order(&mut self) -> bool {
         self.store.build_order()
     }
 
-    /// Whether the log ever told the time, or a key expires: then all members of the group understand both.
+    /// Whether the log has a time or a key has an expiry time. If so, all members of the group support both.
     #[must_use]
     pub fn knows_time(&self) -> bool {
         self.store.now_ms() > 0 || self.store.expiring() > 0
     }
 
-    /// When the next key expires, or did and is not removed yet, in milliseconds since 1970.
+    /// The earliest expiry time of any key that is not removed yet, in milliseconds since 1970.
     #[inline]
     #[must_use]
     pub fn next_due_ms(&self) -> Option<u64> {
         self.store.next_due_ms()
     }
 
-    /// The time of the log, in milliseconds since 1970; 0: it was never told one.
+    /// The time of the log, in milliseconds since 1970; 0 if none was set.
     #[inline]
     #[must_use]
     pub fn now_ms(&self) -> u64 {
         self.store.now_ms()
     }
 
-    /// Whether a read shows a key that is due when a clock shows `unix_ms`, since the log has not told that time yet.
+    /// Whether a read may return a key that has expired by `unix_ms` but not yet by the time of the log.
     #[inline]
     #[must_use]
     pub fn shows_due(&self, request: &ArchivedRequest, unix_ms: u64) -> bool {
@@ -396,50 +395,50 @@ impl StateMachine {
         }
         request.operations().any(|operation| {
             let mut keys = operation.keys().peekable();
-            // One without a key is about many.
+            // An operation without a key may read any key.
             keys.peek().is_none() || keys.any(|key| self.store.is_due_by(key, unix_ms))
         })
     }
 
-    /// Keys were removed all at once, and their memory is not given back yet.
+    /// Whether the store was cleared and some of its old memory is not freed yet.
     #[inline]
     #[must_use]
     pub fn has_leftovers(&self) -> bool {
         self.store.has_leftovers()
     }
 
-    /// Bytes of values that commands wrote since this was asked last: what applying them cost beside their own bytes.
+    /// Bytes of values that commands wrote since the last call: the cost of applying them beyond their own size.
     pub fn take_written_bytes(&mut self) -> usize {
         std::mem::take(&mut self.written_bytes)
     }
 
-    /// What the last request of reading commands cost beside the bytes of its answer: looking through a byte takes about as long
-    /// as telling one.
+    /// The bytes that the last request of read commands scanned, in addition to those of its reply. Scanning a byte
+    /// costs about as much as returning one.
     #[must_use]
     pub fn take_read_work(&self) -> usize {
         self.store.take_work()
     }
 
-    /// Whether a command has written a list or a sorted set since this was asked last: somebody may wait for its members.
+    /// Whether a command has written a collection since the last call. A blocked client may be waiting for its members.
     #[must_use]
     pub fn take_filled(&self) -> bool {
         self.store.take_filled()
     }
 
-    /// About how many bytes of values the commands of a request are going to write, as the state is now.
+    /// Estimates from the current state how many bytes of values the commands of a request will write.
     #[must_use]
     pub fn cost(&self, request: &ArchivedRequest) -> usize {
         let keys = request.operations().filter(|operation| matches!(operation, OperationRef::Command { .. }));
         keys.map(|operation| commands::cost(&self.store, &operation)).sum()
     }
 
-    /// Gives some memory of keys back that were removed all at once; answers whether there is more.
+    /// Frees part of the memory left over from clearing the store. Returns whether more remains.
     pub fn give_back(&mut self) -> bool {
         self.store.give_back()
     }
 
-    /// Answers a request of gets, commands that read, or a range, from the state as it is. `now_ms`: what a clock shows, for
-    /// telling how long keys stay.
+    /// Answers a request of gets, read commands or a range from the current state. `now_ms` is the wall-clock time,
+    /// used to report the remaining TTL of keys.
     ///
     /// # Panics
     /// When [`StateMachine::wants_order`].
@@ -512,7 +511,7 @@ fn execute_one<'a>(store: &'a mut Store, operation: OperationRef<'_>, version: u
     }
 }
 
-/// What a range lists.
+/// The parameters of a range operation; `None` for other operations.
 #[inline]
 fn listing_of<'a>(operation: &OperationRef<'a>) -> Option<Listing<'a>> {
     match *operation {
@@ -521,7 +520,7 @@ fn listing_of<'a>(operation: &OperationRef<'a>) -> Option<Listing<'a>> {
     }
 }
 
-/// Keeps what an operation changed, if it changed anything, for those who watch.
+/// Records an operation's change, if any, for watchers.
 #[inline]
 fn note_change(
     recent: &mut Option<Box<Recent>>,

@@ -1,8 +1,8 @@
 //! The latest changes of a group, for watches that begin in the past or fall behind.
 //!
 //! Data path: one copy of key and value per change.
-//! Invariants: what is kept are all changes of the entries from `first_index` on, in the order they were made; an entry is
-//! kept whole or not at all; memory is at most `bytes_max` and two entries; every replica keeps the same changes of an
+//! Invariants: all changes of the entries from `first_index` on are kept, in the order they were made; an entry is kept
+//! whole or not at all; memory is at most `bytes_max` plus two entries; every replica keeps the same changes of an
 //! entry, since they follow from the log alone.
 //!
 //! ```text
@@ -10,8 +10,7 @@
 //!   | entry 7 | entry 8 | entry 10 |       | entry 11 | entry 12 |  <- the next one is appended here
 //!   first_index = 7                         when it is full too, `previous` is forgotten and its memory used again
 //! ```
-//! A change is an item of `ringraft_net::wire::items`.
-//! It knows nothing of those who watch.
+//! A change is an item of `ringraft_net::wire::items`. This module knows nothing of watchers.
 
 use ringraft_net::wire::items::{self, ItemRef, index_of_version};
 use ringraft_raft::Index;
@@ -36,37 +35,37 @@ pub(crate) struct Recent {
     number: u64,
 }
 
-/// A place among the changes.
+/// A position among the changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ChangeCursor {
     generation: u64,
     offset: usize,
 }
 
-/// What was read from a place on.
+/// The result of one read from a cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Portion {
-    /// Where to go on.
+    /// Where the next read resumes.
     pub(crate) cursor: ChangeCursor,
-    /// The entry of the change there; `None`: nothing follows.
+    /// The entry index of the next change; `None` at the end.
     pub(crate) next: Option<Index>,
-    /// Bytes that were passed.
+    /// Bytes scanned, matching or not.
     pub(crate) passed_bytes: usize,
 }
 
 /// How much is read at once.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PortionBounds {
-    /// Changes, at least one.
+    /// Maximum number of changes; at least one.
     pub(crate) changes_max: usize,
-    /// Bytes of changes, one change excepted.
+    /// Maximum bytes of changes; a single change may exceed it.
     pub(crate) bytes_max: usize,
-    /// Bytes to pass, whether they are read or not, at least one; one change more may be.
+    /// Maximum bytes to scan, matching or not; at least one. One change may exceed it.
     pub(crate) passed_bytes_max: usize,
 }
 
 impl Recent {
-    /// Nothing yet: the first entry is `next`.
+    /// Creates an empty history that starts with entry `next`.
     pub(super) fn new(bytes_max: usize, next: Index) -> Self {
         let empty = || Generation { first_index: next, bytes: Vec::new() };
         Self { generation_bytes: (bytes_max / 2).max(1), previous: empty(), current: empty(), number: 1 }
@@ -77,13 +76,13 @@ impl Recent {
         self.previous.first_index
     }
 
-    /// A watch that is told nothing, since its keys do not change, is to hear where it stands each time so much was passed
-    /// over: it could not go on elsewhere from what is forgotten.
+    /// A watch whose keys do not change is sent its position each time this many bytes were skipped. Otherwise its last
+    /// known position would drop out of the history, and it could not resume on another node.
     pub(crate) fn news_bytes(&self) -> usize {
         self.generation_bytes / 4
     }
 
-    /// The changes of entry `index` follow.
+    /// Starts recording the changes of entry `index`.
     #[inline]
     pub(super) fn begin(&mut self, index: Index) {
         if self.current.bytes.len() >= self.generation_bytes {
@@ -95,7 +94,7 @@ impl Recent {
         }
     }
 
-    /// Entry `index` removed all keys at once: what was before it is forgotten, so whoever watches lists the keys anew.
+    /// Drops the history because entry `index` removed all keys. Watchers must list the keys again.
     pub(super) fn forget(&mut self, index: Index) {
         for generation in [&mut self.previous, &mut self.current] {
             generation.bytes = Vec::new();
@@ -110,7 +109,7 @@ impl Recent {
         items::push(&mut self.current.bytes, item);
     }
 
-    /// The place of the first change of entry `index` or a later one; `None`: it is forgotten.
+    /// The position of the first change at or after entry `index`; `None` if that entry is no longer kept.
     pub(crate) fn seek(&self, index: Index) -> Option<ChangeCursor> {
         if index < self.first_index() {
             return None;
@@ -134,8 +133,8 @@ impl Recent {
         cursor.generation == self.number && cursor.offset == self.current.bytes.len()
     }
 
-    /// Appends changes of keys with this prefix from `cursor` on, until a bound is reached or nothing follows; `None`: what
-    /// follows is forgotten. Changes of the cluster's own keys are passed over.
+    /// Appends changes of keys with this prefix from `cursor` on, until a bound is reached or nothing follows. Returns
+    /// `None` if the changes at the cursor are no longer kept. Skips the cluster's internal keys.
     pub(crate) fn read(
         &self,
         mut cursor: ChangeCursor,

@@ -1,7 +1,7 @@
 //! The records of a snapshot's stream, as bytes.
 //!
-//! Invariants: a record is what one key, one session or one kept answer is, and nothing that depends on where it stood
-//! in memory; reading never panics, whatever the bytes are, and a length is held against the limits before it is used.
+//! Invariants: a record holds one key, one session or one kept answer, and nothing that depends on the memory layout;
+//! reading never panics, whatever the bytes are, and a length is checked against the limits before it is used.
 //!
 //! ```text
 //!  key      0   1              5                9         17
@@ -16,10 +16,10 @@
 //!           | 0x40 compared, +1 swapped | 0x42 the same, u32 length, value found | 0x50, client | 0x60 not applied |
 //!           | 0x70 version compared, +1 swapped, u64 version | 0x80, u32 length, reply of a command |
 //! ```
-//! Integers are little endian, lengths u32, all others u64; places are `index << 16 | position`; an answer's sequence is
-//! `acknowledged + ahead`; times are milliseconds since 1970. The clock comes before the keys, and only if the log ever told
-//! the time.
-//! There are no checksums: the chunks around the stream have them, and the state's hash is compared in the end.
+//! Integers are little endian, lengths u32, all others u64; places are `index << 16 | position`; an answer's sequence
+//! is `acknowledged + ahead`; times are milliseconds since 1970. The clock comes before the keys, and only if the log
+//! has a time. There are no checksums: the chunks around the stream have them, and the state's hash is compared at the
+//! end.
 
 use ringraft_net::wire::OperationResultRef;
 
@@ -36,13 +36,13 @@ const KEY_HEADER_BYTES: usize = 17;
 const SESSION_BYTES: usize = 29;
 const ANSWER_HEADER_BYTES: usize = 17;
 const CLOCK_BYTES: usize = 9;
-/// When a key expires.
+/// The size of an expiry time.
 const TIME_BYTES: usize = 8;
 
 /// Longest result without its value.
 const RESULT_BYTES_MAX: u64 = 9;
 
-/// What may stand in the fields of a record.
+/// Limits for the length fields of a record.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RecordBounds {
     key_bytes_max: u64,
@@ -54,24 +54,25 @@ impl RecordBounds {
     pub(super) fn new(limits: &Limits) -> Self {
         let value_bytes_max = u64::from(limits.value_bytes_max);
         let results = RESULT_BYTES_MAX * u64::from(limits.operations_max.max(1));
-        // A single get answers with any value, several with `answer_bytes_max` together, before one that is compared.
+        // An answer holds at most `answer_bytes_max` from several gets, plus one value from a single get or a
+        // comparison.
         let body_bytes_max = results + u64::from(limits.answer_bytes_max) + value_bytes_max;
         Self { key_bytes_max: limits.key_bytes_max.into(), value_bytes_max, body_bytes_max }
     }
 }
 
-/// Why bytes are no record.
+/// Why bytes are not a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// The first byte is not one of a record's.
+    /// The first byte is not a known record type.
     #[error("there is no kind of record {0}")]
     Kind(u8),
-    /// A length is zero where that cannot be, or beyond its limit.
+    /// A length exceeds its limit, or is zero where that is not allowed.
     #[error("its {what} has {bytes} bytes; 1 to {bytes_max} are allowed")]
     Length {
-        /// Whose length.
+        /// The name of the field.
         what: &'static str,
-        /// As it stands there.
+        /// The length found.
         bytes: u64,
         /// The limit.
         bytes_max: u64,
@@ -180,22 +181,22 @@ fn append_result(out: &mut impl Out, result: &OperationResultRef<'_>) {
     }
 }
 
-/// Cuts a stream into records, wherever its bytes were cut before.
+/// Splits a stream into records, however its bytes are chunked.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Splitter {
-    /// The beginning of a record whose end has not come.
+    /// The bytes of an incomplete record.
     partial: Vec<u8>,
-    /// Bytes of the stream before that.
+    /// The stream offset of that record.
     offset: u64,
 }
 
 impl Splitter {
-    /// Where in the stream the record begins that is under way, or that was wrong.
+    /// The stream offset of the current record, or of the record that failed.
     pub(super) fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// Bytes of a record whose end has not come.
+    /// The buffered bytes of an incomplete record.
     pub(super) fn partial_bytes(&self) -> usize {
         self.partial.len()
     }
@@ -232,8 +233,7 @@ impl Splitter {
     }
 }
 
-/// Bytes that must be there before more can be said of the record at the start of `bytes`: its whole length as soon as
-/// its header is there.
+/// The bytes needed to make progress on the record at the start of `bytes`: first its header, then its whole length.
 pub(super) fn wanted(bytes: &[u8], bounds: &RecordBounds) -> Result<usize, RecordError> {
     let header_bytes = match bytes.first() {
         None => return Ok(1),
@@ -263,7 +263,7 @@ fn checked(what: &'static str, bytes: &[u8], at: usize, least: u64, bytes_max: u
     if allowed { Ok(length as usize) } else { Err(RecordError::Length { what, bytes: length, bytes_max }) }
 }
 
-/// Reads a record of exactly the length that [`wanted`] answered for it.
+/// Reads a record of exactly the length that [`wanted`] returned for it.
 pub(super) fn decode(record: &[u8]) -> Record<'_> {
     match record[0] {
         kind @ (KEY | EXPIRING_KEY) => {
@@ -301,7 +301,7 @@ pub(super) fn results(body: &[u8], count_max: usize) -> Result<Vec<OperationResu
     Ok(results)
 }
 
-/// The result at the start of `bytes` and what is behind it.
+/// Parses the result at the start of `bytes` and returns it with the remaining bytes.
 fn result(bytes: &[u8]) -> Option<(OperationResultRef<'_>, &[u8])> {
     let (&code, rest) = bytes.split_first()?;
     let flag = code & 1 == 1;

@@ -1,13 +1,12 @@
-//! Sessions: what makes a retried request take effect once and get its first answer.
+//! Sessions make a retried request take effect once and get its first answer.
 //!
 //! Data path 8/9.
 //! Invariants: a sequence of a session is executed at most once; the answer to a repeated one is the first answer, with
-//! the first place in the log; which session goes when there are too many follows from the log alone (the one unused for
-//! the longest part of it), so every replica forgets the same; `hash` and `bytes` are functions of the sessions' state.
-//! Memory: `sessions_max` sessions, each with at most `session_window_max` answers of 16 bytes; answers beyond a bit and
-//! a place are boxed; all of it together is at most `sessions_bytes_max` and one answer.
-//! While a snapshot runs (`copy`), a session it has not copied yet is kept aside before it changes.
-//! It executes nothing.
+//! the first place in the log; eviction picks the least recently used session by log position, so every replica evicts
+//! the same one; `hash` and `bytes` are functions of the sessions' state. Memory: `sessions_max` sessions, each with at
+//! most `session_window_max` answers of 16 bytes; answers that need more than a flag and a log position are boxed; all
+//! of it together is at most `sessions_bytes_max` plus one answer. While a snapshot runs (`copy`), a session it has not
+//! copied yet is kept aside before it changes. This module executes no requests.
 //!
 //! ```text
 //!              acknowledged                            highest sequence seen
@@ -15,10 +14,10 @@
 //!   answers forgotten| Put Put  -  Put Deleted  -   -   -  Put | not seen yet       (- = not seen, may still come)
 //!                    |<------------ at most session_window_max ----------->|
 //! ```
-//! The client's id is made of the place of its OpenSession in the log, so no two sessions of a group ever share one:
-//! `client = index << 16 | position + 1` (never 0, which means "no session").
-//! In a secured cluster the leader adds a random number, and the id is a hash of both with the highest bit set: whoever could
-//! guess it could take a sequence of another client, whose write would be acknowledged and never made.
+//! The client's id is derived from the log position of its OpenSession, so no two sessions of a group ever share one:
+//! `client = index << 16 | position + 1` (never 0, which means "no session"). In a secured cluster the leader adds a
+//! random number, and the id is a hash of both with the highest bit set. An attacker who could guess an id could use up
+//! a sequence of another client, whose write would then be acknowledged but never executed.
 
 mod copy;
 
@@ -34,14 +33,14 @@ use super::digest::{bytes_hash, combine};
 use crate::limits::Limits;
 use crate::opening::SECRET;
 
-/// No session: ends the list by recency.
+/// Marks the end of the LRU list.
 const NONE: u32 = u32::MAX;
 
 /// Bytes a kept answer takes in its window.
 const ANSWER_BYTES: u64 = size_of::<CachedAnswer>() as u64;
 const _: () = assert!(ANSWER_BYTES == 16);
 
-/// Place of a request in its group's log, as one number: the index, then 16 bits of position.
+/// A request's location in its group's log, as one number: the index, then 16 bits of position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RequestPosition(u64);
 
@@ -54,7 +53,7 @@ impl RequestPosition {
         Self(index << 16 | u64::from(position))
     }
 
-    /// The version of what is written there.
+    /// The version of the keys that this request writes.
     #[inline]
     pub(super) fn as_u64(self) -> u64 {
         self.0
@@ -140,7 +139,7 @@ impl CachedAnswer {
         Self::Large(Box::new(Large { place, content_hash, bytes, results }))
     }
 
-    /// Bytes beside the place in the window.
+    /// Heap bytes, in addition to the slot in the window.
     #[inline]
     fn boxed_bytes(&self) -> u64 {
         match self {
@@ -192,14 +191,14 @@ fn results_hash(results: &[OperationResultRef<'_>]) -> u64 {
 struct SessionState {
     /// 0 when the slot is free.
     client: u64,
-    /// All sequences below are answered and forgotten; the first of `answers` is this one's.
+    /// All lower sequences are answered and forgotten. The first element of `answers` belongs to this sequence.
     acknowledged: u64,
     last_used: RequestPosition,
     answers: VecDeque<CachedAnswer>,
     bytes: u64,
     older: u32,
     newer: u32,
-    /// The last snapshot that copied it or did not have to, since the session came after its beginning.
+    /// The last snapshot that copied this session, or that began before it was opened.
     copied_in: u32,
 }
 
@@ -215,7 +214,7 @@ impl SessionState {
     }
 }
 
-/// What a request in a session is to the state machine.
+/// The result of looking up a request in its session.
 #[derive(Debug)]
 pub(super) enum Begun<'a> {
     /// Not seen before: execute it and [`Sessions::record`] the results.
@@ -224,9 +223,9 @@ pub(super) enum Begun<'a> {
     Repeated(FirstAnswer<'a>),
     /// There is no such session (any more).
     Unknown,
-    /// The client itself said that it has this answer.
+    /// The client has already acknowledged this answer.
     Acknowledged,
-    /// Too far beyond the lowest unacknowledged sequence, or too many bytes kept for it.
+    /// The sequence is too far ahead of the lowest unacknowledged one, or the session stores too many bytes.
     WindowFull,
 }
 
@@ -258,7 +257,7 @@ pub(super) struct Sessions {
     by_client: HashMap<u64, u32, FixedState>,
     slots: Vec<SessionState>,
     free: Vec<u32>,
-    /// Ends of the list by last use.
+    /// The ends of the LRU list.
     oldest: u32,
     newest: u32,
     hash: u64,
@@ -303,8 +302,8 @@ impl Sessions {
         self.bytes
     }
 
-    /// Opens a session for the request at `place` and answers the client's id, which nobody can guess who does not know the
-    /// salt; 0: anybody can.
+    /// Opens a session for the request at `place` and returns the client id. The id cannot be guessed without the salt;
+    /// a salt of 0 makes it predictable.
     pub(super) fn open(&mut self, place: RequestPosition, salt: u64) -> u64 {
         while self.len() >= self.sessions_max {
             self.evict(self.oldest);
@@ -315,7 +314,7 @@ impl Sessions {
         client
     }
 
-    /// An id that nobody can guess who does not know the salt, and that no other session has.
+    /// A unique client id that cannot be guessed without the salt.
     fn secret_client(&self, place: RequestPosition, salt: u64) -> u64 {
         let mut client = combine(place.as_u64(), salt) | SECRET;
         while self.by_client.contains_key(&client) {
@@ -342,7 +341,7 @@ impl Sessions {
         slot
     }
 
-    /// Takes note of a request at `place`: the session is in use, its acknowledged answers go.
+    /// Looks up the request at `place`. Marks its session as used and drops the acknowledged answers.
     #[inline]
     pub(super) fn begin(&mut self, client: u64, sequence: u64, acknowledged: u64, place: RequestPosition) -> Begun<'_> {
         let Some(&slot) = self.by_client.get(&client) else { return Begun::Unknown };
@@ -353,7 +352,7 @@ impl Sessions {
             None | Some(CachedAnswer::Missing) => {}
             Some(answer) => return Begun::Repeated(FirstAnswer(answer)),
         }
-        // The lowest sequence is always taken: acknowledging it is what frees the window.
+        // Always accept the lowest sequence: only its acknowledgement can free the window.
         let full = ahead >= self.window_max || session.bytes >= self.bytes_max / 4;
         if full && ahead > 0 { Begun::WindowFull } else { Begun::Fresh(Handle(slot)) }
     }
@@ -454,10 +453,10 @@ impl Sessions {
         self.newest = slot;
     }
 
-    /// Hash and bytes computed anew from every session; the list by last use is checked on the way.
+    /// Recomputes hash and bytes from every session, and checks the LRU list.
     ///
     /// # Panics
-    /// When the list by last use is not in the order of last use or not complete.
+    /// When the LRU list is out of order or incomplete.
     pub(super) fn recompute(&self) -> (u64, u64) {
         let (mut hash, mut bytes, mut count, mut last_used) = (0, 0, 0, RequestPosition::default());
         let mut slot = self.oldest;

@@ -1,4 +1,4 @@
-//! Tests of sessions on their own: the window, what is forgotten when, the bounds.
+//! Tests of sessions on their own: the window, eviction and the bounds.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn sessions(change: impl FnOnce(&mut Limits)) -> Sessions {
     Sessions::new(&limits)
 }
 
-/// Runs one request through; what it was to the session as a word.
+/// Runs one request and returns the session's verdict as a word.
 fn request(
     sessions: &mut Sessions,
     client: u64,

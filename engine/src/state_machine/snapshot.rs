@@ -1,11 +1,11 @@
-//! Taking a snapshot of the state machine: a stream of records as of one entry, made in slices while entries are applied.
+//! Taking a snapshot of the state machine: a stream of records as of one entry, made in slices while entries are
+//! applied.
 //!
-//! Invariants: the stream is the state as of the entry that was applied last when the snapshot began, whatever is applied
-//! between its slices; at most one snapshot runs at a time; a slice does a bounded amount of work.
-//! Sessions come first, since they all change at once under load; keys follow.
-//! What is kept aside is at most the state as of the beginning, and `snapshot_pending_bytes` tells how much: who paces
-//! the slices makes them larger, or more of them, when it grows.
-//! It knows nothing of files and chunks; `crate::snapshot` does. The records are drawn in `records`.
+//! Invariants: the stream is the state as of the entry that was applied last when the snapshot began, whatever is
+//! applied between its slices; at most one snapshot runs at a time; a slice does a bounded amount of work. Sessions
+//! come first, since they all change at once under load; keys follow. The saved pre-images are at most as large as the
+//! state at the start. `snapshot_pending_bytes` reports their size; when it grows, the caller takes larger or more
+//! frequent slices. It knows nothing of files and chunks; `crate::snapshot` does. The record layout is in `records`.
 //!
 //! ```text
 //!   begin_snapshot -> head      apply  slice  apply  apply  slice  slice (answers: no more)
@@ -20,7 +20,7 @@ use super::{SnapshotHead, StateMachine, rules};
 pub struct SnapshotRuns;
 
 impl SnapshotRuns {
-    /// It will be over.
+    /// Always true: the running snapshot will end.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         true
@@ -28,7 +28,7 @@ impl SnapshotRuns {
 }
 
 impl StateMachine {
-    /// The head of a snapshot of the state as it is.
+    /// The head of a snapshot of the current state.
     #[must_use]
     pub fn snapshot_head(&self) -> SnapshotHead {
         SnapshotHead {
@@ -42,7 +42,7 @@ impl StateMachine {
     /// Begins a snapshot as of the last applied entry.
     ///
     /// # Errors
-    /// When one runs.
+    /// Another snapshot is running.
     pub fn begin_snapshot(&mut self) -> Result<SnapshotHead, SnapshotRuns> {
         if self.snapshot_runs() {
             return Err(SnapshotRuns);
@@ -58,14 +58,14 @@ impl StateMachine {
         self.store.is_copying()
     }
 
-    /// Bytes that are kept aside for the next slices because what they hold has changed since.
+    /// Bytes of pre-images that wait for the next slices.
     #[must_use]
     pub fn snapshot_pending_bytes(&self) -> usize {
         self.sessions.pending_bytes() + self.store.pending_bytes()
     }
 
-    /// Appends the next bytes of the stream to `out`: about `bytes_max`, at most one record more, perhaps fewer or none.
-    /// Answers whether more is to come; when not, the snapshot is over.
+    /// Appends the next bytes of the stream to `out`: about `bytes_max`, at most one record more, perhaps fewer or
+    /// none. Returns whether more remains; if not, the snapshot is complete.
     ///
     /// # Panics
     /// When no snapshot runs.
@@ -75,7 +75,7 @@ impl StateMachine {
         self.sessions.copy_slice(out, end) || self.store.copy_slice(out, end)
     }
 
-    /// Gives up the snapshot, if one runs; what was kept for it is forgotten.
+    /// Aborts the running snapshot, if any, and drops its pre-images.
     pub fn abort_snapshot(&mut self) {
         self.sessions.abort_copy();
         self.store.abort_copy();

@@ -2,7 +2,7 @@
 
 use ringraft_raft::EntryId;
 
-/// What a snapshot is of; the loaded state must be the same.
+/// Describes the state in a snapshot. The loaded state must match it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SnapshotHead {
     /// The last entry that was applied.

@@ -1,20 +1,18 @@
 //! Keys and values of one group, with the rolling hash over them.
 //!
 //! Data path 8/9.
-//! Invariants: `hash` is the XOR of the items' hashes; `bytes` is the sum of key and value lengths; no result depends on
-//! the table's order.
-//! Overwriting a value allocates only when the new one is longer than the room there is, or takes less than a quarter of
-//! it (a key does not keep the memory of the longest value it ever had).
-//! It knows neither requests nor sessions.
+//! Invariants: `hash` is the XOR of the items' hashes; `bytes` is the sum of key and value lengths; no result depends
+//! on the table's order. Overwriting a value allocates only when the new one exceeds the capacity, or takes less than a
+//! quarter of it (a key does not keep the memory of the longest value it ever had). It knows neither requests nor
+//! sessions.
 //!
 //! ```text
 //!  item   | bytes: key, value in one allocation | key hash | item hash | version | key length | copied in |   56 bytes + bytes
 //!           `-- with the time between them, if the key expires
 //! ```
-//! The key's hash stands in the item, so that a growing `table` is rearranged without reading the keys.
-//! A key whose time has come is absent, although its item stays until `expiry` removes it.
-//! Who lists keys makes the store keep them in `order` too.
-//! While a snapshot runs (`copy`), an item it has not copied yet is kept aside before it changes.
+//! The key's hash is stored in the item, so that a growing `table` is rearranged without reading the keys. An expired
+//! key is absent, although its item stays until `expiry` removes it. Once keys are listed, the store also keeps them
+//! sorted in `order`. While a snapshot runs (`copy`), an item it has not copied yet is kept aside before it changes.
 
 mod clear;
 mod content;
@@ -44,7 +42,7 @@ use self::work::WorkMeter;
 use super::copying::Copying;
 use super::{RESERVED, digest};
 
-/// Keys that are fetched together at most.
+/// Maximum number of keys that are prefetched together.
 pub(super) const AHEAD: usize = 16;
 /// A processor fetches memory in pieces of this size.
 const CACHE_LINE_BYTES: usize = 64;
@@ -52,10 +50,10 @@ const CACHE_LINE_BYTES: usize = 64;
 /// Seed of the table's hash function. Any value does: no result depends on the order of the table.
 const TABLE_SEED: u64 = 0x7269_6e67_7261_6674;
 
-/// A value's memory is given back when it uses less than its 4th part and the rest is worth it.
+/// A value's allocation shrinks when its capacity exceeds four times the needed size by more than this.
 const SLACK_BYTES: usize = 256;
 
-/// Set in `key_bytes` if the time when the key expires stands between key and value.
+/// Set in `key_bytes` if an expiry time is stored between key and value.
 const EXPIRES: u32 = 1 << 31;
 
 /// One key.
@@ -68,7 +66,7 @@ pub(super) struct Item {
     version: u64,
     /// Length of the key, and whether it expires.
     key_bytes: u32,
-    /// The last snapshot that copied it or did not have to, since the item came after its beginning.
+    /// The last snapshot that copied this item, or that began before it was created.
     copied_in: u32,
 }
 
@@ -96,7 +94,7 @@ impl Item {
         self.set(content, version);
     }
 
-    /// Writes what stands behind the key.
+    /// Writes the expiry time, if any, and the value after the key.
     #[inline]
     fn set(&mut self, content: Content<'_>, version: u64) {
         self.key_bytes &= !EXPIRES;
@@ -109,7 +107,7 @@ impl Item {
         self.item_hash = self.hash();
     }
 
-    /// Puts another time before the value, or none.
+    /// Replaces or removes the expiry time.
     fn set_expiry(&mut self, expires_ms: Option<u64>, version: u64) {
         let (start, end) = (self.key_length(), self.bytes.len() - self.value().len());
         let time = expires_ms.map(u64::to_le_bytes);
@@ -166,7 +164,7 @@ impl Item {
     }
 }
 
-/// The hash of the key whose record in a snapshot this is: a record ends with the bytes of its item.
+/// Computes an item's hash from its snapshot record, which ends with the item's bytes.
 pub(super) fn record_hash(record: &[u8], key_bytes: usize, content: Content<'_>, version: u64) -> u64 {
     let item = &record[record.len() - key_bytes - content.bytes()..];
     let expires = if content.expires_ms.is_some() { EXPIRES } else { 0 };
@@ -180,18 +178,18 @@ pub(super) struct Store {
     hasher: FixedState,
     hash: u64,
     bytes: u64,
-    /// Keys of the cluster's own.
+    /// The number of the cluster's internal keys.
     own_keys: usize,
     /// Number of the latest snapshot, running or not.
     epoch: u32,
     copying: Option<Copying>,
-    /// `None`: nobody has listed keys yet.
+    /// The sorted key index; `None` until keys are first listed.
     order: Option<Box<KeyOrder>>,
-    /// The time of the log, in milliseconds since 1970; 0: it was never told one.
+    /// The time of the log, in milliseconds since 1970; 0 if none was set.
     now_ms: u64,
     /// The keys that expire.
     due: Due,
-    /// What a running snapshot still walks although all its keys were removed.
+    /// The old table that a running snapshot still walks after the store was cleared.
     copied_from: Option<Table>,
     leftovers: Leftovers,
     work: WorkMeter,
@@ -222,12 +220,12 @@ impl Store {
         self.hash
     }
 
-    /// Keys, with those whose time has come and that are not removed yet.
+    /// The number of keys, including expired ones that are not removed yet.
     pub(super) fn len(&self) -> usize {
         self.table.len()
     }
 
-    /// The same without the cluster's own.
+    /// Like `len`, without the cluster's internal keys.
     pub(super) fn user_keys(&self) -> usize {
         self.len() - self.own_keys
     }
@@ -242,13 +240,13 @@ impl Store {
         self.find(key).map(Item::value)
     }
 
-    /// What is known of a key.
+    /// The item of a key, unless it is absent or expired.
     #[inline]
     pub(super) fn item(&self, key: &[u8]) -> Option<&Item> {
         self.find(key)
     }
 
-    /// Which request wrote the key; 0: it is absent.
+    /// The log position of the request that wrote the key, or 0 if it is absent.
     #[inline]
     pub(super) fn version(&self, key: &[u8]) -> u64 {
         self.find(key).map_or(0, |item| item.version)
@@ -259,15 +257,15 @@ impl Store {
         self.lookup(key).filter(|item| !item.is_due(self.now_ms))
     }
 
-    /// The item of a key, also if its time has come.
+    /// The item of a key, even if it has expired.
     #[inline]
     fn lookup(&self, key: &[u8]) -> Option<&Item> {
         let key_hash = self.hasher.hash_one(key);
         self.table.find(key_hash, |item| item.has_key(key, key_hash))
     }
 
-    /// Brings what is known of some keys (at most [`AHEAD`]) into the processor's caches. One lookup behind the other waits
-    /// for memory three times each; independent ones, with nothing between them, wait together.
+    /// Prefetches the items of up to [`AHEAD`] keys into the CPU caches. Each lookup waits for memory three times;
+    /// independent lookups issued back to back overlap these waits.
     #[inline]
     pub(super) fn fetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; AHEAD];
@@ -283,13 +281,13 @@ impl Store {
         std::hint::black_box(touched);
     }
 
-    /// Sets a key in place; answers whether it had a value.
+    /// Sets a key in place; returns whether it had a value.
     #[inline]
     pub(super) fn put(&mut self, key: &[u8], value: &[u8], version: u64) -> bool {
         self.set(key, Content::lasting(value), version)
     }
 
-    /// The same for a key that may expire.
+    /// Like `put`, with an optional expiry time.
     #[inline]
     pub(super) fn set(&mut self, key: &[u8], content: Content<'_>, version: u64) -> bool {
         let key_hash = self.hasher.hash_one(key);
@@ -310,7 +308,7 @@ impl Store {
         false
     }
 
-    /// Changes when a key expires that is there, and its version.
+    /// Changes the expiry time and the version of an existing key.
     pub(super) fn set_expiry(&mut self, key: &[u8], expires_ms: Option<u64>, version: u64) {
         let key_hash = self.hasher.hash_one(key);
         let Some(item) = self.table.find_mut(key_hash, |item| item.has_key(key, key_hash)) else { return };
@@ -325,18 +323,18 @@ impl Store {
         self.bytes += item.bytes.len() as u64;
     }
 
-    /// Removes a key; answers whether it had a value.
+    /// Removes a key; returns whether it had a value.
     pub(super) fn delete(&mut self, key: &[u8]) -> bool {
         self.take_live(key).is_some()
     }
 
-    /// Removes a key that has a value, and hands its item out. One that is due stays for `expiry`, which tells those who watch.
+    /// Removes a live key and returns its item. An expired key is left to `expiry`, so that watchers are notified.
     pub(super) fn take_live(&mut self, key: &[u8]) -> Option<Item> {
         self.find(key)?;
         self.take(key)
     }
 
-    /// Removes a key and hands its item out, as it was.
+    /// Removes a key, expired or not, and returns its item.
     pub(super) fn take(&mut self, key: &[u8]) -> Option<Item> {
         let key_hash = self.hasher.hash_one(key);
         let mut item = self.table.remove(key_hash, |item| item.has_key(key, key_hash))?;
@@ -358,7 +356,7 @@ impl Store {
         taken.is_some_and(|item| !item.is_due(self.now_ms))
     }
 
-    /// Takes back what [`Store::take`] handed out for `key`, in place of what the key has now.
+    /// Restores the item that [`Store::take`] returned for `key`, replacing the current one.
     pub(super) fn restore(&mut self, key: &[u8], previous: Option<Item>) {
         self.take(key);
         if let Some(item) = previous {

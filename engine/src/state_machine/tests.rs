@@ -336,7 +336,7 @@ struct ModelSession {
     answers: BTreeMap<u64, Reply>,
 }
 
-/// What the state machine should be, without its means.
+/// A simple reference model of the state machine.
 #[derive(Default)]
 struct Model {
     /// Value and version.
@@ -428,7 +428,7 @@ fn any_operation() -> impl Strategy<Value = Operation> {
     })
 }
 
-/// A step of a history: a request of one of three clients, new or again, or a new session.
+/// A step of a history: a request of one of three clients, new or retried, or a new session.
 #[derive(Clone, Debug)]
 enum Step {
     Open { client: usize },
@@ -491,7 +491,7 @@ proptest! {
         let mut model = Model::default();
         let mut histories = Histories { clients: Default::default() };
         for chunk in steps.chunks(batch) {
-            // A client knows its id only when the entry with the opening was applied.
+            // A client knows its id only when the entry that opens its session was applied.
             let sent: Vec<(&Step, Request)> =
                 chunk.iter().filter_map(|step| histories.request(step).map(|request| (step, request))).collect();
             let requests: Vec<Request> = sent.iter().map(|(_, request)| request.clone()).collect();

@@ -1,13 +1,13 @@
 //! Requests of several operations: all of them take effect, in their order, or none does.
 //!
-//! Invariants: an operation sees the effects of those before it in its request; when a comparison finds another
-//! value or version than it expects, or the results do not fit in an answer, the store is as it was before the request.
-//! What undoing needs is kept only for requests that can fail (those with a comparison or a get).
+//! Invariants: an operation sees the effects of those before it in its request; when a comparison finds another value
+//! or version than it expects, or the results do not fit in an answer, the store is as it was before the request. Undo
+//! data is kept only for requests that can fail (those with a comparison or a get).
 //!
-//! Requests of commands have only checks beside them, which come first: there is nothing to undo.
+//! A request with commands may otherwise contain only checks. These come first, so there is nothing to undo.
 //!
-//! A failed comparison makes the answer: `Compared {swapped: false, current}` at its place, with the value it saw, or
-//! `ComparedVersion` with the version, and `NotApplied` at all others.
+//! After a failed comparison the answer has `Compared {swapped: false, current}` at its position, with the value it
+//! saw, or `ComparedVersion` with the version, and `NotApplied` at all others.
 
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
 
@@ -20,7 +20,7 @@ use super::store::{Item, Store};
 #[error("the results of this request do not fit in one reply; ask for fewer keys at once")]
 pub(super) struct AnswerTooLarge;
 
-/// What a key was before the request.
+/// A key's previous item, kept for undoing a change.
 struct Undo<'a> {
     key: &'a [u8],
     previous: Option<Item>,
@@ -153,7 +153,7 @@ fn set<'a>(store: &mut Store, key: &'a [u8], value: &[u8], version: u64, undo: &
     replaced
 }
 
-/// Carries out commands, if all versions are as they should be.
+/// Executes the commands of a request if all its version checks pass.
 pub(super) fn carry_out(keys: &mut Keyspace<'_>, request: &ArchivedRequest) -> Vec<OperationResult> {
     let count = request.operations().len();
     let mut results = Vec::with_capacity(count);

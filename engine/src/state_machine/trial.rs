@@ -1,10 +1,10 @@
-//! Commands tried out on copies of keys: what a script does to them, before it is in the log.
+//! Runs a script's commands on copies of the keys, to find its effect before anything is logged.
 //!
 //! ```text
 //!   command ──▶ its keys are copied ──▶ carried out on the copies ──▶ ... ──▶ check the versions that were copied, set what changed
 //! ```
-//! Invariant: a request made of [`Trial::finish`] has the effect of the commands, or none: it begins with the version of every key
-//! that they touched.
+//! Invariant: a request built from [`Trial::finish`] has the effect of the commands, or no effect: it first checks the
+//! version of every key that they touched.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use super::commands::{self as carried, Keyspace};
 use super::store::Store;
 use super::{RESERVED, StateMachine};
 
-/// Versions of copies that changed: no entry of the log is as far as that.
+/// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
 
 /// Commands of one script.
@@ -33,7 +33,7 @@ pub struct Trial<'a> {
 }
 
 impl StateMachine {
-    /// Tries commands about keys of one slot. `now_ms`: what a clock shows.
+    /// Starts a trial run of commands on the keys of one slot. `now_ms` is the wall-clock time.
     #[must_use]
     pub fn try_out(&self, slot: u16, now_ms: u64) -> Trial<'_> {
         let mut copies = Store::new();
@@ -91,7 +91,8 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// The operations that do the same to the keys, if none of them has changed meanwhile; none if no key was touched.
+    /// The operations that reproduce the commands' effect, provided that no touched key has changed since. Empty if no
+    /// key was touched.
     ///
     /// # Errors
     /// They write more than one request may.

@@ -1,8 +1,8 @@
-//! What an operator, or a node that presents itself, may change: add, remove and replace nodes.
+//! Topology changes that an operator or a joining node can request: add, remove and replace nodes.
 //!
-//! Invariants: each is a pure function from a topology to the next one, or to `None` when what is asked is so already,
-//! so that a request can be repeated; an id that was removed never returns; a node that comes with another data directory
-//! than before is never taken for the one it was, since it has forgotten its votes.
+//! Invariants: each change is a pure function from a topology to the next one. It returns `None` if the change is
+//! already in effect, so requests can be retried. A removed id is never reused. A node with a different data directory
+//! is never accepted as the same node, because it has forgotten its votes.
 //!
 //! ```text
 //!            add                 controller: has caught up          remove, replace              controller: holds nothing
@@ -28,7 +28,7 @@ pub enum ChangeError {
         /// The id.
         id: u64,
     },
-    /// The id of a new node is one that JSON does not carry everywhere.
+    /// A new node's id is so high that some JSON parsers would round it.
     #[error("node {id}: ids of new nodes are at most {NODE_ID_MAX}, since programs that read JSON round higher ones")]
     TooHigh {
         /// The id.
@@ -49,7 +49,7 @@ pub enum ChangeError {
         /// The id.
         id: u64,
     },
-    /// The id belongs to a node at other addresses, and nothing says that it is the same one.
+    /// The id belongs to a node at other addresses, and no instance proves that this is the same node.
     #[error(
         "node {id} is a member at {known}: to move it, use `ringraft node move`; to add another node, give it an id of its own"
     )]
@@ -64,16 +64,16 @@ pub enum ChangeError {
     Unknown {
         /// The id.
         id: u64,
-        /// Those there are.
+        /// The existing nodes.
         known: String,
     },
-    /// Nobody would be left.
+    /// No node would remain.
     #[error("node {id} is the last one that is not leaving: add another node first, and remove this one then")]
     LastNode {
         /// The id.
         id: u64,
     },
-    /// A node cannot take the place of another while it has one of its own.
+    /// An existing member cannot replace another node.
     #[error("node {id} is already in the cluster: replace node {old} by a new node, or remove it")]
     NotNew {
         /// The node that was to take over.
@@ -81,7 +81,7 @@ pub enum ChangeError {
         /// The node that was to be replaced.
         old: u64,
     },
-    /// The change would make a topology that is none.
+    /// The resulting topology would be invalid.
     #[error(transparent)]
     Invalid(#[from] TopologyError),
 }
@@ -95,10 +95,10 @@ impl ChangeError {
 }
 
 impl Topology {
-    /// Adds a node, or notes the addresses and the data directory of one that is there. `instance` 0: not known.
+    /// Adds a node, or updates the addresses and instance of an existing one. An `instance` of 0 means unknown.
     ///
     /// # Errors
-    /// When the id is another node's or was one's, or the node cannot be part of this cluster.
+    /// The id is or was used by another node, or the node cannot be part of this cluster.
     pub fn add(&self, id: NodeId, addresses: &[String], instance: u64) -> Result<Option<Self>, ChangeError> {
         self.refuse_removed(id)?;
         let mut next = self.clone();
@@ -109,10 +109,10 @@ impl Topology {
         self.changed(next)
     }
 
-    /// Lets a node leave. It stays a member until its groups are elsewhere.
+    /// Marks a node as leaving. It stays a member until its groups have moved.
     ///
     /// # Errors
-    /// When there is no such node, or nobody would be left.
+    /// There is no such node, or no node would remain.
     pub fn remove(&self, id: NodeId) -> Result<Option<Self>, ChangeError> {
         if self.removed.binary_search(&id.0).is_ok() {
             return Ok(None);
@@ -126,10 +126,10 @@ impl Topology {
         self.changed(next)
     }
 
-    /// Puts a new node in the place of `old`, which leaves: whatever `old` was to hold, the new one is to hold.
+    /// Replaces `old` with a new node, which takes over all its placements. `old` is marked as leaving.
     ///
     /// # Errors
-    /// When there is no node `old`, or the other one is not new.
+    /// There is no node `old`, or the replacement is not new.
     pub fn replace(
         &self,
         old: NodeId,
@@ -144,7 +144,7 @@ impl Topology {
         let place = self.known_place(old)?;
         let mut next = self.clone();
         let former = &mut next.nodes[place];
-        // The seat of a node that was leaving already is given on, too: its groups may still be there.
+        // Pass on the seat even if the node was already leaving: it may still hold its groups.
         former.state = NodeState::Leaving;
         let seat = former.seat;
         let seat = if self.placeable().any(|node| node.seat == seat && node.id != old) { id.0 } else { seat };
@@ -157,7 +157,7 @@ impl Topology {
         self.changed(next)
     }
 
-    /// A replacement is asked for again: it is so if `old` is leaving or gone and the new node is who it was.
+    /// Handles a repeated replace request. It succeeds if `old` is leaving or removed, and the new node is the same.
     fn replaced_before(
         &self,
         old: NodeId,
@@ -198,7 +198,7 @@ impl Topology {
         })
     }
 
-    /// `next` as the topology after this one, if it is another one and valid.
+    /// Validates `next` and gives it the next epoch; `None` if it equals this topology.
     fn changed(&self, mut next: Self) -> Result<Option<Self>, ChangeError> {
         if next == *self {
             return Ok(None);

@@ -1,34 +1,36 @@
-//! The controller's plan: the next step toward what the ring wants, given what is known of the groups.
+//! The controller plans the next step toward the ring's placement, based on the groups' reports.
 //!
-//! The leader of group 0 asks now and then, proposes the next topology and sends the transfers.
+//! The leader of group 0 calls it periodically, proposes the next topology, and requests the leadership transfers.
 //!
 //! ```text
 //!   nodes that caught up: Joining -> Active     leaving nodes that hold nothing: removed     group 0: its voters
 //!   other groups: at most `moves_max` on the move, those with leaving nodes first            leaders: evened out
 //! ```
 //!
-//! Invariants: a report counts only if the group has acted on this very topology and says so in its log, so a plan is made
-//! when every leader acts on the last one, now and later, and what is not known counts as moving; a settled group moves only if its target is not the ring's;
-//! a group on the move gets another target only to let a leaving node go; nothing is newly placed on a node that is not
-//! alive, and no group is left to nodes of which no majority is; no target has fewer replicas than
-//! `min(factor, nodes that stay)`.
+//! Invariants:
+//! - A report counts only if the group's log records the current epoch, so that its current and future leaders act on
+//!   this topology. A group without such a report counts as moving.
+//! - A settled group moves only if its target differs from the ring's.
+//! - A moving group gets a new target only to release a leaving node.
+//! - No new replica is placed on a dead node, and a majority of every new target is alive.
+//! - No target has fewer replicas than `min(factor, nodes that stay)`.
 //!
 //! A group that lost its majority sends no reports. While that lasts, it counts as one move and no leaving node is
 //! deleted.
-//! It does not drive the change of a group's membership (its leader does), and keeps no state: a new leader of group 0
-//! plans on from the topology and the reports.
+//! Each group's leader drives its own membership change. The controller keeps no state: a new leader of group 0
+//! continues from the topology and the reports.
 
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::leaders::{Leaders, Led, Move};
 use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 
-/// What the leader of a group says of it.
+/// A leader's report on its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupReport {
     /// The group.
     pub group: GroupId,
-    /// The leader's term: of two reports of a group the later one counts.
+    /// The leader's term. Of two reports on a group, the one with the higher term counts.
     pub term: u64,
     /// Epoch of the newest topology that a leader of the group has acted on, by the group's log.
     pub epoch: u64,
@@ -46,16 +48,16 @@ impl GroupReport {
     }
 }
 
-/// A node that was heard of lately.
+/// A node that has reported recently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LiveNode {
     /// The node.
     pub node: NodeId,
-    /// Of those that could lead a group the ones with the highest number do.
+    /// Among the nodes that could lead a group, those with the highest priority are preferred.
     pub leader_priority: u32,
 }
 
-/// How much a plan may do.
+/// Limits on one plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlanBounds {
     /// Groups on the move at once, group 0 not counted.
@@ -64,14 +66,14 @@ pub struct PlanBounds {
     pub transfers_max: usize,
 }
 
-/// A wish that a group be led by another of its voters.
+/// A request to transfer a group's leadership to another voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlannedTransfer {
     /// The group.
     pub group: GroupId,
-    /// Who leads it, and is asked.
+    /// The current leader, which receives the request.
     pub from: NodeId,
-    /// Who is to lead it.
+    /// The intended leader.
     pub to: NodeId,
 }
 
@@ -100,10 +102,10 @@ pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bo
     ControllerPlan { next: changed.then_some(next), transfers: view.transfers(bounds.transfers_max) }
 }
 
-/// What is known, group by group.
+/// The controller's input, indexed by group.
 struct ControllerView<'a> {
     topology: &'a Topology,
-    /// One place for each group; none: nothing is known that is not out of date.
+    /// The report of each group; `None` if there is no current one.
     reports: Vec<Option<&'a GroupReport>>,
     alive: &'a [LiveNode],
 }
@@ -132,7 +134,7 @@ impl<'a> ControllerView<'a> {
         self.priority(node).is_some()
     }
 
-    /// None: it is not alive.
+    /// A node's leader priority; `None` if it is not alive.
     fn priority(&self, node: NodeId) -> Option<u32> {
         self.alive.iter().find(|live| live.node == node).map(|live| live.leader_priority)
     }
@@ -141,7 +143,7 @@ impl<'a> ControllerView<'a> {
         self.topology.node(node).is_none_or(|record| !record.is_placeable())
     }
 
-    /// Whether a group is where it is to be. Learners of group 0 come and go beside that.
+    /// Whether a group's members match its target. The learners of group 0 are ignored.
     fn is_settled(&self, group: GroupId) -> bool {
         self.report(group).is_some_and(|report| {
             let membership = &report.membership;
@@ -150,7 +152,7 @@ impl<'a> ControllerView<'a> {
         })
     }
 
-    /// Nodes that have all they are to have are active.
+    /// Activates the joining nodes that have caught up in all their groups.
     fn activate(&self, next: &mut Topology) {
         for node in next.nodes.iter_mut().filter(|node| node.state == NodeState::Joining) {
             if self.has_joined(node.id) {
@@ -167,7 +169,7 @@ impl<'a> ControllerView<'a> {
             && own.all(|group| self.is_settled(group) && has_caught_up(group))
     }
 
-    /// Leaving nodes that hold nothing are removed, dead or alive. A group of which nothing is known may hold them.
+    /// Removes leaving nodes, dead or alive, that hold no replicas. A group without a report may still include them.
     fn let_go(&self, next: &mut Topology) {
         let gone: Vec<u64> =
             self.topology.nodes.iter().filter(|node| self.holds_nothing(node)).map(|node| node.id.0).collect();
@@ -179,7 +181,7 @@ impl<'a> ControllerView<'a> {
     fn holds_nothing(&self, node: &NodeRecord) -> bool {
         let is_free_of_it = |group| {
             let Some(report) = self.report(group) else { return false };
-            // Whoever is in the topology is a learner of group 0, to the last.
+            // A node stays a learner of group 0 as long as it is in the topology.
             let is_member = match group {
                 CONTROL_GROUP => report.membership.is_voter(node.id),
                 _ => report.membership.contains(node.id),
@@ -189,7 +191,7 @@ impl<'a> ControllerView<'a> {
         !node.is_placeable() && self.groups().all(is_free_of_it)
     }
 
-    /// Moves targets toward the ring's: group 0 by itself, the others while no more than `moves_max` are on the move.
+    /// Moves targets toward the ring's, with at most `moves_max` groups moving at once. Group 0 does not count.
     fn place(&self, next: &mut Topology, moves_max: usize) {
         let wanted = self.topology.placements_of_ring(self.topology.groups());
         let (draining, others): (Vec<GroupId>, Vec<GroupId>) =
@@ -211,13 +213,13 @@ impl<'a> ControllerView<'a> {
         }
     }
 
-    /// Whether a group is to be held by a node that leaves.
+    /// Whether a group's target includes a leaving node.
     fn is_draining(&self, group: GroupId) -> bool {
         self.topology.replicas(group).iter().any(|node| self.is_leaving(*node))
     }
 
-    /// Whether a group may get this target now: it stands still or must move on, who is new to it is alive, and so are
-    /// enough to go on. One of which nothing is known may stand still or not, and is left alone.
+    /// Whether a group may get this target now. It must be settled or draining, and all added nodes and a majority of
+    /// the target must be alive. A group without a report is left alone, because it may be moving.
     fn may_place(&self, group: GroupId, target: &[NodeId]) -> bool {
         let may_move = self.is_settled(group) || (self.report(group).is_some() && self.is_draining(group));
         let before = self.topology.replicas(group);
@@ -246,7 +248,7 @@ impl<'a> ControllerView<'a> {
                 transfers.push(PlannedTransfer { group: report.group, from: report.leader, to });
             }
         }
-        // Group 0 stays where it is: its leader is who plans.
+        // Do not rebalance group 0: its leader runs the controller.
         for report in others.into_iter().filter(|report| report.group != CONTROL_GROUP && self.is_settled(report.group))
         {
             leaders.offer(Led { group: report.group.0, leader: report.leader, candidates: self.candidates(report) });
@@ -265,8 +267,8 @@ impl<'a> ControllerView<'a> {
         self.is_settled(report.group) && self.priority(report.leader).zip(best).is_some_and(|(own, best)| own < best)
     }
 
-    /// Who could lead a group: its voters that have caught up; of them those that are to stay, if any, and of these the ones
-    /// of the highest priority.
+    /// The candidates for leading a group: its live voters that have caught up. Nodes that stay are preferred, and then
+    /// only those with the highest priority remain.
     fn candidates(&self, report: &GroupReport) -> Vec<NodeId> {
         if report.membership.is_joint() {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! The text of a topology: one JSON document, format 1.
+//! The encoding of a topology: one JSON document, format 1.
 //!
 //! ```text
 //! {"format":1,"epoch":1,"shards":1,"replication_factor":3,
@@ -7,8 +7,8 @@
 //!  "placements":[[1],[1]]}                              the replicas of group 0, of group 1, ...; in one line
 //! ```
 //!
-//! Invariants: the same topology has the same bytes, which a compare-and-set needs; whatever is decoded is valid; what
-//! this release does not know is refused, never dropped, since the next change would lose it.
+//! Invariants: the encoding is canonical, as compare-and-set requires. A decoded topology is valid. Unknown fields are
+//! refused rather than ignored, because the next change would lose them.
 
 use ringraft_raft::NodeId;
 use serde::{Deserialize, Serialize};
@@ -17,13 +17,13 @@ use super::{BYTES_MAX, NodeRecord, NodeState, Topology, TopologyError};
 
 const FORMAT: u32 = 1;
 
-/// What is read first, whatever else there is.
+/// The format version, which is parsed before the rest.
 #[derive(Deserialize)]
 struct Head {
     format: u32,
 }
 
-/// All that groups besides group 0 keep of it: `{"epoch":7}`.
+/// The only part of the topology that groups other than group 0 store: `{"epoch":7}`.
 #[derive(Deserialize)]
 struct Mention {
     epoch: u64,
@@ -60,23 +60,23 @@ enum StateDocument {
 }
 
 impl Topology {
-    /// A text that only names the topology of this epoch.
+    /// Encodes a reference to the topology of this epoch.
     #[must_use]
     pub(crate) fn mention(epoch: u64) -> Vec<u8> {
         format!(r#"{{"epoch":{epoch}}}"#).into_bytes()
     }
 
-    /// The epoch of the topology that a text holds or names. What cannot be read was written by a newer release: it counts as
-    /// newer than any.
+    /// The epoch in an encoded topology or reference. Unreadable text was written by a newer release, so it counts as
+    /// newer than any epoch.
     #[must_use]
     pub(crate) fn mentioned(text: &[u8]) -> u64 {
         serde_json::from_slice(text).map_or(u64::MAX, |Mention { epoch }| epoch)
     }
 
-    /// Its text.
+    /// Encodes the topology.
     ///
     /// # Panics
-    /// Never: numbers, lists and strings are always JSON.
+    /// Never: numbers, lists and strings always serialize.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let placements = self.placements.iter().map(|replicas| replicas.iter().map(|id| id.0).collect());
@@ -92,10 +92,10 @@ impl Topology {
         serde_json::to_vec(&document).expect("numbers, lists and strings are always JSON")
     }
 
-    /// The topology of a text.
+    /// Decodes a topology.
     ///
     /// # Errors
-    /// When it is not one, is of another format, or says what cannot be.
+    /// The text is malformed, has another format version, or describes an invalid topology.
     pub fn decode(bytes: &[u8]) -> Result<Self, TopologyError> {
         if bytes.len() > BYTES_MAX {
             return Err(TopologyError::TooLong { bytes: bytes.len() });

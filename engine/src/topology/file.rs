@@ -1,8 +1,8 @@
-//! `topology.json` in the data directory: the newest topology a node knows, so that it finds the others after a restart.
+//! `topology.json` in the data directory: the newest known topology, with which a restarted node finds its peers.
 //!
-//! Invariants: the file is whole, the old one or the new one (temporary file, fsync, rename, fsync of the directory); what
-//! is read is a valid topology.
-//! It is no source of truth: group 0 is, and what it says replaces what stands here.
+//! Invariants: the file is replaced atomically (temporary file, fsync, rename, fsync of the directory). A topology read
+//! from it is valid.
+//! The file is only a cache. Group 0 is the source of truth, and overrides it.
 
 use std::io;
 use std::path::Path;
@@ -17,13 +17,13 @@ pub const NAME: &str = "topology.json";
 /// The file while it is written.
 pub const TEMPORARY_NAME: &str = "topology.json.new";
 
-/// Why a file is not read.
+/// Why the file cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// The operating system refuses.
+    /// An I/O error.
     #[error("cannot read {NAME}: {0}")]
     Io(#[from] io::Error),
-    /// It holds no topology.
+    /// The file holds no valid topology.
     #[error(
         "{NAME} is damaged: {0}; remove it if this node is one of those the cluster was made of, else replace the node"
     )]
@@ -39,10 +39,10 @@ impl FileError {
 }
 
 impl Topology {
-    /// The topology in a data directory; `None`: there is no file.
+    /// Reads the topology in a data directory; `None` if there is no file.
     ///
     /// # Errors
-    /// It cannot be read or is none.
+    /// The file is unreadable or invalid.
     pub fn read_file(directory: &Path) -> Result<Option<Self>, FileError> {
         match std::fs::read(directory.join(NAME)) {
             Ok(bytes) => Ok(Some(Self::decode(&bytes)?)),
@@ -51,10 +51,10 @@ impl Topology {
         }
     }
 
-    /// Writes it into a data directory, durably.
+    /// Writes the topology to a data directory, atomically and durably.
     ///
     /// # Errors
-    /// What the operating system says; the file before is still there.
+    /// An I/O error. The file is never left partly written.
     pub fn write_file(&self, directory: &Path) -> io::Result<()> {
         durable::replace(directory, NAME, &self.encode())
     }

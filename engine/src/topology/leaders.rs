@@ -1,15 +1,15 @@
-//! Which groups should have another leader, so that every node leads about as many.
+//! Chooses leadership transfers so that every node leads about the same number of groups.
 //!
 //! ```text
 //!   n1 leads 5         n2 leads 4         n3 leads 3        n1 has no group that n3 could lead, but n2 has one:
 //!      └── group 8: n2 ──>└── group 5: n3 ──>┘              the chain takes one from n1 and gives one to n3
 //! ```
 //!
-//! Invariants: leaders move only along a chain whose first node certainly leads two more than its last, and the last link
-//! moves first, so that the shortest chain gets shorter with every transfer: this ends, and when it ends no assignment is
-//! more even (optimal semi-matching by cost-reducing paths; Harvey, Ladner, Lovász, Tamir).
+//! Invariants: leadership moves only along a chain whose first node is known to lead at least two more groups than its
+//! last. The last link moves first, so every transfer shortens the shortest chain. The process therefore terminates,
+//! with the most even assignment (optimal semi-matching by cost-reducing paths; Harvey, Ladner, Lovász, Tamir).
 //!
-//! It does not know why somebody may or may not lead: its caller names the candidates.
+//! The caller decides which nodes are candidates for each group.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,31 +17,31 @@ use std::collections::btree_map::Entry;
 
 use ringraft_raft::NodeId;
 
-/// The leader of each group and who could be.
+/// The current leader and the candidates of each group.
 pub(super) struct Leaders {
-    /// Nodes that are compared, sorted, with the groups they lead.
+    /// The nodes being balanced, each with the number of groups that it leads.
     loads: BTreeMap<NodeId, usize>,
     groups: Vec<Led>,
-    /// Groups of which nobody knows who leads them: any node may lead so many more.
+    /// The number of groups with an unknown leader. Any node may lead up to this many more.
     unknown: usize,
 }
 
-/// From whom, to whom, by which group.
+/// Possible transfers: source node -> target node -> index of the group.
 type TransferGraph = BTreeMap<NodeId, BTreeMap<NodeId, usize>>;
 
-/// Nodes with the link by which each was reached; none for where the search began.
+/// The link by which the search reached each node; `None` for the start node.
 type Reached = BTreeMap<NodeId, Option<(NodeId, usize)>>;
 
 /// A group whose leader may move.
 pub(super) struct Led {
-    /// The caller's name for it.
+    /// The caller's id for the group.
     pub(super) group: u32,
     pub(super) leader: NodeId,
     /// Others that could lead it.
     pub(super) candidates: Vec<NodeId>,
 }
 
-/// Give this group to that node.
+/// A transfer of a group's leadership to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Move {
     pub(super) group: u32,
@@ -49,7 +49,7 @@ pub(super) struct Move {
 }
 
 impl Leaders {
-    /// Compares `nodes`, none of which leads anything yet.
+    /// Starts balancing `nodes`, each with a load of zero.
     pub(super) fn new(nodes: impl IntoIterator<Item = NodeId>) -> Self {
         Self { loads: nodes.into_iter().map(|node| (node, 0)).collect(), groups: Vec::new(), unknown: 0 }
     }
@@ -61,18 +61,18 @@ impl Leaders {
         }
     }
 
-    /// A group whose leader is not known.
+    /// Counts a group whose leader is unknown.
     pub(super) fn count_unknown(&mut self) {
         self.unknown += 1;
     }
 
-    /// Of these the compared node that leads fewest, the first of those that are equal.
+    /// The candidate that leads the fewest groups, among the nodes being balanced. The lowest id breaks ties.
     pub(super) fn least(&self, candidates: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
         let compared = candidates.into_iter().filter_map(|node| self.loads.get(&node).map(|load| (*load, node)));
         compared.min().map(|(_, node)| node)
     }
 
-    /// A group that may move, if its leader is compared. It is counted already.
+    /// Makes a group movable if its leader is among the nodes being balanced. The group must already be counted.
     pub(super) fn offer(&mut self, mut led: Led) {
         led.candidates.retain(|node| self.loads.contains_key(node) && *node != led.leader);
         if self.loads.contains_key(&led.leader) && !led.candidates.is_empty() {
@@ -93,7 +93,7 @@ impl Leaders {
         moves
     }
 
-    /// Makes one link of a chain and takes its group off the offer.
+    /// Applies one link of a chain, and excludes its group from further moves.
     fn follow(&mut self, place: usize, to: NodeId) -> Move {
         let led = &mut self.groups[place];
         let (group, from) = (led.group, led.leader);
@@ -105,8 +105,8 @@ impl Leaders {
         Move { group, to }
     }
 
-    /// The links (place of a group, to whom) of the shortest chain that makes the loads more even; of the shortest ones
-    /// one whose ends differ most.
+    /// The links (group index, target node) of the shortest chain that makes the loads more even. Ties go to the chain
+    /// whose ends differ most in load.
     fn shortest_chain(&self) -> Option<Vec<(usize, NodeId)>> {
         let links = self.links();
         let chains = self.loads.iter().filter_map(|(first, most)| {
@@ -128,8 +128,8 @@ impl Leaders {
         links
     }
 
-    /// The nearest node, and of those the one that leads fewest, that leads certainly two fewer than `first`; and by which
-    /// link each node was reached, breadth first.
+    /// Searches breadth-first for the nearest node that is known to lead at least two fewer groups than `first`. The
+    /// lowest load breaks ties. Also returns the link by which each node was reached.
     fn best_end(&self, first: NodeId, links: &TransferGraph) -> Option<(NodeId, Reached)> {
         let mut came_by = Reached::from([(first, None)]);
         let mut level = vec![first];
@@ -164,7 +164,7 @@ fn trace(last: NodeId, came_by: &Reached) -> Vec<(usize, NodeId)> {
     chain
 }
 
-/// A leader for each group out of its replicas, as even as it can be.
+/// Chooses a leader for each group from its replicas, as evenly as possible.
 pub(super) fn preferred(placements: &[Vec<NodeId>]) -> Vec<NodeId> {
     let mut leaders: Vec<NodeId> = Vec::with_capacity(placements.len());
     let mut greedy = Leaders::new(placements.iter().flatten().copied());

@@ -1,21 +1,23 @@
-//! The topology: which nodes a cluster has, where each group's replicas are to be, and how both change.
+//! The topology: which nodes a cluster has, where each group's replicas should be, and how both change.
 //!
-//! Group 0 keeps it as the value of one key, so that every node learns of it by replication.
+//! Group 0 stores it as the value of one key, so that replication delivers it to every node.
 //!
 //! ```text
 //!   operator ── add, remove, replace ──┐
-//!                                      v                                   reports of the groups, who is alive
+//!                                      v                                   reports of the groups, live nodes
 //!   initial ──────────────────────> Topology (epoch n) <── compare-and-set ── controller: plan ──> leader transfers
 //!                                      │
 //!                                      └─> each group's leader drives its membership to `replicas(group)`
 //! ```
 //!
-//! Invariants: a `Topology` is valid (`valid.rs`), since only `initial`, `decode`, `changes.rs` and `controller.rs` make
-//! one; it has exactly one encoding; every change raises the epoch by one; the same input gives the same output on every
-//! node and in every release, for there is no clock, no randomness and no map of random order in here.
+//! Invariants:
+//! - A `Topology` is valid (`valid.rs`), because only `initial`, `decode`, `changes.rs` and `controller.rs` create one.
+//! - It has exactly one encoding, and every change raises the epoch by one.
+//! - The same input gives the same output on every node and in every release. There is no clock, no randomness and no
+//!   map with random order here.
 //!
-//! It does no I/O, proposes nothing and does not know the membership a group really has: reports say that.
-//! Slots do not move between groups: `slots::group_of_key` and the number of groups say all of that.
+//! This module proposes nothing, and only `file.rs` does I/O. It knows a group's actual members only from reports.
+//! Slots never move between groups: `slots::group_of_key` and the number of groups determine the mapping.
 
 mod changes;
 mod controller;
@@ -37,7 +39,7 @@ use ringraft_raft::{GroupId, Membership, NodeId};
 /// The group that keeps the topology. Every node is a member of it.
 pub const CONTROL_GROUP: GroupId = GroupId(0);
 
-/// Voters of group 0 at most; all other nodes are its learners.
+/// Maximum number of voters in group 0. All other nodes are its learners.
 pub const CONTROL_VOTERS_MAX: usize = 5;
 
 /// Replicas of a group unless the cluster was made with another number.
@@ -46,7 +48,7 @@ pub const REPLICATION_FACTOR_DEFAULT: u32 = 3;
 /// Epoch of the topology that a cluster is made with.
 pub const FIRST_EPOCH: u64 = 1;
 
-/// Where a node is in its life.
+/// The lifecycle state of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
     /// It is getting its first data. Groups are placed on it already.
@@ -57,7 +59,7 @@ pub enum NodeState {
     Leaving,
 }
 
-/// What the cluster knows of one node.
+/// One node of the topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeRecord {
     /// Its id, never used again once it was removed.
@@ -68,7 +70,7 @@ pub struct NodeRecord {
     pub addresses: Vec<String>,
     /// Identity of its data directory; 0: not known yet.
     pub instance: u64,
-    /// Where it is in its life.
+    /// Its lifecycle state.
     pub state: NodeState,
 }
 
@@ -80,7 +82,7 @@ impl NodeRecord {
     }
 }
 
-/// The nodes of a cluster and where each group is to be.
+/// The nodes of a cluster and the target placement of each group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
     epoch: u64,
@@ -90,22 +92,22 @@ pub struct Topology {
     nodes: Vec<NodeRecord>,
     /// Sorted.
     removed: Vec<u64>,
-    /// Replicas of each group, sorted; of group 0 the voters.
+    /// The sorted replicas of each group. For group 0, only the voters.
     placements: Vec<Vec<NodeId>>,
 }
 
 impl Topology {
-    /// The members that each group of a cluster that is made now begins with.
+    /// The initial members of each group, for a cluster that is created with this topology.
     #[must_use]
     pub fn memberships(&self) -> Vec<Membership> {
         let members = |group| Membership::with(self.replicas(group).to_vec(), Vec::new(), self.learners(group));
         (0..self.groups()).map(GroupId).map(members).collect()
     }
 
-    /// What a new cluster of these nodes (id and addresses of its shards) has. The order of the nodes does not matter.
+    /// The topology of a new cluster. `nodes` gives each node's id and shard addresses, in any order.
     ///
     /// # Errors
-    /// What is wrong with the nodes or out of bounds.
+    /// A node is invalid, or a number is out of bounds.
     pub fn initial(
         nodes: impl IntoIterator<Item = (NodeId, Vec<String>)>,
         groups: u32,
@@ -164,22 +166,22 @@ impl Topology {
         self.place_of(id).map(|place| &self.nodes[place])
     }
 
-    /// Ids that may never return, sorted.
+    /// The ids of removed nodes, sorted. They are never reused.
     #[must_use]
     pub fn removed(&self) -> &[u64] {
         &self.removed
     }
 
-    /// Who is to vote in a group, sorted; for group 0 these are its voters alone.
+    /// The target voters of a group, sorted. The learners of group 0 are not included.
     ///
     /// # Panics
-    /// When there is no such group.
+    /// If there is no such group.
     #[must_use]
     pub fn replicas(&self, group: GroupId) -> &[NodeId] {
         &self.placements[group.0 as usize]
     }
 
-    /// Who is to be a learner of a group for good, sorted: every node without a vote in group 0, nobody elsewhere.
+    /// The permanent learners of a group, sorted: all non-voters for group 0, and none for other groups.
     #[must_use]
     pub fn learners(&self, group: GroupId) -> Vec<NodeId> {
         if group != CONTROL_GROUP {
@@ -203,7 +205,7 @@ impl Topology {
         self.nodes.iter().filter(|node| node.is_placeable())
     }
 
-    /// Where the ring wants each group, given the nodes there are.
+    /// The ring's placement of each group on the nodes that are not leaving.
     fn placements_of_ring(&self, groups: u32) -> Vec<Vec<NodeId>> {
         let mut seats: Vec<(u64, NodeId)> = self.placeable().map(|node| (node.seat, node.id)).collect();
         seats.sort_unstable();

@@ -1,16 +1,16 @@
-//! The consistent-hash ring: which nodes hold a group, so that few groups move when nodes come and go.
+//! The consistent-hash ring. It places groups on nodes so that few groups move when nodes join or leave.
 //!
 //! ```text
 //!       point of seat 2      group 7 is hashed here         Every seat has many points. A group is held by the first
-//!   ──────●────────────────────▼────●───────●──────●──>     distinct seats clockwise of its own hash, those left out
-//!                                 seat 1  seat 3  seat 1    that are full already.
+//!   ──────●────────────────────▼────●───────●──────●──>     distinct seats clockwise of its own hash. Full seats are
+//!                                 seat 1  seat 3  seat 1    skipped.
 //! ```
 //!
-//! Invariants: a group has `min(factor, seats)` distinct seats; no seat holds more than its capacity, 5/4 of the average
-//! rounded up; the hash is XXH3 with fixed seeds, so every node of every release computes the same; the order in which
-//! seats are named does not matter.
+//! Invariants: a group has `min(factor, seats)` distinct seats. No seat exceeds its capacity, which is 5/4 of the
+//! average, rounded up. The hash is XXH3 with fixed seeds, so all nodes and releases compute the same placement. The
+//! order of the given seats does not matter.
 //!
-//! Group 0 is not part of the load: every node holds it. The ring does not know what is there already.
+//! Group 0 does not count as load, because every node holds it. The ring ignores the current placement.
 
 use ringraft_raft::GroupId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -27,9 +27,9 @@ const SEED_OF_GROUPS: u64 = 0x7269_6e67_6772_6f75;
 const LOAD_NUMERATOR: usize = 5;
 const LOAD_DENOMINATOR: usize = 4;
 
-/// Seats with their points. Seats are named by their place in the sorted list from here on.
+/// The seats and their points. All methods identify a seat by its index in the sorted list of seats.
 pub(super) struct Ring {
-    /// Hash and place of the seat, sorted.
+    /// Sorted pairs of hash and seat index.
     points: Vec<(u64, usize)>,
     seats: usize,
 }
@@ -54,7 +54,7 @@ impl Ring {
         Self { points, seats: seats.len() }
     }
 
-    /// The first `count` seats of a group, however much they hold, in the order of the ring; fewer if there are fewer.
+    /// Up to `count` seats for a group, in ring order, regardless of their load.
     #[must_use]
     pub(super) fn first(&self, group: GroupId, count: usize) -> Vec<usize> {
         self.walk(group).take(count).collect()
@@ -70,17 +70,17 @@ impl Ring {
         (1..groups).enumerate().map(place).collect()
     }
 
-    /// What a seat holds at most when `seats` hold `groups` groups `factor` times.
+    /// The most groups that one seat may hold, for `groups` groups with `factor` replicas on `seats` seats.
     #[must_use]
     pub(super) fn capacity(groups: usize, factor: usize, seats: usize) -> usize {
         (groups * factor * LOAD_NUMERATOR).div_ceil((seats * LOAD_DENOMINATOR).max(1))
     }
 
-    /// Places one group while `left` groups, this one included, are still without seats.
+    /// Places one group. `left` is the number of unplaced groups, including this one.
     ///
-    /// The groups left find room as long as `sum over seats of min(room, left) >= factor * left`. A seat whose room is at
-    /// least `left` loses one of its share in that sum if this group does not go there, so at most `slack` of those
-    /// are passed over. That always leaves enough to choose from.
+    /// The remaining groups fit as long as `sum over seats of min(room, left) >= factor * left`. Skipping a seat with
+    /// `room >= left` wastes one unit of that sum, so at most `slack` such seats are skipped. That always leaves enough
+    /// seats to choose from.
     fn place_one(&self, group: GroupId, factor: usize, left: usize, room: &mut [usize]) -> Vec<usize> {
         let usable: usize = room.iter().map(|&room| room.min(left)).sum();
         let slack = usable - factor * left;
@@ -105,7 +105,7 @@ impl Ring {
         chosen
     }
 
-    /// Every seat once, in the order of the ring from the group's hash on.
+    /// Yields every seat once, in ring order, starting at the group's hash.
     fn walk(&self, group: GroupId) -> impl Iterator<Item = usize> {
         let hash = xxh3_64_with_seed(&group.0.to_le_bytes(), SEED_OF_GROUPS);
         let start = self.points.partition_point(|(point, _)| *point < hash);

@@ -1,7 +1,7 @@
-//! What makes a topology valid, and what is said of one that is not.
+//! The validation of a topology, and its errors.
 //!
-//! Invariants: whatever passes has exactly one text, which fits in `BYTES_MAX` and still will after any number of changes
-//! of the controller; every list is sorted and without repetition; every placement names nodes that there are.
+//! Invariants: a valid topology has exactly one encoding, which fits in `BYTES_MAX` even after any number of changes by
+//! the controller. Every list is sorted and has no duplicates. Every placement names existing nodes.
 
 use std::collections::BTreeSet;
 
@@ -11,77 +11,77 @@ use ringraft_raft::{GroupId, NodeId};
 use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};
 use crate::address::Address;
 
-/// Highest id of a new node. JavaScript and others hold the numbers of JSON as floating point, and would round a higher one
-/// to the id of another node. Nodes that had one before stay what they are.
+/// Highest id of a new node. JavaScript and others parse JSON numbers as floating point, and would round a higher id to
+/// that of another node. Existing nodes with higher ids keep them.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
 
-/// Nodes of a cluster at most, those that leave included.
+/// Maximum number of nodes, including leaving ones.
 pub const NODES_MAX: usize = 64;
 
-/// Groups of a cluster at most: each owns a slot.
+/// Maximum number of groups: each needs at least one slot.
 pub const GROUPS_MAX: usize = SLOTS as usize;
 
-/// Shards of a node at most.
+/// Maximum number of shards per node.
 pub const SHARDS_MAX: u16 = 256;
 
 /// Longest address: the longest host name, a colon and a port.
 pub const ADDRESS_BYTES_MAX: usize = 255 + 1 + 5;
 
-/// Nodes that can ever be removed from one cluster, whose ids are remembered for good.
+/// Maximum number of nodes ever removed from a cluster. Their ids are stored forever.
 pub const REMOVED_MAX: usize = 4_096;
 
 /// Longest text of a topology.
 pub const BYTES_MAX: usize = 1 << 20;
 
-/// An epoch behind this one was not reached by counting.
+/// A higher epoch cannot have been reached by counting.
 const EPOCH_MAX: u64 = 1 << 62;
 
-/// Digits of the longest number, with what separates it from the next.
+/// Bytes of the longest number and its separator.
 const NUMBER_BYTES: usize = 21;
-/// Names, brackets and numbers of the text beside nodes, removed ids and placements.
+/// Bound on the encoded bytes other than nodes, removed ids and placements.
 const HEAD_BYTES: usize = 512;
-/// The same of one node beside its addresses.
+/// Bound on the encoded bytes of one node, without its addresses.
 const NODE_BYTES: usize = 160;
 
-/// Why something is no topology.
+/// Why a topology is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TopologyError {
-    /// The text is longer than any topology.
+    /// The encoding exceeds the size limit.
     #[error(
         "the topology takes {bytes} bytes, at most {BYTES_MAX} are allowed: \
          use smaller ids, shorter addresses or fewer groups"
     )]
     TooLong {
-        /// Its length, or what it may come to.
+        /// Its length, or the length that it could grow to.
         bytes: usize,
     },
     /// Not JSON, or not the fields of a topology.
     #[error("the topology cannot be read: {problem}")]
     Syntax {
-        /// What the parser says.
+        /// The parser's error.
         problem: String,
     },
-    /// Of another release.
+    /// The format version is not supported.
     #[error("the topology has format {found}, this release reads format {known}: run a release that knows both")]
     Format {
-        /// In the text.
+        /// The version in the text.
         found: u32,
-        /// What this release reads.
+        /// The version that this release reads.
         known: u32,
     },
     /// A number or a list is out of its bounds.
     #[error("{what}: {found}, allowed are {min} to {max}")]
     Bound {
-        /// What it counts.
+        /// The quantity that is out of bounds.
         what: String,
-        /// How many there are.
+        /// Its value.
         found: u64,
-        /// At least.
+        /// The lower bound.
         min: u64,
-        /// At most.
+        /// The upper bound.
         max: u64,
     },
-    /// Something that contradicts something else.
+    /// Parts of the topology contradict each other.
     #[error("{0}")]
     Contradiction(String),
 }
@@ -130,7 +130,7 @@ impl Topology {
         bound("replication factor", self.replication_factor.into(), 1, NODES_MAX as u64)
     }
 
-    /// Checks the nodes, each and among each other.
+    /// Checks each node, and that the nodes do not conflict.
     pub(super) fn validate_nodes(&self) -> Result<(), TopologyError> {
         bound("nodes", self.nodes.len() as u64, 1, NODES_MAX as u64)?;
         demand(is_ascending(&self.nodes.iter().map(|node| node.id).collect::<Vec<_>>()), || {
@@ -142,7 +142,7 @@ impl Topology {
         }
         let mut seats = BTreeSet::new();
         let mut addresses = BTreeSet::new();
-        // A node may take over place and addresses of the one it replaces.
+        // Skip leaving nodes: a replacement may take over their seat and addresses.
         for node in self.placeable() {
             demand(seats.insert(node.seat), || {
                 format!("node {}: another node has its seat {} too", node.id.0, node.seat)
@@ -210,7 +210,7 @@ impl Topology {
     fn bytes_at_most(&self) -> usize {
         let addresses = self.nodes.iter().flat_map(|node| &node.addresses).map(|address| address.len() + 3);
         let nodes = self.nodes.len() * NODE_BYTES + addresses.sum::<usize>();
-        // Placements are made of today's ids; each takes as many bytes as `n` and the id, for there is a comma.
+        // Placements use only current ids. A formatted id starts with `n`, which accounts for the comma.
         let last = self.nodes.last().map_or(NUMBER_BYTES, |node| node.id.to_string().len());
         let replicas = self.nodes.len().min(self.replicas_max(GroupId(1)).max(CONTROL_VOTERS_MAX));
         HEAD_BYTES + nodes + self.removed.len() * NUMBER_BYTES + self.placements.len() * (3 + replicas * last)

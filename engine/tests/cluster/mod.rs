@@ -29,12 +29,12 @@ pub(crate) const LEASE_DRIFT_PERCENT: u32 = 10;
 pub(crate) struct Node {
     machine: TestShard,
     pub(crate) up: bool,
-    /// Its own clock, and how far it goes in a tick.
+    /// The node's own clock, and how far it advances per tick.
     pub(crate) clock_us: u64,
     pub(crate) tick_us: u64,
-    /// What its calendar is ahead of the others.
+    /// How far its wall clock is ahead of the others.
     pub(crate) ahead_ms: u64,
-    /// It stands still while its clock goes on; what comes for it waits.
+    /// The node is paused while its clock advances. Its incoming messages are queued.
     pub(crate) paused: bool,
     inbox: Vec<(u64, Vec<u8>)>,
     settings: ShardSettings,
@@ -65,14 +65,14 @@ impl Node {
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
     pub(crate) answers: Answers,
-    /// Clients do not take what is sent to them.
+    /// Clients do not read their replies.
     pub(crate) deaf: bool,
     pub(crate) cut: Vec<(u64, u64)>,
     /// The members each group is to have, once a test says so.
     pub(crate) targets: BTreeMap<u32, Target>,
-    /// Who led each group in each term.
+    /// The leader of each group in each term.
     leaders: BTreeMap<(u32, u64), u64>,
-    /// What was reported of each group, newest last, and for how many ticks a report is on its way.
+    /// The membership reports of each group, newest last, and their delay in ticks.
     reports: BTreeMap<u32, VecDeque<Vec<(u64, MembershipView)>>>,
     pub(crate) report_delay_ticks: usize,
 }
@@ -82,7 +82,7 @@ pub(crate) fn wal_config(node: u64) -> ValidConfig {
     config.validate(WalIdentity { cluster: [7; 16], node, shard: 0 }).expect("valid")
 }
 
-/// Settings that differ in one way from those of all.
+/// Returns `settings` with one change applied.
 pub(crate) fn with(mut settings: ShardSettings, change: impl FnOnce(&mut ShardSettings)) -> ShardSettings {
     change(&mut settings);
     settings
@@ -182,7 +182,7 @@ impl Cluster {
         }
     }
 
-    /// Disks, turns and deliveries until nothing moves any more.
+    /// Runs disks, turns and deliveries until the cluster is idle.
     pub(crate) fn settle(&mut self) {
         for _ in 0..400 {
             let mut moved = false;
@@ -253,8 +253,8 @@ impl Cluster {
         }
     }
 
-    /// What the nodes of a real cluster do by their topology and their reports: tell replicas the target, make those that
-    /// belong here, and give up those of which a leader says that they are out.
+    /// Stands in for the topology and reports of a real cluster: gives replicas their target, creates missing replicas,
+    /// and drops those that a leader reports as removed.
     fn follow_targets(&mut self) {
         for (group, target) in self.targets.clone() {
             let up = self.nodes.iter().enumerate().filter(|(_, node)| node.up);
@@ -289,7 +289,7 @@ impl Cluster {
         self.targets.insert(group, Target::new(ids(voters), ids(learners)).expect("a target"));
     }
 
-    /// Whether the group is at its target, on all nodes that are up: members, replicas, nothing under way.
+    /// Whether all running nodes have the group's target members and replicas, with no change pending.
     pub(crate) fn is_settled(&self, group: u32) -> bool {
         let target = &self.targets[&group];
         let numbers = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<_>>();
@@ -365,7 +365,7 @@ impl Cluster {
         self.answers.replies.remove(&correlation).map(|reply| reply.outcome)
     }
 
-    /// Clients take what was sent to them, from now on.
+    /// Lets the clients read their replies from now on.
     pub(crate) fn listen(&mut self) {
         self.deaf = false;
         for place in 0..self.nodes.len() {
@@ -375,7 +375,7 @@ impl Cluster {
         }
     }
 
-    /// Watches a group at a node; what it is told is among the answers.
+    /// Starts a watch at a node. Its events are collected with the answers.
     pub(crate) fn watch(&mut self, node: u64, request: &WatchRequest) -> u32 {
         let (correlation, frame) = self.answers.ask(|out, number| _ = request.append_frame(out, number));
         self.client_frame(node, &frame);
@@ -391,7 +391,7 @@ impl Cluster {
         self.settle();
     }
 
-    /// Asks what an operator asks; the reply is among the answers.
+    /// Sends an admin request. The reply is collected with the answers.
     pub(crate) fn administrate(&mut self, node: u64, request: &AdminRequest) -> u32 {
         let (correlation, frame) = self.answers.ask(|out, number| _ = request.append_frame(out, number));
         self.nodes[node as usize - 1].receive_from_client(&frame).expect("a good frame");
@@ -408,7 +408,7 @@ impl Cluster {
         }
     }
 
-    /// The node goes on; what waited for it is there at once.
+    /// Resumes a paused node and delivers its queued messages at once.
     pub(crate) fn resume(&mut self, node: u64) {
         let place = node as usize - 1;
         self.nodes[place].paused = false;

@@ -14,7 +14,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use self::cluster::{GROUPS, SHARDS, TestCluster, add, addresses};
 
-/// Three nodes that serve and know where everything is.
+/// A test cluster of `count` nodes that serve requests and know all leaders.
 fn cluster(count: u64) -> TestCluster {
     let mut cluster = TestCluster::new(count);
     (0..GROUPS).for_each(|group| _ = cluster.leader(group));
@@ -79,7 +79,7 @@ fn two_nodes_join_and_get_their_share_and_one_leaves() {
         told.unwrap_err().contains("removed"),
         "a link that it still has is closed: it hears why when it dials again"
     );
-    // It does not come back, whatever its disk holds.
+    // The removed node cannot rejoin, whatever its disk holds.
     cluster.node(1).removed = false;
     cluster.start(1);
     cluster.tick(40);
@@ -113,11 +113,11 @@ fn a_leader_that_slept_refuses_no_operator_by_what_it_knew() {
     grow(&mut cluster, &[4]);
     assert!(cluster.leader(0) != slept && cluster.node(slept).topology().unwrap().node(NodeId(4)).is_none());
     cluster.asleep = None;
-    // Of node 4 it knows nothing, and it still believes that it leads.
+    // The node that was paused knows nothing of node 4 and still believes that it leads.
     let answer = cluster.administrate(slept, 0, &AdminRequest::RemoveNode { node: 4 });
     assert!(matches!(answer, AdminReply::NotLeader { .. }), "{answer:?}");
     cluster.change(&AdminRequest::RemoveNode { node: 4 });
-    // Who leads refuses what is wrong.
+    // The actual leader refuses an invalid request.
     let leader = cluster.leader(0);
     let answer = cluster.administrate(leader, 0, &AdminRequest::RemoveNode { node: 9 });
     assert!(matches!(answer, AdminReply::Refused { code: AdminRefusal::NotAllowed, .. }), "{answer:?}");
@@ -141,7 +141,7 @@ fn a_leader_that_knows_only_an_older_topology_brings_back_no_removed_node() {
     let mut cluster = cluster(5);
     let topology = Topology::clone(cluster.newest());
     let has = |group: u32, node| topology.replicas(GroupId(group)).contains(&NodeId(node));
-    // Shard 1 hears of a new topology by shard 0, which is deaf. So no group may have to move to that node.
+    // Shard 1 learns of a new topology from shard 0, which receives nothing. So no group must move to that node.
     let gets_none = |behind: u64, gone: u64| {
         let others = (1..=5).filter(|node| *node != gone).map(|node| (NodeId(node), addresses(node)));
         let after = Topology::initial(others, GROUPS, SHARDS, 3).unwrap();
@@ -164,7 +164,7 @@ fn a_leader_that_knows_only_an_older_topology_brings_back_no_removed_node() {
         cluster.tick(1);
     }
     for _ in 0..2_000 {
-        // It leads nothing, so all leaders know the new topology.
+        // The lagging node must lead no group, so that all leaders know the new topology.
         for led in (1..GROUPS).filter(|group| cluster.find_leader(*group) == Some(behind)).collect::<Vec<_>>() {
             let others = |node: &NodeId| ![behind, gone].contains(&node.0);
             let to = topology.replicas(GroupId(led)).iter().copied().find(others).unwrap();
@@ -308,7 +308,7 @@ fn a_dead_node_is_replaced_by_a_new_one() {
         assert_eq!(after.replicas(group), expected, "group {group}: only the replaced node's replicas moved");
     }
     cluster.read_all();
-    // The dead one comes back, and is told.
+    // The dead node restarts and learns that it was removed.
     cluster.start(2);
     cluster.tick(40);
     assert!(cluster.node(2).removed);
@@ -401,7 +401,7 @@ fn operators_are_answered() {
     assert!(
         matches!(&reply, AdminReply::Refused { code: AdminRefusal::NotAllowed, message } if message.contains("77"))
     );
-    // Asked twice, done once.
+    // A repeated request takes effect once.
     cluster.boot_joining(4);
     let first = cluster.change(&add(4));
     assert!(cluster.change(&add(4)).epoch() >= first.epoch());

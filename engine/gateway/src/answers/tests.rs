@@ -1,4 +1,4 @@
-//! Clients that take their answers slowly, or never: over real sockets, with frames of HTTP/2 made by hand.
+//! Tests with clients that read slowly or never, using real sockets and hand-built HTTP/2 frames.
 
 use std::sync::atomic::AtomicUsize;
 
@@ -16,12 +16,12 @@ use crate::fake::{run, serve, until};
 /// Bytes of a long answer here.
 const LONG: usize = 100 << 10;
 
-/// How much of the answers is in memory.
+/// Tracks the response bytes in memory.
 #[derive(Clone, Debug, Default)]
 struct Memory {
     held: Arc<AtomicUsize>,
     highest: Arc<AtomicUsize>,
-    /// Answers made.
+    /// Number of responses created.
     made: Arc<AtomicUsize>,
 }
 
@@ -52,7 +52,7 @@ impl Memory {
     }
 }
 
-/// `/{bytes}` answers with as many, to a `POST` too.
+/// `GET` and `POST` of `/{bytes}` return a body of that size.
 fn routes(settings: &Settings, memory: &Memory) -> Router {
     let made = memory.clone();
     let answer = async move |Path(bytes): Path<usize>| made.answer(bytes);
@@ -73,7 +73,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
 }
 
-/// A connection of HTTP/2 on which so many bytes may come of each stream.
+/// Opens an HTTP/2 connection with this flow-control window per stream.
 async fn connect(address: &str, window: u32) -> TcpStream {
     let mut stream = TcpStream::connect(address).await.unwrap();
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
@@ -83,19 +83,19 @@ async fn connect(address: &str, window: u32) -> TcpStream {
     stream
 }
 
-/// Asks for so many answers at once, on a connection that asked for nothing before.
+/// Sends `count` requests at once on a fresh connection.
 async fn ask(stream: &mut TcpStream, count: u32, path: &str) {
     ask_behind(stream, 0, count, path).await;
 }
 
-/// The same on one that asked for `before`.
+/// Sends `count` requests on a connection that has already sent `before`.
 async fn ask_behind(stream: &mut TcpStream, before: u32, count: u32, path: &str) {
     let block = [&[0x82, 0x86, 0x04, path.len() as u8], path.as_bytes(), &[0x01, 1, b'x']].concat();
     let requests: Vec<u8> = (before..before + count).flat_map(|number| frame(1, 5, 2 * number + 1, &block)).collect();
     stream.write_all(&requests).await.unwrap();
 }
 
-/// Reads until so many answers have ended; the bytes of their bodies.
+/// Reads until `answers` responses are complete. Returns their total body size.
 async fn read(stream: &mut TcpStream, answers: usize) -> usize {
     let (mut ended, mut bytes) = (0, 0);
     while ended < answers {
@@ -128,8 +128,8 @@ fn answers_that_nobody_takes_are_bounded_on_a_connection_and_in_all() {
         for number in 1..=12 {
             let mut stream = connect(&address, 0).await;
             ask(&mut stream, 50, &format!("/{LONG}")).await;
-            // Each is asked for once, and is dropped if there is no room.
-            // Eight connections fill the room of all; of a further one the first read waits for room, and the others for it.
+            // Each response is created once, and dropped if there is no budget. Eight connections use up the global
+            // budget. On any further connection the first read waits for budget, and the others wait for that read.
             let made = number + number.min(CONNECTIONS_FULL);
             until(|| memory.made.load(Ordering::Relaxed) >= made && memory.held() % LONG == 0).await;
             sleep(Duration::from_millis(30)).await;
@@ -210,7 +210,7 @@ fn a_connection_that_takes_nothing_of_an_answer_is_closed() {
         let mut quiet = connect(&address, 0).await;
         let mut deaf = connect(&address, 0).await;
         ask(&mut deaf, 4, "/10").await;
-        // It hears that its connection ends, and nothing else.
+        // The client only sees its connection close.
         let _ = deaf.read_to_end(&mut Vec::new()).await;
         until(|| memory.held() == 0).await;
         sleep(2 * write_timeout).await;
@@ -266,7 +266,7 @@ fn a_connection_has_its_turns_and_no_more_whoever_waits() {
         let mut greedy = connect(&address, 0).await;
         ask(&mut greedy, 400, "/").await;
         until(|| asked.load(Ordering::Relaxed) == turns).await;
-        // Nor does it help to take the question back: the cluster is asked already.
+        // Cancelling the requests frees no turns: they are already in flight to the cluster.
         let resets: Vec<u8> = (0..turns as u32).flat_map(|number| frame(3, 0, 2 * number + 1, &[0, 0, 0, 8])).collect();
         greedy.write_all(&resets).await.unwrap();
         sleep(Duration::from_millis(50)).await;
@@ -276,7 +276,7 @@ fn a_connection_has_its_turns_and_no_more_whoever_waits() {
         answers.add_permits(401);
         assert!(other.await.unwrap().starts_with("HTTP/1.1 200"), "others have turns of their own");
         until(|| asked.load(Ordering::Relaxed) == 401).await;
-        // Its answers were short: it has more turns now.
+        // The responses were short, so the connection now gets more turns.
         ask_behind(&mut greedy, 400, 400, "/").await;
         until(|| asked.load(Ordering::Relaxed) == 401 + room / READ_BYTES_MIN).await;
         sleep(Duration::from_millis(50)).await;

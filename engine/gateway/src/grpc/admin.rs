@@ -1,6 +1,6 @@
-//! `admin.v1.AdminService`: what operators ask, of the leader of a group or of one node.
+//! `admin.v1.AdminService`: operator requests to a group's leader or to one node.
 //!
-//! Invariant: a change is answered when it is committed; what was refused is an error with the cluster's own sentence.
+//! Invariant: a change is answered once committed; a refusal becomes an error with the cluster's own message.
 
 use std::collections::HashMap;
 
@@ -37,7 +37,7 @@ impl AdminApi {
         Self { state }
     }
 
-    /// The state for whoever asks, if he may do this.
+    /// The caller's state, if the caller has `right`.
     fn state<T>(&self, message: &Request<T>, right: ClusterRight) -> Result<GatewayState, Status> {
         let state = asked(&self.state, message.extensions()).map_err(status::of)?;
         state.check(right).map_err(status::of)?;
@@ -68,7 +68,7 @@ impl AdminApi {
         }
     }
 
-    /// The address of each shard: given one by one, or port by port from the first.
+    /// The address of each shard: either all are given, or they use consecutive ports from the first.
     async fn addresses<T>(&self, message: &Request<T>, given: Vec<String>) -> Result<Vec<String>, Status> {
         let state = self.state(message, ClusterRight::Nodes)?;
         let shards =
@@ -167,7 +167,7 @@ impl AdminService for AdminApi {
     }
 }
 
-/// The leader of a group, as the own node knows it.
+/// The leader of a group, as the local node knows it.
 async fn leader(operator: &Operator, group: u32) -> Result<u64, Status> {
     let topology = operator.topology().await.map_err(status::of)?;
     let missing = || status::of(Failure::new(Code::NotFound, format!("there is no group {group}")));
@@ -175,7 +175,7 @@ async fn leader(operator: &Operator, group: u32) -> Result<u64, Status> {
     leader.ok_or_else(|| status::of(Failure::new(Code::Unavailable, format!("group {group} has no leader now"))))
 }
 
-/// The nodes behind a change, and what they share.
+/// The topology after a change, and the shared settings.
 struct ChangedNodes {
     topology: TopologyDocument,
     shared: Vec<(String, String)>,
@@ -192,7 +192,7 @@ fn unexpected(reply: &AdminReply) -> Status {
     status::of(Failure::new(Code::Internal, format!("answered another question: {reply:?}")))
 }
 
-/// A node's number: alone, or at the end of a name.
+/// Parses a node id: a number, or a name that ends in one.
 fn node_number(name: &str) -> Result<u64, String> {
     let digits = name.len() - name.bytes().rev().take_while(u8::is_ascii_digit).count();
     match name[digits..].parse::<u64>() {
@@ -201,7 +201,7 @@ fn node_number(name: &str) -> Result<u64, String> {
     }
 }
 
-/// The address of each shard: given one by one, or port by port from the first.
+/// The address of each shard: either all are given, or they use consecutive ports from the first.
 fn shard_addresses(given: Vec<String>, shards: u16) -> Result<Vec<String>, String> {
     let parsed: Option<Vec<(&str, u16)>> = given.iter().map(|address| host_and_port(address)).collect();
     match parsed.as_deref() {
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
     use crate::fake::{Fake, run};
 
-    /// The same question of all three calls that are no changes.
+    /// Makes all three read-only calls with the same timeout and returns their error codes.
     async fn asked(api: &AdminApi, grpc_timeout: &'static str) -> Vec<tonic::Code> {
         fn with<T>(message: T, grpc_timeout: &'static str) -> Request<T> {
             let mut request = Request::new(message);

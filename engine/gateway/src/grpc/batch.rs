@@ -1,7 +1,7 @@
-//! Batches: items by group, one request for each group, results in the order of the items.
+//! Batches: splits the items by group, sends one request per group, and returns results in item order.
 //!
-//! Invariants: the items of one group are one request, all or nothing; every item has a result or an error, also when
-//! other groups end otherwise; at most [`ITEMS_MAX`] items.
+//! Invariants: the items of one group are applied atomically; every item gets a result or an error, whatever happens in
+//! other groups; a batch has at most [`ITEMS_MAX`] items.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use super::range::field_bytes;
 use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 
-/// Items of a batch: as many as one group takes at once, should they all be of one.
+/// Maximum items in a batch. They must fit in one request, since all may belong to one group.
 const ITEMS_MAX: usize = OPERATIONS_MAX;
 
 type ItemOutcome = Result<(Position, OperationResult), ItemError>;
@@ -67,13 +67,13 @@ pub(super) async fn get(
     Ok(fitting(run(call, operations, freshness).await?.into_iter().map(item).collect()))
 }
 
-/// Puts an error in the place of what an answer has no room for.
+/// Replaces the items that do not fit in the response with errors.
 fn fitting(mut items: Vec<get_batch_response::Item>) -> Vec<get_batch_response::Item> {
     use get_batch_response::{Item, item::Result as Answer};
     let message = format!("the answer would be longer than {ANSWER_BYTES_MAX} bytes: ask for fewer keys at once");
     let error = Problem::from(Failure::new(Code::TooLarge, message));
     let error = Item { result: Some(Answer::Error(item_error(&error))) };
-    // Each may become an error.
+    // Reserve space for every item to become an error.
     let mut room = ANSWER_BYTES_MAX - items.len() * field_bytes(error.encoded_len());
     for item in &mut items {
         match room.checked_sub(item.encoded_len()) {
@@ -132,7 +132,7 @@ async fn run(call: &CallContext, operations: Vec<Operation>, freshness: Freshnes
     Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(missing)).collect())
 }
 
-/// Places in the batch, and what stands there.
+/// One group's share of a batch: the item indexes and their operations.
 type GroupPart = (Vec<usize>, Vec<Operation>);
 
 fn split(operations: Vec<Operation>, groups: u32) -> BTreeMap<u32, GroupPart> {

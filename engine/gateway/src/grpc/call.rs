@@ -1,6 +1,6 @@
-//! One call: its deadline, the question it makes of the cluster, and the answer or what went wrong.
+//! One gRPC call: its deadline, its requests to the cluster, and the result or error.
 //!
-//! Invariant: a question is asked once; whether it is asked again is the client's to decide, by what the status says.
+//! Invariant: each request is submitted once. The gRPC client decides from the status whether to retry.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
 
-/// How fresh what a call reads must be.
+/// How fresh a call's reads must be.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Freshness {
     pub(super) consistency: Consistency,
@@ -24,7 +24,7 @@ pub(super) struct Freshness {
 }
 
 impl Freshness {
-    /// What a message says.
+    /// Converts the fields of a request message.
     pub(super) fn of(consistency: i32, max_staleness_ms: u32) -> Result<Self, Status> {
         let consistency = match kv::Consistency::try_from(consistency) {
             Ok(kv::Consistency::Unspecified | kv::Consistency::Linearizable) => Consistency::Linearizable,
@@ -40,12 +40,12 @@ impl Freshness {
     }
 }
 
-/// What all questions of one call share.
+/// The context shared by all cluster requests of one call.
 #[derive(Clone, Debug)]
 pub(super) struct CallContext {
     pub(super) state: GatewayState,
     pub(super) timeout: Duration,
-    /// When that is over.
+    /// When the timeout expires.
     deadline: Instant,
 }
 
@@ -56,7 +56,7 @@ impl CallContext {
         Ok(Self { state: state.clone(), timeout, deadline: Instant::now() + timeout })
     }
 
-    /// Asks for several operations of one group, all or nothing.
+    /// Executes several operations of one group atomically.
     pub(super) async fn ask(
         &self,
         operations: Vec<Operation>,
@@ -68,7 +68,7 @@ impl CallContext {
         Ok((kv::Position { group, index, position, term: answer.term }, answer.value))
     }
 
-    /// Asks for one operation.
+    /// Executes one operation.
     pub(super) async fn ask_one(
         &self,
         operation: Operation,
@@ -83,7 +83,7 @@ impl CallContext {
         Ok((position, result))
     }
 
-    /// Asks for one write.
+    /// Executes one write.
     pub(super) async fn write(&self, operation: Operation) -> Result<(kv::Position, OperationResult), Status> {
         self.ask_one(operation, Freshness::default()).await
     }
@@ -93,7 +93,7 @@ impl CallContext {
         self.state.groups().await.map_err(status::of)
     }
 
-    /// What went wrong with a key of this slot, and who leads its group if that is known before the deadline.
+    /// Adds the leader of the slot's group to an error, if it can be found before the deadline.
     async fn problem(&self, problem: Problem, slot: Option<u16>) -> Problem {
         let Some(slot) = slot else { return problem };
         let Ok(Some(view)) = timeout_at(self.deadline, self.state.view()).await else { return problem };
@@ -102,12 +102,12 @@ impl CallContext {
     }
 }
 
-/// Which write it was: the version of what the request at this position has written.
+/// The version written by the request at this position.
 pub(super) fn version(position: &kv::Position) -> u64 {
     ringraft_net::wire::items::version_at(position.index, position.position)
 }
 
-/// An answer that does not fit its question.
+/// The error for a result that does not match its operation.
 pub(super) fn unexpected(result: &OperationResult) -> Status {
     internal(&format!("answered another operation: {result:?}"))
 }

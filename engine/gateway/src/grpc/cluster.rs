@@ -1,6 +1,6 @@
-//! What nodes say of themselves and of each other, as messages: one node, or all of them asked at once.
+//! Node and cluster status as gRPC messages, from one node or from all nodes in parallel.
 //!
-//! Invariant: a node that does not answer is told as such and holds up nobody for longer than one question may take.
+//! Invariant: an unresponsive node is reported as such, and delays the response by at most one request timeout.
 
 use std::collections::BTreeMap;
 
@@ -19,14 +19,14 @@ use crate::operator::Operator;
 use crate::state::GatewayState;
 use crate::view::{ReplicaView, ShardView};
 
-/// What matters here of the text of a topology (`engine/src/topology`).
+/// The fields of the topology document (`engine/src/topology`) that are needed here.
 #[derive(Debug, Deserialize)]
 pub(super) struct TopologyDocument {
     pub(super) epoch: u64,
     pub(super) nodes: Vec<TopologyNode>,
 }
 
-/// A node of it.
+/// A node of the topology.
 #[derive(Debug, Deserialize)]
 pub(super) struct TopologyNode {
     pub(super) id: u64,
@@ -35,7 +35,7 @@ pub(super) struct TopologyNode {
 }
 
 impl TopologyDocument {
-    /// Reads a text.
+    /// Parses a topology document.
     pub(super) fn of(text: &str) -> Result<Self, Status> {
         let strange = |error| status::of(Failure::new(Code::Internal, format!("the topology cannot be read: {error}")));
         serde_json::from_str(text).map_err(strange)
@@ -43,14 +43,14 @@ impl TopologyDocument {
 }
 
 impl TopologyNode {
-    /// Without what only the node itself tells.
+    /// A status with only the fields that the topology provides.
     pub(super) fn into_status(self) -> NodeStatus {
         let Self { id, addresses, state } = self;
         NodeStatus { id, state, addresses, ..NodeStatus::default() }
     }
 }
 
-/// The node that is asked.
+/// Describes the local node.
 pub(super) async fn node_info(state: &GatewayState) -> Result<GetNodeInfoResponse, Status> {
     let silent = || status::of(Failure::new(Code::Unavailable, "the own node does not answer"));
     let view = state.view_now().await.ok_or_else(silent)?;
@@ -111,7 +111,7 @@ pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusRespo
     })
 }
 
-/// The state of each node in the topology as the own node knows it; empty when it does not answer.
+/// The state of each node in the topology as the local node knows it; empty when it does not answer.
 async fn states(operator: &Operator, own: u64) -> BTreeMap<u64, String> {
     let answer = operator.ask_node(own, 0, &AdminRequest::Topology).await;
     let Ok(AdminReply::Topology { text, .. }) = answer else { return BTreeMap::new() };
@@ -119,7 +119,7 @@ async fn states(operator: &Operator, own: u64) -> BTreeMap<u64, String> {
     nodes.into_iter().map(|node| (node.id, node.state)).collect()
 }
 
-/// A group, as the leader of the highest term tells.
+/// A group's status according to the leader with the highest term.
 fn group_status(group: u32, mut replicas: Vec<ReplicaStatus>) -> GroupStatus {
     replicas.sort_by_key(|replica| replica.node);
     let leaders = replicas.iter().filter(|replica| replica.role == i32::from(Role::Leader));
@@ -161,7 +161,7 @@ fn role_of(node: u64, replica: &ReplicaView) -> Role {
     }
 }
 
-/// Bytes as text.
+/// Formats bytes as hexadecimal.
 pub(super) fn hexadecimal(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -9,9 +9,9 @@ use prost::Message;
 use tonic::codec::{BufferSettings, Codec};
 use tonic_prost::{ProstDecoder, ProstEncoder};
 
-/// What a buffer begins with.
+/// Initial buffer size.
 const BUFFER_BYTES: usize = 512;
-/// A stream of messages is sent on whenever so much has gathered; tonic's default.
+/// A message stream is flushed when this many bytes are buffered; tonic's default.
 const YIELD_BYTES: usize = 32 << 10;
 
 /// The codec of the generated services; `build.rs` names it.

@@ -1,7 +1,7 @@
-//! Deadlines: what `grpc-timeout` of a call says, and what is made of it.
+//! Derives a call's deadline from its `grpc-timeout` header.
 //!
-//! Invariants: no call waits longer than the gateway's own bound, whatever it asks for; a call that is not answered in time
-//! ends a little before its deadline, so that its client, which counts too, hears what may have become of it.
+//! Invariants: no call waits longer than the gateway's own timeout. A call times out slightly before the client's
+//! deadline, so that the client still learns whether the request may have taken effect.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use tonic::metadata::MetadataMap;
 
 use super::status;
 
-/// How much sooner than asked for a call ends: a twentieth of its time, at most this.
+/// A call times out early by a twentieth of its timeout, but by no more than this.
 const EARLY_MAX: Duration = Duration::from_millis(100);
 
-/// How long this call may take; `default` unless it says less.
+/// The call's timeout: `default`, unless the client requests less.
 pub(super) fn of(metadata: &MetadataMap, default: Duration) -> Result<Duration, Status> {
     let Some(value) = metadata.get("grpc-timeout") else { return Ok(default) };
     match value.to_str().ok().and_then(parse) {

@@ -1,7 +1,7 @@
-//! `grpc.health.v1.Health`: whether this node serves, looked at when somebody asks.
+//! `grpc.health.v1.Health`: reports on demand whether this node is serving.
 //!
-//! Invariant: it serves when its node answers and has applied what was committed before its start, in every replica.
-//! What it does not do: know whether there is a leader. A node without one serves stale reads, and calls tell.
+//! Invariant: the status is serving if the node responds and every replica has applied what was committed before it
+//! started. A leader is not required: without one the node still serves stale reads, and other calls report the error.
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use super::proto::{admin, kv};
 use crate::state::GatewayState;
 
-/// Between two looks for somebody who watches.
+/// Polling interval for health watches.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The service.
@@ -58,7 +58,7 @@ impl Health for HealthService {
         }
     }
 
-    /// The first status at once, and each that differs from the one before.
+    /// Sends the current status immediately, then every change.
     async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let (service, name) = (self.clone(), request.into_inner().service);
         let (sender, receiver) = mpsc::channel(1);

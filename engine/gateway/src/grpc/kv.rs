@@ -34,7 +34,7 @@ impl KvApi {
         Self { state }
     }
 
-    /// A call and its message.
+    /// Authenticates a request and splits it into the call context and the message.
     fn take<T>(&self, request: Request<T>) -> Result<(CallContext, T), Status> {
         let state = asked(&self.state, request.extensions()).map_err(status::of)?;
         Ok((CallContext::of(&state, request.metadata())?, request.into_inner()))
@@ -154,7 +154,7 @@ async fn put_expiring(call: &CallContext, put: Operation, ttl_ms: u64) -> Result
     Ok(PutResponse { position: Some(position), replaced: false, version })
 }
 
-/// The range of one key tells its version, which a get does not.
+/// Reads a one-key range, because a plain get does not return the version.
 async fn get_with_version(call: &CallContext, key: Vec<u8>, freshness: Freshness) -> Result<GetResponse, Status> {
     let group = slots::group_of_key(&key, call.groups().await?);
     let mut end = key.clone();

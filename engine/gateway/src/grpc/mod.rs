@@ -1,13 +1,14 @@
-//! gRPC: keys and values, what operators ask, health and reflection, as routes that HTTP's are merged with.
+//! gRPC: the key-value, admin, health and reflection services, as routes that are merged with the HTTP routes.
 //!
 //! ```text
 //!   proto/*.proto ──build.rs──▶ proto::{kv, admin}: messages and service traits
 //!   call ──▶ kv.rs, batch.rs, watch.rs, admin.rs ──▶ State ──▶ answer, or status.rs: code and details
 //! ```
 //!
-//! Invariants: a call's deadline is the deadline of what it asks the cluster for; messages are bounded before they are
-//! decoded; an answer to a write comes after its commit; an error says whether what was asked may have been done.
-//! What it does not do: redirect. A node passes calls on to the leader, whose id it tells when something went wrong.
+//! Invariants: a call's deadline also applies to its cluster requests; message size is checked before decoding; a write
+//! is answered after it commits; an error says whether the request may have taken effect.
+//!
+//! There are no redirects. A node forwards calls to the leader, and includes the leader's id in errors.
 
 mod admin;
 mod batch;
@@ -50,10 +51,10 @@ pub mod proto {
 /// The `.proto` files, compiled.
 const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
 
-/// Bytes of an answer: what clients take that were not told otherwise.
+/// Maximum response size: the default receive limit of gRPC clients.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
-/// How the paths of [`Keys`] begin.
+/// The path prefix of [`Keys`].
 pub(crate) const KEYS_PATH: &str = "/kv.v1.KVService/";
 
 /// The service for keys and values, within its bounds.
@@ -76,7 +77,7 @@ pub fn router(state: &GatewayState) -> Router {
         .route_service(&path_of(&kv.service), kv)
         .route_service(&path_of(&admin), Bounded { lane: state.operators_lane(), service: admin })
         .route_service(&path_of(&health), health);
-    // Both versions: older tools know but the first.
+    // Serve both versions, because older tools only know v1alpha.
     if let Ok(reflection) = reflection().build_v1alpha() {
         routes = routes.route_service(&path_of(&reflection), reflection);
     }

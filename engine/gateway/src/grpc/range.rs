@@ -1,6 +1,6 @@
-//! Range: a page of keys in their order, of all groups.
+//! Range: one page of keys from all groups, in key order.
 //!
-//! Invariant: a page ends at its bounds and says where the next one begins.
+//! Invariant: a page stays within its limits and says where the next page begins.
 
 use prost::{Message, length_delimiter_len};
 use ringraft_client::{KeyValue, RangeQuery, prefix_end};
@@ -13,10 +13,10 @@ use super::call::{CallContext, Freshness};
 use super::proto::kv::{Item, RangeRequest, RangeResponse};
 use super::status::{self, Problem};
 
-/// What a page has beside its items, at most: where the next one begins.
+/// Space reserved in a page for the cursor of the next page.
 const REST_BYTES: usize = KEY_BYTES_MAX + 64;
 
-/// Bytes that an item of so many takes in a message.
+/// The encoded size of a field whose payload has this size.
 pub(super) fn field_bytes(bytes: usize) -> usize {
     1 + length_delimiter_len(bytes) + bytes
 }
@@ -39,7 +39,7 @@ pub(super) async fn read(call: &CallContext, message: RangeRequest) -> Result<Ra
     }))
 }
 
-/// As much of a page as an answer may have.
+/// Truncates a page to the maximum response size.
 fn fitting(mut page: RangeResponse) -> RangeResponse {
     let mut room = ANSWER_BYTES_MAX - REST_BYTES;
     let fits = |item: &&Item| {
@@ -55,7 +55,7 @@ fn fitting(mut page: RangeResponse) -> RangeResponse {
     page
 }
 
-/// The part of the range that has the prefix.
+/// Intersects the requested range with the prefix.
 fn query(message: RangeRequest) -> RangeQuery {
     let RangeRequest { start, mut end, prefix, limit, keys_only, .. } = message;
     let (first, behind) = (prefix.clone(), prefix_end(&prefix));

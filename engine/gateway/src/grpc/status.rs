@@ -1,7 +1,7 @@
-//! Errors as gRPC statuses: the code, and details for programs, as `proto/kv/v1/kv.proto` promises them.
+//! Converts errors to gRPC statuses, with the codes and details specified in `proto/kv/v1/kv.proto`.
 //!
-//! Invariant: every status says whether trying again is safe and whether what was asked may have been done; the two are
-//! never true together.
+//! Invariant: every status says whether a retry is safe and whether the request may have taken effect; the two are
+//! never both true.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::view::ClusterView;
 const DOMAIN: &str = "ringraft";
 const DEADLINE_EXCEEDED: &str = "DEADLINE_EXCEEDED";
 
-/// What is to be said of an error.
+/// The contents of an error status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Problem {
     pub(super) code: GrpcCode,
@@ -67,7 +67,7 @@ impl From<Unanswered> for Problem {
 }
 
 impl Problem {
-    /// With who leads the group, as far as known.
+    /// Adds the group's leader and its address, if known.
     pub(super) fn in_group(mut self, group: u32, view: Option<&ClusterView>) -> Self {
         let leader = view.and_then(|view| view.leader(group));
         let node = leader.and_then(|leader| view.and_then(|view| view.node(leader)));
@@ -88,7 +88,7 @@ impl Problem {
         facts
     }
 
-    /// As trailers, for clients that do not decode details.
+    /// The details as trailers, for clients that do not decode status details.
     fn trailers(&self, facts: &HashMap<String, String>) -> MetadataMap {
         let mut trailers = MetadataMap::new();
         let named = facts.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -129,22 +129,22 @@ fn grpc_code(code: Code) -> GrpcCode {
     }
 }
 
-/// A failure as it is.
+/// Converts a failure to a status.
 pub(crate) fn of(failure: Failure) -> Status {
     Problem::from(failure).into()
 }
 
-/// What can never succeed.
+/// The status for an invalid request.
 pub(super) fn bad_request(message: impl Into<String>) -> Status {
     of(Failure::bad_request(message))
 }
 
-/// A question about which nothing is decided was not answered in time.
+/// The status for a request that timed out and had no effect.
 pub(super) fn too_late() -> Status {
     Problem::from(ClientError::DeadlineExceeded { outcome_unknown: false }).into()
 }
 
-/// Something was asked for and not answered in time: it may have been done.
+/// The status for a request that timed out and may have taken effect.
 pub(super) fn lost() -> Status {
     Problem::from(ClientError::DeadlineExceeded { outcome_unknown: true }).into()
 }

@@ -1,4 +1,4 @@
-//! Watch: what a watch tells, as messages of a stream.
+//! Watch events as a gRPC stream.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -13,10 +13,10 @@ use super::proto::kv::{Event, GroupIndex, WatchRequest, WatchResponse};
 use super::status::{self, Problem};
 use crate::watching::{self, WatchUpdate};
 
-/// What a watch answers with.
+/// The response stream of a watch.
 pub(super) type WatchResponses = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
 
-/// Begins one.
+/// Starts a watch.
 pub(super) async fn begin(call: &CallContext, message: WatchRequest) -> Result<WatchResponses, Status> {
     let groups = call.groups().await?;
     let from = from(&message, groups).map_err(status::bad_request)?;

@@ -1,8 +1,7 @@
-//! `/admin/...`: what operators ask: nodes come and go, leaders hand over, replicas take snapshots.
+//! `/admin/...`: operator requests to add and remove nodes, transfer leadership and take snapshots.
 //!
-//! Invariants: every question goes to whoever decides it, whichever node it came to; a change of nodes is answered when it
-//! is decided and goes on by itself; asking again is always safe.
-//! It decides nothing.
+//! Invariants: any node forwards a request to the node responsible for it; a membership change is answered once decided
+//! and then continues in the background; a retry is always safe.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +23,7 @@ use crate::state::GatewayState;
 /// The group that decides which nodes there are.
 const CONTROL_GROUP: u32 = 0;
 
-/// An id as the documents write one: a number, or a name that ends in one (`node4`).
+/// A node id: a number, or a name that ends in one (`node4`).
 #[derive(Debug, Deserialize)]
 #[serde(untagged)]
 enum NodeName {
@@ -53,13 +52,13 @@ fn id_of(name: &str) -> Option<u64> {
 #[serde(deny_unknown_fields)]
 struct NewNode {
     id: NodeName,
-    /// Of its first shard; the others follow port by port.
+    /// The first shard's address; the other shards use consecutive ports.
     #[serde(default, deserialize_with = "body::some")]
     address: Option<String>,
-    /// Of all its shards.
+    /// The addresses of all shards.
     #[serde(default, deserialize_with = "body::some")]
     addresses: Option<Vec<String>>,
-    /// The node whose place it takes.
+    /// The node to replace.
     #[serde(default, deserialize_with = "body::some")]
     replace: Option<NodeName>,
     /// Identity of its data directory.

@@ -1,7 +1,6 @@
-//! Answers: JSON, values as they are, and errors with their status.
+//! Builds HTTP responses: JSON, raw values, and errors with their status codes.
 //!
-//! Invariant: every error has a JSON body with `code`, `message` and `retryable`, whatever the route.
-//! It decides no outcome.
+//! Invariant: on every route, an error has a JSON body with `code`, `message` and `retryable`.
 
 use std::time::Duration;
 
@@ -24,11 +23,11 @@ pub(super) const INDEX: HeaderName = HeaderName::from_static("x-ringraft-index")
 /// The term of the group.
 pub(super) const TERM: HeaderName = HeaderName::from_static("x-ringraft-term");
 
-/// What a handler gives.
+/// The result of a handler.
 pub(super) type HandlerResult = Result<Response<Body>, Failure>;
 
 impl Code {
-    /// The status that HTTP gives it.
+    /// The HTTP status for this code.
     pub(super) fn status(self) -> StatusCode {
         match self {
             Self::BadRequest => StatusCode::BAD_REQUEST,
@@ -53,14 +52,14 @@ impl Code {
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response<Body> {
-        // Without a place to go to there is nothing to redirect to.
+        // There is no address to redirect to.
         let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.code.status() };
         self.mark(json_with(status, &self.body()))
     }
 }
 
 impl Failure {
-    /// Puts into the head of a response when to ask again, or how to show who one is: browsers then ask for a token.
+    /// Adds `Retry-After` or `WWW-Authenticate` to a response. The latter makes browsers prompt for a token.
     pub(super) fn mark(&self, mut response: Response<Body>) -> Response<Body> {
         if let Some(after) = self.retry_after {
             let seconds = after.max(Duration::from_secs(1)).as_secs();
@@ -72,7 +71,7 @@ impl Failure {
         response
     }
 
-    /// What the body of its answer says.
+    /// The JSON body of the error response.
     pub(super) fn body(&self) -> Value {
         let mut body = Map::new();
         body.insert("code".into(), self.code.name().into());
@@ -98,17 +97,17 @@ pub(super) fn json_with(status: StatusCode, body: &Value) -> Response<Body> {
     response(status, "application/json", body.to_string())
 }
 
-/// JSON of what went well.
+/// A JSON response with status 200.
 pub(super) fn json_ok(body: &Value) -> Response<Body> {
     json_with(StatusCode::OK, body)
 }
 
-/// One line for people.
+/// A one-line text response.
 pub(super) fn text_ok(line: String) -> Response<Body> {
     response(StatusCode::OK, "text/plain; charset=utf-8", line + "\n")
 }
 
-/// Where an answer stands in the history of its group.
+/// The log position and term of a result.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stand {
     pub(super) position: Position,
@@ -116,7 +115,7 @@ pub(super) struct Stand {
 }
 
 impl Stand {
-    /// Puts it into the head of a response.
+    /// Adds group, index and term as response headers.
     pub(super) fn mark(self, mut response: Response<Body>) -> Response<Body> {
         let headers = response.headers_mut();
         headers.insert(GROUP, self.position.group.into());
@@ -125,7 +124,7 @@ impl Stand {
         response
     }
 
-    /// Puts it into a JSON object.
+    /// Adds group, index and term to a JSON object.
     pub(super) fn insert(self, body: &mut Map<String, Value>) {
         body.insert("group".into(), self.position.group.into());
         body.insert("index".into(), self.position.index.into());
@@ -133,18 +132,18 @@ impl Stand {
     }
 }
 
-/// The version of a value, as `ETag` has it.
+/// Formats a version as an `ETag`.
 pub(super) fn tag(version: u64) -> HeaderValue {
     HeaderValue::try_from(format!("\"{version}\"")).unwrap_or_else(|_| HeaderValue::from_static("\"\""))
 }
 
-/// Puts the version of a value into the head of a response.
+/// Sets a response's `ETag` to this version.
 pub(super) fn tagged(mut response: Response<Body>, version: u64) -> Response<Body> {
     response.headers_mut().insert(ETAG, tag(version));
     response
 }
 
-/// Says that an answer was given before, if it was.
+/// Marks a response as replayed if `is_repeated` is set.
 pub(super) fn replayed(mut response: Response<Body>, is_repeated: bool) -> Response<Body> {
     if is_repeated {
         response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
@@ -160,12 +159,12 @@ pub(super) fn insert_bytes(body: &mut Map<String, Value>, name: &str, bytes: &[u
     };
 }
 
-/// A handler's answer, right or wrong.
+/// Converts a handler's success or failure to a response.
 pub(super) fn either(answer: HandlerResult) -> Response<Body> {
     answer.unwrap_or_else(Failure::into_response)
 }
 
-/// An object out of pairs.
+/// Unwraps a JSON object. Any other value is put under the key `value`.
 pub(super) fn object(value: Value) -> Map<String, Value> {
     match value {
         Value::Object(object) => object,

@@ -1,10 +1,10 @@
 //! `POST /batch`: many puts, gets and deletes in one request.
 //!
-//! The operations on keys of one group are one request to it, all or nothing; those of several groups are several, at the
-//! same time. A batch is never redirected: its groups may have several leaders.
+//! Each group's operations form one atomic request, and the groups' requests run concurrently. A batch is never
+//! redirected, because its groups may have different leaders.
 //!
-//! Invariant: there is one result for each operation, in their order; it says whether it was done, was not, or may have
-//! been.
+//! Invariant: there is one result per operation, in request order. It says whether the operation was applied, was not,
+//! or may have been.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
 
-/// Operations of one batch.
+/// Maximum operations in one batch.
 const OPERATIONS_MAX: usize = 10_000;
 
 #[derive(Debug, Deserialize)]
@@ -72,7 +72,7 @@ impl BatchItem {
     }
 }
 
-/// Which operations of a batch go to one group.
+/// The indexes of a batch's operations, by group.
 type Parts = BTreeMap<u32, Vec<usize>>;
 
 pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
@@ -141,7 +141,7 @@ fn group_result(group: u32, answered: Result<Answered<Vec<OperationResult>>, Fai
     Ok((stand, answer.value))
 }
 
-/// Puts the results of one group where they belong, as far as there is room for their values; a failure if there is not.
+/// Stores one group's results at their indexes in the batch. Returns a failure if their values exceed `room`.
 fn fill(
     results: &mut [Value],
     operations: &[Operation],
@@ -198,8 +198,8 @@ fn insert_result(body: &mut Map<String, Value>, result: Option<&OperationResult>
     }
 }
 
-/// What is said of a batch of which nothing is known to be done. A part that may have been done speaks for all: nobody may
-/// take the batch for one that can be sent again. Then what makes sending it again useless, then what takes longest to pass.
+/// Picks the failure to report when no part of a batch is known to have succeeded. An unknown outcome ranks first, so
+/// that the batch never looks safe to retry. Permanent errors come next, then the longest-lasting temporary ones.
 fn most_significant(failures: &[Failure]) -> Option<&Failure> {
     let rank = |failure: &&Failure| match failure.code {
         Code::OutcomeUnknown => 0,
@@ -212,7 +212,7 @@ fn most_significant(failures: &[Failure]) -> Option<&Failure> {
     failures.iter().min_by_key(|failure| (rank(failure), failure.code.name()))
 }
 
-/// All done: 200; else each result says it for itself.
+/// 200 if everything succeeded; otherwise each result carries its own outcome.
 fn status_of(failures: &[Failure], none_done: bool) -> StatusCode {
     match failures {
         [] if none_done => StatusCode::INTERNAL_SERVER_ERROR,

@@ -1,7 +1,6 @@
-//! Bodies of requests: read up to a bound and within a time, and what their JSON may say.
+//! Reads request bodies with a size limit and a timeout, and parses their JSON.
 //!
-//! Invariants: never more than the bound is held; a member that no route knows is an error.
-//! It knows no routes.
+//! Invariants: no more than the limit is ever buffered; an unknown JSON member is an error.
 
 use axum::body::{Body, Bytes};
 use axum::http::HeaderMap;
@@ -36,16 +35,16 @@ pub(super) async fn read(headers: &HeaderMap, body: Body, settings: &Settings) -
     }
 }
 
-/// What a body is, by its `Content-Type`.
+/// A body's format, according to its `Content-Type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum BodyKind {
-    /// JSON: said so, not said at all, or what `curl -d` says by itself.
+    /// JSON: the type is JSON, is absent, or is the default of `curl -d`.
     Json,
-    /// A value as it is.
+    /// The raw bytes of a value.
     Raw,
 }
 
-/// A body is stored as it comes, and given back without the headers it came with: it must be what it stands for.
+/// Rejects encoded bodies, because a value is stored as received and returned without the request's headers.
 fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
     for (name, plain) in [(CONTENT_ENCODING, "identity"), (TRANSFER_ENCODING, "chunked")] {
         let given = headers.get_all(&name).into_iter().map(|value| value.to_str().unwrap_or("(no text)"));
@@ -58,7 +57,7 @@ fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What the body of a request is.
+/// The format of a request's body.
 pub(super) fn kind(headers: &HeaderMap) -> Result<BodyKind, Failure> {
     check_encoding(headers)?;
     let Some(given) = headers.get(CONTENT_TYPE) else { return Ok(BodyKind::Json) };
@@ -77,7 +76,7 @@ pub(super) fn kind(headers: &HeaderMap) -> Result<BodyKind, Failure> {
 
 /// Reads a JSON object.
 pub(super) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
-    // Whoever reads a struct takes an array of its members too.
+    // serde would also accept an array of the struct's fields.
     let first = bytes.iter().find(|byte| !byte.is_ascii_whitespace());
     if first.is_some_and(|first| *first != b'{') {
         return Err(Failure::bad_request("the body is no JSON object"));
@@ -85,7 +84,7 @@ pub(super) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Failure> {
     serde_json::from_slice(bytes).map_err(|error| Failure::bad_request(format!("the body: {error}")))
 }
 
-/// The same of routes that take nothing but JSON.
+/// Parses the body for a route that only accepts JSON.
 pub(super) fn object_of<T: DeserializeOwned>(headers: &HeaderMap, bytes: &[u8]) -> Result<T, Failure> {
     if kind(headers)? == BodyKind::Raw {
         return Err(Failure::new(Code::UnsupportedMediaType, "Content-Type must be application/json"));
@@ -93,47 +92,47 @@ pub(super) fn object_of<T: DeserializeOwned>(headers: &HeaderMap, bytes: &[u8]) 
     json(bytes)
 }
 
-/// The same of routes whose body may be empty: an empty object then.
+/// Like `object_of`, but treats an empty body as an empty object.
 pub(super) fn object_or_nothing<T: DeserializeOwned>(headers: &HeaderMap, bytes: &[u8]) -> Result<T, Failure> {
     let is_empty = bytes.iter().all(u8::is_ascii_whitespace);
     object_of(headers, if is_empty { b"{}" } else { bytes })
 }
 
-/// What the body of a single write may say.
+/// The JSON body of a single write.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct Write")]
 pub(super) struct WriteBody {
-    /// Of `/kv/put` and `/kv/del`.
+    /// The key, for `/kv/put` and `/kv/del`.
     #[serde(default, deserialize_with = "some")]
     pub(super) key: Option<String>,
-    /// The same, any bytes.
+    /// The key in base64.
     #[serde(default, deserialize_with = "some")]
     pub(super) key_base64: Option<String>,
     /// The new value.
     #[serde(default, deserialize_with = "some")]
     pub(super) value: Option<String>,
-    /// The same, any bytes.
+    /// The new value in base64.
     #[serde(default, deserialize_with = "some")]
     pub(super) value_base64: Option<String>,
-    /// The value it must have; null: it must be absent.
+    /// The expected value; null means that the key must be absent.
     #[serde(default, deserialize_with = "present")]
     pub(super) expected: Option<Option<String>>,
-    /// The value it must have, any bytes.
+    /// The expected value in base64.
     #[serde(default, deserialize_with = "some")]
     pub(super) expected_base64: Option<String>,
 }
 
-/// What is there if it is named at all: null is not nothing, it is an error.
+/// Deserializes an optional field, but rejects an explicit null.
 pub(super) fn some<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
     T::deserialize(from).map(Some)
 }
 
-/// Tells null from nothing.
+/// Distinguishes an explicit null from a missing field.
 pub(super) fn present<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(from).map(Some)
 }
 
-/// One of a text and its base64; `None`: neither.
+/// The bytes of a field given either as text or as base64; `None` if neither is given.
 pub(super) fn bytes_of(name: &str, text: Option<String>, base64: Option<String>) -> Result<Option<Vec<u8>>, Failure> {
     match (text, base64) {
         (Some(_), Some(_)) => Err(Failure::bad_request(format!("{name} and {name}Base64 exclude each other"))),
@@ -158,7 +157,7 @@ impl WriteBody {
         value.ok_or_else(|| Failure::bad_request("the body has no \"value\""))
     }
 
-    /// What the value must be: `None`: anything; `Some(None)`: nothing.
+    /// The expected value: `None` means no condition, `Some(None)` that the key must be absent.
     pub(super) fn take_expected(&mut self) -> Result<Option<Option<Vec<u8>>>, Failure> {
         match (self.expected.take(), self.expected_base64.take()) {
             (Some(None), None) => Ok(Some(None)),

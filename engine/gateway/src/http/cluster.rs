@@ -1,8 +1,9 @@
-//! `/health`, `/livez`, `/readyz`, `/cluster/status` and `/cluster/nodes`: how the node and its cluster are.
+//! `/health`, `/livez`, `/readyz`, `/cluster/status` and `/cluster/nodes`: the status of the node and its cluster.
 //!
-//! Invariants: what is said of the cluster is what the own node knows, but for the progress of replication, which only a
-//! leader knows and is asked for; a node that does not answer makes an answer poorer, never late by more than a second.
-//! It judges nothing that clients build on.
+//! Invariants: cluster data comes from the local node, except replication progress, which is fetched from the leader;
+//! an unresponsive node leaves gaps in the response but delays it by at most a second.
+//!
+//! No client guarantee depends on this data.
 
 use std::collections::BTreeSet;
 
@@ -21,14 +22,15 @@ use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
 use crate::view::{ClusterView, FollowerView, ReplicaView, ShardView};
 
-/// The group that every node is a member of: what stands for the cluster where the documents know one group alone.
+/// The group that includes every node. It represents the cluster in fields that assume a single group.
 const FIRST_GROUP: u32 = 0;
 
 pub(super) async fn livez() -> Response<Body> {
     json_ok(&json!({ "status": "ok" }))
 }
 
-/// Ready to serve: it has what it knew to be committed, its disk works, and it knows a leader of every group it has.
+/// The node is ready if it has applied what it knew to be committed, its disk works, and all its groups have a known
+/// leader.
 pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Response<Body> {
     let node = state.settings().node;
     let reasons = match state.view().await {
@@ -67,7 +69,7 @@ pub(super) async fn status(CallerState(state): CallerState, uri: Uri) -> Respons
     either(answer.await)
 }
 
-/// The union of what the documents show of a node and of a cluster, with a row for each group.
+/// All documented status fields of a node and a cluster, plus a row for each group.
 pub(super) async fn status_of(state: &GatewayState) -> Result<Map<String, Value>, Failure> {
     let view = seen(state).await?;
     let topology = state.operator(ClusterRight::Status)?.topology().await?;
@@ -131,7 +133,7 @@ fn by_node(followers: &[FollowerView]) -> Value {
     Value::Object(followers.iter().map(row).collect())
 }
 
-/// How far the members of the first group are: its leader says, wherever it is.
+/// The replication progress of group 0, fetched from its leader.
 async fn progress(state: &GatewayState, view: &ClusterView, topology: &Topology) -> Value {
     let here = view.replicas.get(&FIRST_GROUP).filter(|replica| replica.role == "leader");
     if let Some(replica) = here {
@@ -187,7 +189,7 @@ pub(super) async fn nodes_of(state: &GatewayState) -> Result<Vec<Value>, Failure
     Ok(topology.nodes.iter().map(row).collect())
 }
 
-/// `GET /admin/status`: the same, the nodes, and everything that the shards of this node say.
+/// `GET /admin/status`: the cluster status, the nodes, and the full status of this node's shards.
 pub(super) async fn admin_status(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
     let answer = async {
         Query::of(&uri, &[])?;

@@ -1,10 +1,10 @@
-//! `POST /commands`: commands of the Redis protocol about keys of one group, carried out together.
+//! `POST /commands`: commands of the Redis protocol about keys of one group, executed together.
 //!
 //! ```text
 //!   {"checks": [{"key": "stock", "version": 65536}], "commands": [["DECRBY", "stock", 3], ["APPEND", "log", "sold;"]]}
 //!   {"results": [39, 5], "version": 458752, "group": 0, "index": 7, "term": 1}
 //! ```
-//! Invariant: if a key has another version than a check says, no command is carried out and the answer is `412`.
+//! Invariant: if a version check fails, no command is executed and the answer is `412`.
 
 use axum::body::Body;
 use axum::http::{Request, Response, StatusCode};
@@ -25,7 +25,7 @@ use crate::errors::{Code, Failure};
 use crate::once::Written;
 use crate::state::GatewayState;
 
-/// In the place of a reply that nobody knows any more.
+/// Replaces a replayed reply that was too long to keep.
 const TOO_LONG: &str = "ERR the command was done before, and its answer was too long to be kept";
 
 #[derive(Debug, Deserialize)]
@@ -121,7 +121,7 @@ async fn run_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerRes
     Ok(replayed(stand.mark(json_ok(&Value::Object(body))), is_repeated))
 }
 
-/// A reply as JSON. One that failed is an object with its error.
+/// Converts a reply to JSON. An error reply becomes an object with the message.
 fn reported(reply: Reply) -> Value {
     match reply {
         Reply::Null => Value::Null,

@@ -1,24 +1,23 @@
-//! Heads of requests: which version a key must have, and which form of an answer is wanted.
+//! Request headers: version preconditions and the requested response format.
 //!
-//! Invariant: a condition that cannot be kept is an error, never ignored.
-//! It reads no values.
+//! Invariant: an unsupported precondition is an error and is never ignored.
 
 use axum::http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderName};
 
 use crate::errors::Failure;
 
-/// Which version of a key a write wants to meet.
+/// The version precondition of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Condition {
-    /// Any, or none.
+    /// No precondition.
     Any,
-    /// This one; 0: the key must be absent.
+    /// The key must have this version; 0 means that it must be absent.
     Version(u64),
 }
 
 impl Condition {
-    /// What `If-Match` and `If-None-Match` say to a write.
+    /// Parses `If-Match` and `If-None-Match` for a write.
     pub(super) fn of(headers: &HeaderMap) -> Result<Self, Failure> {
         match (single(headers, &IF_MATCH)?, single(headers, &IF_NONE_MATCH)?) {
             (None, None) => Ok(Self::Any),
@@ -33,14 +32,14 @@ impl Condition {
     }
 }
 
-/// What makes a repeated write take effect once: a name that its client gives it.
+/// A client-chosen name that makes a repeated write take effect once.
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-/// Says that an answer is that of an earlier request of this name.
+/// Marks a response as a replay for an earlier request with the same idempotency key.
 pub(super) const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
-/// Longest such name.
+/// Maximum length of an idempotency key.
 const NAME_BYTES_MAX: usize = 255;
 
-/// The name of a write, if it has one.
+/// The request's idempotency key, if any.
 pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<Vec<u8>>, Failure> {
     match single(headers, &IDEMPOTENCY_KEY)? {
         Some(name) if name.is_empty() || name.len() > NAME_BYTES_MAX => {
@@ -50,7 +49,7 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<Vec<u8>>, Fa
     }
 }
 
-/// Refuses conditions where a request has no single key that they could be about.
+/// Rejects preconditions on requests that are not about a single key.
 pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Failure> {
     match Condition::of(headers)? {
         Condition::Any => Ok(()),
@@ -69,7 +68,7 @@ pub(super) fn has_version(headers: &HeaderMap, found: u64) -> bool {
     })
 }
 
-/// Whether JSON is wanted where a line of text would do.
+/// Whether the client asks for JSON instead of the default line of text.
 pub(super) fn wants_json(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(ACCEPT).into_iter().filter_map(|value| value.to_str().ok());
     accepted.flat_map(|types| types.split(',')).any(|accepted| {
@@ -78,7 +77,7 @@ pub(super) fn wants_json(headers: &HeaderMap) -> bool {
     })
 }
 
-/// A header that may come once.
+/// Reads a header that may appear at most once.
 fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>, Failure> {
     let mut values = headers.get_all(name).into_iter();
     match (values.next(), values.next()) {

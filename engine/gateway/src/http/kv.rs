@@ -1,14 +1,15 @@
-//! `/kv/{key}`: one key, set, read and removed, in the three dialects of the reference documents.
+//! `/kv/{key}`: sets, reads and removes one key, in the three dialects of the reference documents.
 //!
 //! ```text
 //!   PUT|POST /kv/{key}   {"value": v}             GET|DELETE /kv/{key}              the key is the rest of the path
 //!   PUT /kv/put          {"key": k, "value": v}   POST /kv/del {"key": k}           the key is in the body ...
 //!   GET /kv/get?key=k                                                               ... or in the query
 //! ```
-//! A body with a `key`, or a query with one, makes the last path part a verb; without, `put`, `del` and `get` are keys.
+//! If the body or query has a `key`, the last path segment is a verb. Otherwise `put`, `del` and `get` are ordinary
+//! keys.
 //!
-//! Invariants: a write is answered behind its commit, with index and term; at a follower it is answered with `307`, unless
-//! the gateway passes writes on.
+//! Invariants: a write is answered after it commits, with index and term; a follower answers a write with `307`, unless
+//! the gateway forwards writes.
 
 use std::time::{Duration, Instant};
 
@@ -32,25 +33,25 @@ use crate::once::Written;
 use crate::origin::Secured;
 use crate::state::{GatewayState, WriteRoute};
 
-/// What all routes of this file begin with.
+/// The path prefix of all routes in this file.
 pub(super) const PREFIX: &str = "/kv/";
 
-/// Longest time after which a key expires: some thousand years.
+/// Maximum time to live: a few thousand years.
 const TTL_MS_MAX: u64 = 100_000_000_000_000;
 
-/// Longest value that is repeated in a line of text.
+/// Longest value that is echoed in a text response.
 const SHOWN_BYTES_MAX: usize = 64;
 
-/// What a write asks for.
+/// A parsed write request.
 struct WriteIntent {
     key: Vec<u8>,
     operation: Operation,
-    /// The value, as a line of text shows it.
+    /// The value as shown in a text response.
     shown: String,
     as_json: bool,
-    /// After so many milliseconds the key expires.
+    /// The key's time to live, in milliseconds.
     ttl_ms: Option<u64>,
-    /// Its name, if it is to be done once.
+    /// The idempotency key, if any.
     once: Option<Vec<u8>>,
 }
 
@@ -88,7 +89,7 @@ async fn set_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerRes
     carry_out(state, WriteIntent { ttl_ms, once, ..intent }, patience).await
 }
 
-/// What a JSON body asks for.
+/// Builds the write request from a JSON body.
 fn intent(
     raw: &str,
     path_key: Vec<u8>,
@@ -288,18 +289,17 @@ fn found_value(key: &[u8], value: &[u8], version: u64, stand: Stand, as_json: bo
     let is_text = std::str::from_utf8(value).is_ok();
     let content_type = if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     let mut response = answer::response(StatusCode::OK, content_type, value.to_vec());
-    // Values are whatever clients wrote: a browser must not take one for a page.
+    // Values are arbitrary client data, so a browser must not render them as a page.
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
 }
 
-/// How the client of a request connects, and is to connect elsewhere.
+/// The request's URL scheme, which redirects keep.
 fn scheme(extensions: &Extensions) -> &'static str {
     if extensions.get::<Secured>().is_some() { "https" } else { "http" }
 }
 
-/// The answer to a write that belongs to another node's leader, if this gateway knows where that is; finding out takes of
-/// the time that the write has.
+/// A redirect to the leader, if that is another node with a known address. The lookup time is deducted from `patience`.
 async fn redirect(
     state: &GatewayState,
     key: &[u8],
@@ -323,12 +323,12 @@ async fn redirect(
     Some(response)
 }
 
-/// The last part of the path, as it came.
+/// The path after the prefix, still percent-encoded.
 fn raw_key(uri: &Uri) -> &str {
     uri.path().strip_prefix(PREFIX).unwrap_or_default()
 }
 
-/// Bytes as a line of text shows them.
+/// Formats bytes for a text response.
 fn shown(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) if bytes.len() <= SHOWN_BYTES_MAX && !text.chars().any(char::is_control) => text.to_owned(),

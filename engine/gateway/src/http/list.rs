@@ -1,8 +1,9 @@
-//! `GET /kv`: the keys of the whole cluster in their order, page by page.
+//! `GET /kv`: lists the keys of the whole cluster in order, page by page.
 //!
-//! Invariants: a page has at most `limit` keys; its `next`, as `cursor` of the same question, gives the page behind it;
-//! each group is read at its own moment, so a page is no snapshot.
-//! It merges nothing: the client does.
+//! Invariants: a page has at most `limit` keys; repeating the request with `next` as `cursor` returns the next page;
+//! each group is read at a different moment, so a page is not a snapshot.
+//!
+//! The client library merges the groups' replies.
 
 use axum::body::Body;
 use axum::http::{Response, Uri};
@@ -17,9 +18,9 @@ use crate::callers::CallerState;
 use crate::errors::Failure;
 use crate::state::GatewayState;
 
-/// Keys of a page.
+/// Maximum keys per page.
 const LIMIT_MAX: u64 = 10_000;
-/// Keys of a page that names no limit.
+/// Default keys per page.
 const LIMIT: u32 = 1_000;
 
 const KNOWN: [&str; 8] = ["prefix", "start", "end", "limit", "cursor", "keys_only", "consistency", "max_staleness_ms"];

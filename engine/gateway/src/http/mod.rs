@@ -7,9 +7,9 @@
 //!   /admin/status /admin/nodes /admin/...      operators: cluster, admin
 //!   /metrics /openapi.json                     programs: metrics, the description of all this
 //! ```
-//! Invariants: `openapi.json` describes every route here and no other; clients' requests beyond `requests_max` are refused,
-//! probes and operators' are not; every answer is within the bounds of `answers`; every error is JSON. `pprof` is apart in
-//! all of this: it has an address of its own, one answer at a time, and errors for `go tool pprof`.
+//! Invariants: `openapi.json` describes every route here and no other; clients' requests beyond `requests_max` are
+//! refused, probes and operators' are not; every answer is within the bounds of `answers`; every error is JSON. `pprof`
+//! is exempt from all of this: it has an address of its own, one answer at a time, and errors for `go tool pprof`.
 //!
 //! It does no I/O of its own.
 
@@ -46,12 +46,12 @@ pub const OPENAPI: &str = include_str!("../../openapi.json");
 
 /// The routes of HTTP, gRPC's not among them.
 pub fn router(state: &GatewayState) -> Router {
-    // A watch has a bound of its own: its answer does not end.
+    // Watches have their own limit, because their responses never end.
     let watch = Router::new().route("/watch", get(watch::watch)).with_state(state.clone());
     clients(state).merge(watch).merge(operators(state)).merge(watchers_router(state))
 }
 
-/// What clients ask, within `requests_max`.
+/// The client routes, limited by `requests_max`.
 fn clients(state: &GatewayState) -> Router {
     Router::new()
         .route("/kv/{*key}", put(kv::set).post(kv::set).get(kv::get).delete(kv::remove))
@@ -62,7 +62,7 @@ fn clients(state: &GatewayState) -> Router {
         .with_state(state.clone())
 }
 
-/// What operators ask.
+/// The operator routes.
 fn operators(state: &GatewayState) -> Router {
     Router::new()
         .route("/cluster/status", get(cluster::status))
@@ -77,7 +77,7 @@ fn operators(state: &GatewayState) -> Router {
         .with_state(state.clone())
 }
 
-/// What probes and programs that watch ask. There is no data in it.
+/// The routes for probes and monitoring. They expose no stored data.
 pub fn watchers_router(state: &GatewayState) -> Router {
     Router::new()
         .route("/health", get(cluster::readyz))
@@ -99,7 +99,7 @@ async fn openapi() -> Response<Body> {
     answer::response(StatusCode::OK, "application/json", OPENAPI)
 }
 
-/// What every router ends with: answers of their own for routes and methods that are none.
+/// Adds the error responses for unknown routes and methods to a router.
 pub fn finish(routes: Router) -> Router {
     let unknown =
         || async { Failure::new(Code::NotFound, "there is no such route; /openapi.json of http_address lists them") };

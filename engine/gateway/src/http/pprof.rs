@@ -1,8 +1,10 @@
-//! Processor time and memory of the own process, in the format of `go tool pprof` and speedscope.
+//! CPU and heap profiles of this process, in the format of `go tool pprof` and speedscope.
 //!
-//! It has an address of its own: whoever reaches it sees how the node works, and costs it some time.
-//! Invariants: one profile of each kind at a time; who hangs up ends his; a profile lasts at most [`SECONDS_MAX`].
-//! The format: profile.proto of github.com/google/pprof. Who records is [`Sources::profile`](crate::Sources::profile).
+//! They have their own address, because a profile reveals the node's internals and costs CPU time.
+//! Invariants: only one profile of each kind runs at a time; disconnecting ends the recording; a profile lasts at most
+//! [`SECONDS_MAX`].
+//! The format is profile.proto of github.com/google/pprof. [`Sources::profile`](crate::Sources::profile) does the
+//! recording.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,7 +26,7 @@ use super::query::Query;
 use crate::errors::{Code, Failure};
 use crate::settings::{CpuProfile, Profiler};
 
-/// As long as Go's servers take without a parameter, or with 0.
+/// The duration if `seconds` is absent or 0, as in Go's servers.
 const SECONDS: u64 = 30;
 const SECONDS_MAX: u64 = 60;
 
@@ -35,7 +37,7 @@ struct Profiles {
     heap_under_way: Arc<Mutex<()>>,
 }
 
-/// `/debug/pprof/` alone.
+/// A router with only `/debug/pprof/`.
 pub fn profile_router(profiler: Profiler) -> Router {
     Router::new()
         .route("/debug/pprof/profile", get(profile))
@@ -44,7 +46,7 @@ pub fn profile_router(profiler: Profiler) -> Router {
 }
 
 async fn heap(Shared(profiles): Shared<Profiles>, uri: Uri) -> Response<Body> {
-    // Go's servers collect garbage first if `gc` says so. Here there is none.
+    // `gc` makes Go's servers collect garbage first. Accept and ignore it.
     if let Err(failure) = Query::of(&uri, &["gc"]) {
         return text(&failure);
     }
@@ -63,7 +65,7 @@ async fn profile(profiles: Shared<Profiles>, uri: Uri) -> Response<Body> {
     record(profiles, uri).await.unwrap_or_else(|failure| text(&failure))
 }
 
-/// An error as `go tool pprof` shows it to people.
+/// An error response that `go tool pprof` displays.
 fn text(failure: &Failure) -> Response<Body> {
     let mut response = answer::response(failure.code.status(), "text/plain; charset=utf-8", failure.message.clone());
     response.headers_mut().insert("x-go-pprof", HeaderValue::from_static("1"));
@@ -143,7 +145,7 @@ fn message<'a>(units: [Unit; 2], period: Unit, stacks: impl Iterator<Item = (Vec
     Profile { sample_types, samples, locations, functions, texts: texts.all, period_type, ..Profile::default() }
 }
 
-/// Texts by number, each once.
+/// The profile's deduplicated string table.
 #[derive(Default)]
 struct Texts {
     all: Vec<String>,

@@ -1,8 +1,7 @@
-//! Paths and queries of requests: bytes out of percent escapes, and parameters by name.
+//! Percent-decodes request paths and parses query parameters.
 //!
-//! Invariants: keys are bytes, not text; an escape that is none, a parameter that the route does not know or that comes
-//! twice is an error, never ignored.
-//! It knows no routes.
+//! Invariants: keys are bytes, not text; an invalid escape, an unknown parameter or a duplicate parameter is an error
+//! and is never ignored.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -20,7 +19,7 @@ pub(super) struct Query {
 }
 
 impl Query {
-    /// Reads the query of a request whose route knows these parameters.
+    /// Parses a query, accepting only the `known` parameters.
     pub(super) fn of(uri: &Uri, known: &[&str]) -> Result<Self, Failure> {
         let mut values = BTreeMap::new();
         for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
@@ -58,7 +57,7 @@ impl Query {
         }
     }
 
-    /// `name=true`, or `name=false`, which is what is meant without it.
+    /// A boolean parameter: `true`, or `false` (the default).
     pub(super) fn switch(&self, name: &str) -> Result<bool, Failure> {
         match self.text(name)? {
             None | Some("false") => Ok(false),
@@ -88,7 +87,7 @@ impl Query {
     }
 }
 
-/// The bytes of a part of a path.
+/// Percent-decodes part of a path.
 pub(super) fn decoded(text: &str) -> Result<Vec<u8>, Failure> {
     let is_escape = |rest: &str| {
         let digits = rest.as_bytes().get(..2);
@@ -100,7 +99,7 @@ pub(super) fn decoded(text: &str) -> Result<Vec<u8>, Failure> {
     Ok(percent_encoding::percent_decode_str(text).collect())
 }
 
-/// The same in a query, where a plus is a space.
+/// Percent-decodes part of a query, where a plus is a space.
 fn form_decoded(text: &str) -> Result<Vec<u8>, Failure> {
     decoded(&text.replace('+', " "))
 }

@@ -1,12 +1,12 @@
-//! `GET /watch`: changes of keys as server-sent events (WHATWG HTML, 9.2).
+//! `GET /watch`: key changes as server-sent events (WHATWG HTML, 9.2).
 //!
 //! ```text
-//!   id: 3f2a90c1-0:18,1:4              the cluster, and where to go on in each group
+//!   id: 3f2a90c1-0:18,1:4              the cluster, and the resume index of each group
 //!   event: put                         put, delete, started, compacted or failed
 //!   data: {"group": 0, "index": 17, "key": "a", "value": "1", "version": 1114112}
 //! ```
-//! Invariant: whoever comes back with the last id it saw misses nothing of the groups in it. It may hear of the last changes
-//! again, since those of one index are told one by one, and with many groups not each event has an id.
+//! Invariant: a client that reconnects with its last id misses no change of the groups in that id. It may receive the
+//! latest changes again, because one index can span several events, and with many groups not every event has an id.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -26,13 +26,13 @@ use crate::errors::Failure;
 use crate::state::GatewayState;
 use crate::watching::{self, WatchUpdate};
 
-/// Where a browser says it was when its connection broke.
+/// The header in which a reconnecting browser sends its last event id.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
-/// An id names so many groups for each event before it.
+/// Limits the overhead of ids: on average, at most this many groups are listed per event.
 const GROUPS_PER_EVENT: usize = 16;
 
-/// After so many seconds without an event the client is shown that the connection lives.
+/// Seconds without an event before a keep-alive is sent.
 const QUIET_MAX: u32 = 10;
 
 pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> Response<Body> {
@@ -67,13 +67,13 @@ async fn watch_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> 
     Ok(response)
 }
 
-/// What the ids of a cluster begin with: one of a cluster that was made anew says nothing about this one.
+/// The cluster's event id prefix. It exposes ids from another cluster, such as one that was recreated.
 fn mark(state: &GatewayState) -> String {
     let cluster = state.settings().cluster.unwrap_or_default();
     cluster[..4].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Reads the part of an id behind its mark: `0:18,1:4`.
+/// Parses the part of an id after the cluster prefix: `0:18,1:4`.
 fn positions(id: &str) -> Result<BTreeMap<u32, u64>, Failure> {
     let position = |part: &str| {
         let (group, index) = part.split_once(':')?;
@@ -83,15 +83,15 @@ fn positions(id: &str) -> Result<BTreeMap<u32, u64>, Failure> {
     id.split(',').map(|part| position(part).ok_or_else(wrong)).collect()
 }
 
-/// What a client was told.
+/// The state of one client's event stream.
 struct EventEncoder {
     mark: String,
-    /// The client was told of another cluster before: it has to read all keys.
+    /// The client resumed with an id from another cluster, so it must read all keys again.
     is_foreign: bool,
     groups: usize,
-    /// Where each group is to go on.
+    /// The resume index of each group.
     positions: BTreeMap<u32, u64>,
-    /// An id had all of them.
+    /// An id that lists all groups has been sent.
     has_all: bool,
     since_id: usize,
     /// Seconds without an event.
@@ -103,14 +103,14 @@ impl EventEncoder {
         Self { mark, is_foreign, groups, positions, has_all: false, since_id: 0, quiet: 0 }
     }
 
-    /// What goes on the wire.
+    /// The text to send for a watch event, if any.
     fn text(&mut self, update: WatchUpdate<'_>) -> Option<String> {
         let message = match update {
             WatchUpdate::Message(message) => message,
             WatchUpdate::Quiet(positions) => {
                 self.quiet += 1;
                 for (group, next) in positions {
-                    // One further than its last change is that change: others of the same index may follow.
+                    // Do not advance by just one: more changes with the last change's index may follow.
                     let known = self.positions.get_mut(group).filter(|known| **known + 1 < *next);
                     known.into_iter().for_each(|known| *known = *next);
                 }
@@ -126,7 +126,7 @@ impl EventEncoder {
                 "failed"
             }
         };
-        // The first id that has all groups comes at once: before it, nothing is promised of those that are missing.
+        // Send the first complete id immediately, because an id guarantees nothing for groups that it omits.
         let is_complete = !self.has_all && self.positions.len() == self.groups;
         self.has_all |= is_complete;
         self.since_id += if is_complete { self.groups } else { GROUPS_PER_EVENT };

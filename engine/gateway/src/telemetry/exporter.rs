@@ -1,8 +1,8 @@
-//! Sending batches of spans to the collector, and telling the operator once when they do not get there.
+//! Sends batches of spans to the collector, and logs once when that starts to fail.
 //!
-//! It runs on the thread of the batches; the connection lives on the gateway's runtime.
-//! Invariant: a batch takes [`EXPORT_TIMEOUT`] at most, connecting included, and is dropped when it fails.
-//! It keeps no spans: the queue before it does.
+//! The exporter runs on the batch thread; its connection lives on the gateway's runtime.
+//! Invariant: a batch takes at most [`EXPORT_TIMEOUT`], including connecting, and is dropped if it fails.
+//! Spans are buffered in the batch queue, not here.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use tracing::{info, warn};
 /// Longest time for a batch.
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The way to one collector.
+/// The exporter for one collector.
 #[derive(Debug)]
 pub(super) struct Exporter {
     otlp: OtlpExporter,
@@ -26,7 +26,7 @@ pub(super) struct Exporter {
 }
 
 impl Exporter {
-    /// Connects with the first batch. The error says what is wrong with the endpoint.
+    /// Creates an exporter that connects on its first batch. The error describes an invalid endpoint.
     pub(super) fn new(endpoint: &str) -> Result<Self, String> {
         let channel = Endpoint::from_shared(format!("http://{endpoint}")).map_err(|error| error.to_string())?;
         let channel = channel.connect_timeout(EXPORT_TIMEOUT).timeout(EXPORT_TIMEOUT).connect_lazy();
@@ -35,7 +35,7 @@ impl Exporter {
         Ok(Self { otlp, endpoint: endpoint.to_owned(), is_failing: AtomicBool::new(false) })
     }
 
-    /// Says so when it is otherwise than it was.
+    /// Logs when exports start to fail or recover.
     fn note(&self, spans: usize, result: &OTelSdkResult) {
         let was_failing = self.is_failing.swap(result.is_err(), Ordering::Relaxed);
         let endpoint = &self.endpoint;

@@ -1,14 +1,15 @@
-//! Spans of requests and of changes of role, leader and term, sent to a collector by OTLP over gRPC.
+//! Tracing: sends spans for requests and for changes of role, leader and term to a collector, by OTLP over gRPC.
 //!
-//! Without [`Telemetry`] in the settings nothing of it is there: no layer, no thread.
+//! Without [`Telemetry`] in the settings there is no layer and no thread.
 //!
 //! ```text
 //!   request ── request.rs: from its head to the end of the answer ──────────────┐
 //!   shards ── board ── Sources::changes, twice a second ── a span per change ───┴─▶ queue ── thread: batches ──▶ collector
 //! ```
-//! Invariants: no shard makes or sends a span; a request never waits for the collector: what the queue does not hold is
-//! dropped; what is sent holds no keys and no values; the end waits for the collector for [`FLUSH_PATIENCE`] at most.
-//! It measures nothing: metrics are the engine's.
+//! Invariants: shards never create or send spans; a request never waits for the collector, since a full queue drops
+//! spans; spans contain no keys or values; shutdown waits at most [`FLUSH_PATIENCE`] for the collector.
+//!
+//! Metrics belong to the engine.
 
 mod exporter;
 mod request;
@@ -30,18 +31,18 @@ use tracing::debug;
 use self::exporter::Exporter;
 use crate::settings::{ReplicaChange, Sources, Telemetry};
 
-/// Between two looks at what replicas have become.
+/// Polling interval for replica state changes.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// Spans that wait to be sent; more are dropped.
 const QUEUE_MAX: usize = 4_096;
-/// Spans sent at once.
+/// Maximum spans per batch.
 const BATCH_MAX: usize = 512;
-/// A span waits so long for others to be sent with.
+/// How long a span waits for its batch to fill.
 const BATCH_DELAY: Duration = Duration::from_secs(1);
-/// Longest wait for the collector at the end.
+/// Maximum wait for the collector at shutdown.
 const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
 
-/// Makes spans and has them sent.
+/// Creates spans and queues them for export.
 #[derive(Clone, Debug)]
 pub(crate) struct Spans {
     node: u64,
@@ -50,8 +51,8 @@ pub(crate) struct Spans {
 }
 
 impl Spans {
-    /// Spans of this node, sent to a collector. To be called on the gateway's runtime, which does the sending; the error
-    /// says what is wrong with the endpoint.
+    /// Sets up tracing for this node. Call it on the gateway's runtime, which does the sending. The error describes an
+    /// invalid endpoint.
     pub(crate) fn new(node: u64, telemetry: &Telemetry) -> Result<Self, String> {
         let exporter = Exporter::new(&telemetry.endpoint)?;
         let batches = BatchConfigBuilder::default()
@@ -79,7 +80,7 @@ impl Spans {
         routes.layer(middleware::from_fn_with_state(self.clone(), request::trace))
     }
 
-    /// Makes a span of each change, until it is dropped.
+    /// Creates a span for each replica state change, until the future is dropped.
     pub(crate) async fn watch(&self, sources: &Sources) {
         loop {
             sleep(LOOK_INTERVAL).await;
@@ -87,10 +88,10 @@ impl Spans {
         }
     }
 
-    /// Sends what is left.
+    /// Flushes the remaining spans.
     pub(crate) async fn finish(self, sources: &Sources) {
         self.report_changes(sources);
-        // The sending is done by this very runtime: waiting for it is not.
+        // This runtime does the sending, so the blocking wait must run on another thread.
         let flushed = spawn_blocking(move || self.provider.shutdown_with_timeout(FLUSH_PATIENCE)).await;
         if !matches!(flushed, Ok(Ok(()))) {
             debug!(?flushed, "the last spans are dropped");
@@ -101,7 +102,7 @@ impl Spans {
         (sources.changes)().iter().for_each(|change| self.change(change));
     }
 
-    /// An election takes from its beginning to what came of it; other changes take no time.
+    /// An election's span lasts from its start to its result. Other changes have zero duration.
     fn change(&self, change: &ReplicaChange) {
         let was_election = matches!(change.role_before, "candidate" | "pre_candidate");
         let begin = if was_election { change.since.min(change.at) } else { change.at };
@@ -124,7 +125,7 @@ fn number(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-/// Requests follow the decision of their parent, without one the ratio; changes of role are few, so all are sent.
+/// Requests inherit their parent's sampling decision, or else use the ratio. Role changes are rare and always sent.
 #[derive(Clone, Debug)]
 struct Sampling {
     requests: Sampler,

@@ -1,11 +1,11 @@
-//! The span of a request: whose child it is, what it is called, how it ended.
+//! The span of a request: its parent, name and final status.
 //!
 //! ```text
 //!   head: traceparent, method, route ──▶ span ──▶ handler ──▶ status ──▶ body ──▶ its end, or trailers: the span's end
 //! ```
-//! Invariants: names and attributes come from the routes, of a request's own text only what names a gRPC method, letters and
-//! digits: no keys, no values; a request that is not sampled costs its sampling alone.
-//! Names are those of OpenTelemetry's semantic conventions for HTTP and RPC.
+//! Invariants: names and attributes come from the route patterns, never from keys or values; the only request text used
+//! is an alphanumeric gRPC method name; an unsampled request costs only the sampling decision.
+//! Names follow OpenTelemetry's semantic conventions for HTTP and RPC.
 
 use std::pin::Pin;
 use std::task::{self, Poll, ready};
@@ -26,14 +26,14 @@ use tonic::Code;
 use super::{Spans, number};
 use crate::request_head::is_grpc;
 
-/// How the routes of a gRPC service end.
+/// The suffix of a gRPC service's route.
 const GRPC_ROUTE_END: &str = "/{*method}";
 /// Longest name of a gRPC method.
 const METHOD_BYTES_MAX: usize = 64;
 /// Codes that are the server's fault by the semantic conventions; others are the caller's.
 const GRPC_FAULTS: [Code; 6] =
     [Code::Unknown, Code::DeadlineExceeded, Code::Unimplemented, Code::Internal, Code::Unavailable, Code::DataLoss];
-/// Names that a request may have for a method: others are not told.
+/// The HTTP methods that may appear in a span.
 static METHODS: [Method; 9] = [
     Method::GET,
     Method::HEAD,
@@ -57,7 +57,7 @@ pub(super) async fn trace(State(spans): State<Spans>, request: Request, next: Ne
     response.map(|body| Body::new(TracedBody { body, call }))
 }
 
-/// A request under way; it ends with its answer, or when nobody waits for that any more.
+/// A request in flight. Its span ends with the response, or when the client stops waiting.
 #[derive(Debug)]
 struct TracedRequest {
     span: Span,
@@ -69,7 +69,7 @@ impl TracedRequest {
         let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &Headers(request.headers()));
         let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
         let service = route.filter(|_| is_grpc(request.headers())).and_then(|route| route.strip_suffix(GRPC_ROUTE_END));
-        // Sampled before it is named.
+        // Decide on sampling first, and only name spans that are recorded.
         let builder = spans.tracer.span_builder("").with_kind(SpanKind::Server);
         let mut span = spans.tracer.build_with_context(builder, &parent);
         if span.is_recording() {
@@ -82,7 +82,7 @@ impl TracedRequest {
         Self { span, is_grpc: service.is_some() }
     }
 
-    /// The head of the answer is there.
+    /// Records the status from the response head.
     fn answered(&mut self, response: &Response) {
         if self.is_grpc {
             return self.ended_grpc(response.headers());
@@ -94,7 +94,7 @@ impl TracedRequest {
         }
     }
 
-    /// Trailers, or a head that stands for them, are there.
+    /// Records the gRPC status from the trailers, or from the head of a trailers-only response.
     fn ended_grpc(&mut self, headers: &HeaderMap) {
         let Some(code) = headers.get("grpc-status") else { return };
         let code = Code::from_bytes(code.as_bytes());
@@ -111,7 +111,7 @@ impl TracedRequest {
 }
 
 fn name_http(span: &mut Span, method: &Method, route: Option<&str>) {
-    // Anything may stand for a method.
+    // A client can send any text as the method.
     let known = METHODS.iter().find(|known| *known == method);
     let name = known.map_or("HTTP", Method::as_str);
     span.update_name(route.map_or_else(|| name.to_owned(), |route| format!("{name} {route}")));
@@ -132,7 +132,7 @@ fn name_grpc(span: &mut Span, service: &str, path: &str) {
     span.set_attribute(KeyValue::new("rpc.method", method.to_owned()));
 }
 
-/// The headers of a request, to look for its parent in.
+/// Request headers, from which the parent span is extracted.
 struct Headers<'a>(&'a HeaderMap);
 
 impl Extractor for Headers<'_> {
@@ -145,7 +145,7 @@ impl Extractor for Headers<'_> {
     }
 }
 
-/// A body as it is; with its end, or when it is dropped, its request is over.
+/// Passes a body through, and ends the span when the body ends or is dropped.
 struct TracedBody {
     body: Body,
     call: TracedRequest,

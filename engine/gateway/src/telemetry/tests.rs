@@ -1,4 +1,4 @@
-//! Names, parents, sampling and ends of spans, kept in memory instead of sent.
+//! Tests the names, parents, sampling and ends of spans with an in-memory exporter.
 
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
@@ -22,7 +22,7 @@ use super::*;
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const PARENT: &str = "b7ad6b7169203331";
 
-/// Where spans are kept.
+/// An in-memory span exporter.
 #[derive(Clone, Debug, Default)]
 struct Memory {
     spans: Arc<Mutex<Vec<SpanData>>>,
@@ -60,14 +60,14 @@ fn attribute(span: &SpanData, name: &str) -> String {
     found.map_or_else(String::new, |attribute| attribute.value.to_string())
 }
 
-/// Answers as a gRPC service does: status 200, and the code behind the message.
+/// Responds like a gRPC service: status 200, a message, then the code in the trailers.
 async fn grpc() -> Response {
     let trailers = HeaderMap::from_iter([("grpc-status".parse().unwrap(), HeaderValue::from_static("5"))]);
     let body = Full::new(Bytes::from_static(b"message")).with_trailers(async move { Some(Ok(trailers)) });
     Response::new(Body::new(body))
 }
 
-/// Answers as a gRPC service does that has no message: all in the head.
+/// Responds like a gRPC service without a message: the code is in the head.
 async fn refused() -> Response {
     let mut response = Response::new(Body::empty());
     response.headers_mut().insert("grpc-status", HeaderValue::from_static("13"));
@@ -256,7 +256,7 @@ async fn an_endpoint_that_is_none_is_refused() {
 
 #[tokio::test]
 async fn without_a_collector_requests_go_on_and_the_end_is_bounded() {
-    // It takes connections and says nothing.
+    // This collector accepts connections but never responds.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = silent.local_addr().unwrap().to_string();
     let spans = Spans::new(1, &Telemetry { endpoint, ..telemetry(1.0) }).unwrap();

@@ -5,7 +5,7 @@
 //!                                        flushed ^                     deliver, drop, duplicate, reorder
 //! ```
 //!
-//! Relations: the host's contract of the crate is kept to the letter, as sloppily as it allows: a crash may keep any
+//! Relations: the hosts follow the crate's contract, but use all the freedom that it leaves: a crash may keep any
 //! prefix of the records that were not flushed; `Oracle` sees everything and checks what must hold between nodes.
 //!
 //! Deliberately absent: time; ticks are commands.
@@ -24,7 +24,7 @@ use ringraft_raft::{
 };
 use std::collections::BTreeMap;
 
-/// An entry as the hosts hold it; the payload is what the cores never see.
+/// An entry as a host stores it. The cores never see the payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Entry {
     pub id: EntryId,
@@ -32,18 +32,18 @@ pub struct Entry {
     pub payload: u64,
 }
 
-/// What is in a write-ahead log.
+/// A record of the write-ahead log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Record {
     Entry(Entry),
     HardState(HardState),
     /// The entries up to here are in a snapshot of this node's own.
     Base(EntryId),
-    /// A snapshot took the place of everything: the entries it stands for.
+    /// A snapshot replaced the log. Holds the entries that it covers.
     Snapshot(Vec<Entry>),
 }
 
-/// A snapshot on its way: the entries it stands for.
+/// A snapshot in flight, with the entries that it covers.
 #[derive(Clone, Debug)]
 pub struct SnapshotOnItsWay {
     pub from: NodeId,
@@ -72,7 +72,7 @@ pub struct Node {
     pub base: EntryId,
     /// Messages with the number of records they wait for.
     pub waiting: Vec<(usize, NodeId, Message)>,
-    /// Reads by context, with what was committed anywhere when they began.
+    /// Reads by context, each with the cluster's highest commit index when it began.
     pub reads: BTreeMap<ReadContext, Index>,
     /// The newest round of reads that a majority confirmed.
     pub confirmed: Option<ReadContext>,
@@ -80,7 +80,7 @@ pub struct Node {
     ready: Ready,
 }
 
-/// A message on its way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub struct Envelope {
     pub from: NodeId,
@@ -95,13 +95,13 @@ pub struct Cluster {
     pub membership: Membership,
     pub network: Vec<Envelope>,
     pub snapshots: Vec<SnapshotOnItsWay>,
-    /// The configurations that entries bring, by payload.
+    /// The configurations that entries carry, by payload.
     pub changes: BTreeMap<u64, Membership>,
     /// Links that lose everything: (from, to).
     pub cut: Vec<(NodeId, NodeId)>,
     pub oracle: Oracle,
     pub trace: Vec<String>,
-    /// Proposals go to a quorum first, by this turn.
+    /// If set, proposals go to a quorum first, chosen with this `turn`.
     pub turn: Option<usize>,
     payloads: u64,
 }
@@ -162,7 +162,7 @@ impl Cluster {
         Self::with_spares(membership, 0, config)
     }
 
-    /// A cluster beside which `spares` more nodes run that are no members yet.
+    /// A cluster with `spares` extra nodes that are not members yet.
     pub fn with_spares(membership: &Membership, spares: u64, config: impl Fn(NodeId) -> Config) -> Self {
         let mut cluster = Self {
             nodes: BTreeMap::new(),
@@ -268,7 +268,7 @@ impl Cluster {
         node.reads.clear();
     }
 
-    /// Everything `ready` asks for, until it asks for nothing.
+    /// Processes `ready` until it is empty.
     pub fn run(&mut self, id: NodeId) {
         loop {
             let node = self.nodes.get_mut(&id).expect("a node of the cluster");
@@ -321,7 +321,7 @@ impl Cluster {
             let node = self.node(id.0);
             assert!(node.confirmed < Some(read.context), "{id} confirms a round twice: {read:?}");
             node.confirmed = Some(read.context);
-            // A leader that doubts what a follower says opens a round of its own: nobody reads in it.
+            // A leader that suspects a follower of losing entries opens a round without any reads.
             let floor = node.reads.remove(&read.context).unwrap_or(0);
             assert!(node.reads.range(..read.context).next().is_none(), "{id} leaves a round out before {read:?}");
             assert!(read.index >= floor, "a read of {id} misses what was committed before it: {read:?} < {floor}");
@@ -447,7 +447,7 @@ impl Cluster {
         }
     }
 
-    /// Delivers what is on the way, and what comes of it, until the network is empty.
+    /// Delivers the messages in flight, and those that they trigger, until the network is empty.
     pub fn deliver(&mut self) {
         while !self.network.is_empty() {
             self.deliver_at(0);

@@ -1,9 +1,9 @@
-//! The one who sees all nodes: the safety properties of Raft figure 3.
+//! An observer of all nodes that checks the safety properties of Raft figure 3.
 //!
-//! Relations: at most one leader per term; equal ids mean equal prefixes; a leader holds everything committed; what was
-//! committed once, on a majority of disks, is what everyone commits, for ever.
+//! Relations: at most one leader per term; equal ids mean equal prefixes; a leader holds everything committed; a
+//! committed entry is on a majority of disks, and no node ever commits another at its index.
 //!
-//! Deliberately absent: liveness; the properties ask for it at their end.
+//! Deliberately absent: liveness; the property tests check it at their end.
 
 use super::{Entry, Node};
 use ringraft_raft::{Membership, NodeId, Term};
@@ -40,7 +40,7 @@ impl Oracle {
         }
     }
 
-    /// Nobody drops what is committed, known to it or not.
+    /// No node truncates a committed entry, even one that it does not know to be committed.
     pub fn truncates(&self, id: NodeId, gone: &[Entry]) {
         for entry in gone {
             let committed = self.committed.get(entry.id.index as usize - 1);
@@ -62,7 +62,7 @@ impl Oracle {
 }
 
 trait RpositionBy: Iterator {
-    /// How many items there are up to and with the last one that satisfies `holds`.
+    /// How many items there are up to and including the last one that satisfies `holds`.
     fn rposition_by(self, holds: impl Fn(&Self::Item) -> bool) -> usize;
 }
 

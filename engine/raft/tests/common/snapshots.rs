@@ -26,7 +26,7 @@ impl Cluster {
         self.run(NodeId(id));
     }
 
-    /// Hands the oldest snapshot on its way to its node, on whose disk it is durable before the core hears of it.
+    /// Delivers the oldest snapshot in flight. It is durable at the receiver before the core installs it.
     pub fn deliver_snapshot(&mut self) {
         if self.snapshots.is_empty() {
             return;

@@ -1,4 +1,4 @@
-//! One core under a microscope: messages in, `Ready` out, its disk flushed on command.
+//! One core in isolation: messages in, `Ready` out, its disk flushed on command.
 //!
 //! Deliberately absent: other nodes; the test plays them.
 
@@ -14,7 +14,7 @@ pub const ME: NodeId = NodeId(1);
 pub struct Solo {
     pub core: RaftCore,
     hard_state: HardState,
-    /// What waits for the flush.
+    /// Messages that wait for the flush.
     pub held: Vec<(NodeId, Message)>,
 }
 
@@ -72,7 +72,7 @@ impl Solo {
         solo
     }
 
-    /// A follower of node 2 in `term`, told so.
+    /// A follower that has received a heartbeat from node 2 in `term`.
     pub fn follower(voters: u64, term: Term, terms: &[Term]) -> Self {
         let mut solo = Self::new(voters, term, terms);
         solo.step(2, heartbeat(term, 0, 0));
@@ -114,7 +114,7 @@ impl Solo {
         ready
     }
 
-    /// The disk catches up: what was held may go.
+    /// Flushes everything and returns the messages that waited for it.
     pub fn flush(&mut self) -> Vec<(NodeId, Message)> {
         self.core.hard_state_durable(self.hard_state);
         self.core.durable(self.core.last());

@@ -1,4 +1,4 @@
-//! The archive: every entry that was committed, whole, from index 1 on, whatever the replicas' logs still hold.
+//! The archive: a full copy of every committed entry from index 1, including those that the replicas have compacted.
 //!
 //! ```text
 //!   archive   1 ............................................ last committed
@@ -6,9 +6,9 @@
 //!                (only in a snapshot) | (compared entry by entry)
 //! ```
 //!
-//! Relations: an entry comes in when the first replica commits it and never changes; every base is an entry of the archive,
-//! and what a log says is what the archive says up to its base.
-//! It is bounded by the length of a run. It decides nothing; `committed` fills it.
+//! Invariants: an entry is added when the first replica commits it, and never changes. The base of every log is an
+//! archived entry. Up to its base, a log is taken to equal the archive.
+//! The length of a run bounds the archive's size. It decides nothing; `committed` fills it.
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, Index, Term};
@@ -21,30 +21,30 @@ use crate::checkers::Checked;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Archived {
     pub(crate) term: Term,
-    /// In which term it was committed: that of whoever knew it first, which is the leader that counted.
+    /// The term in which it was committed: that of the first replica to see the commit, which is the leader.
     pub(crate) committed_in: Term,
-    /// The record as it stands in the logs, without padding.
+    /// The record as stored in the logs, without padding.
     record: Box<[u8]>,
 }
 
 impl Archived {
-    /// The entry of a whole record.
+    /// Creates the entry from a complete record.
     pub(crate) fn new(committed_in: Term, bytes: &[u8]) -> Self {
         let header = record::header(bytes);
         Self { term: header.term, committed_in, record: bytes[..header.length as usize].into() }
     }
 
-    /// The record as it stands in the logs, without padding.
+    /// The record as stored in the logs, without padding.
     pub(crate) fn record(&self) -> &[u8] {
         &self.record
     }
 
-    /// The requests in it; an entry that brings a configuration has none.
+    /// The requests in the entry. A configuration entry has none.
     pub(crate) fn payload(&self) -> &[u8] {
         record::requests(&self.record)
     }
 
-    /// Whether a record, with or without padding, is this entry to the last byte.
+    /// Whether a record, with or without padding, equals this entry byte for byte.
     pub(crate) fn is(&self, bytes: &[u8]) -> bool {
         bytes.get(..self.record.len()) == Some(&*self.record)
     }
@@ -81,17 +81,17 @@ impl Archive {
         self.entries(group).len() as Index
     }
 
-    /// Entries of all groups.
+    /// The number of entries in all groups.
     pub(crate) fn count(&self) -> u64 {
         self.groups.iter().map(|entries| entries.len() as u64).sum()
     }
 
-    /// Takes in the next entry of a group.
+    /// Appends the next entry of a group.
     pub(crate) fn push(&mut self, group: u32, entry: Archived) {
         self.groups[group as usize].push(entry);
     }
 
-    /// Index and term of what was committed in a term before `term`, above `base`.
+    /// Index and term of each entry above `base` that was committed in a term before `term`.
     pub(crate) fn committed_before(&self, group: u32, term: Term, base: Index) -> impl Iterator<Item = EntryId> {
         let entries = (1..).zip(self.entries(group)).skip(base as usize);
         entries
@@ -99,7 +99,7 @@ impl Archive {
             .map(|(index, entry)| EntryId { term: entry.term, index })
     }
 
-    /// What a log does not hold any more was committed, and its base is the last entry of it.
+    /// Checks that a log's base is a committed entry: only committed entries may be compacted.
     pub(crate) fn covers_base(&self, replica: ReplicaKey, view: &GroupView) -> Checked {
         let (base, last) = (view.base, self.last_index(replica.group));
         match self.term_at(replica.group, base.index) {

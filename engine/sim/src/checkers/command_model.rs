@@ -1,6 +1,6 @@
-//! What a log says of counters, locks, lists and the time, read plainly.
+//! A simple reference model of counters, locks, lists and the time of the log.
 //!
-//! Invariant: nothing of the state machine is used here.
+//! Invariant: it uses no code of the state machine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use ringraft_raft::Index;
 
 use super::Violation;
 
-/// What a key was set to, and by which entry.
+/// A value written to a key, and the entry that wrote it.
 #[derive(Clone, Debug)]
 pub(super) struct CommandWrite {
     pub(super) index: Index,
@@ -25,11 +25,11 @@ impl CommandWrite {
     }
 }
 
-/// The keys that commands set, read plainly from a log.
+/// The model's state: the keys that the commands of a log have set.
 #[derive(Debug, Default)]
 pub(crate) struct CommandModel {
     now_ms: u64,
-    /// Each time that was told, and by which entry.
+    /// Entry index and resulting time of each clock operation.
     times: Vec<(Index, u64)>,
     pub(super) writes: BTreeMap<Vec<u8>, Vec<CommandWrite>>,
     /// Names of writes that were done.
@@ -46,12 +46,12 @@ pub(super) fn number(word: &[u8]) -> i64 {
     std::str::from_utf8(word).ok().and_then(|word| word.parse().ok()).unwrap_or_default()
 }
 
-/// Whether a command reads one of these keys.
+/// Whether a command is a read.
 pub(super) fn is_read(words: &[&[u8]]) -> bool {
     matches!(words[0], b"GET" | b"LRANGE")
 }
 
-/// What such a command shows of the value of its key.
+/// The reply to a read command when its key has this value.
 pub(super) fn shown(words: &[&[u8]], value: Option<&[u8]>) -> Value {
     match (words[0], value) {
         (b"GET", value) => value.map_or(Value::Null, |value| Value::Bytes(value.to_vec())),
@@ -63,7 +63,7 @@ pub(super) fn shown(words: &[&[u8]], value: Option<&[u8]>) -> Value {
 }
 
 impl CommandModel {
-    /// Applies a request of the log, if it is one of these; whether it is.
+    /// Applies a request if it is a command or a clock operation, and returns whether it is one.
     pub(crate) fn apply(
         &mut self,
         operations: &[Operation],

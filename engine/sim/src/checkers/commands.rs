@@ -1,9 +1,10 @@
-//! Commands and the time in the log: what they promise, written down once more.
+//! An independent check of commands and of the time of the log.
 //!
-//! Clients count, take locks that expire, add to lists, and read all of them.
-//! Invariants checked: the state machine gives what a plain reading of the log gives; an acknowledged command stands once at
-//! the place that its answer named, a refused one nowhere; no answer is from a state before that of an earlier answer; a lock
-//! is free when its time has passed, neither earlier nor later than the clocks of the nodes differ.
+//! Clients increment counters, take locks that expire, append to lists, and read all of these. Invariants checked:
+//! - The state machine gives the same results as a simple model of the log.
+//! - An acknowledged command is in the log once, at the position in its reply. A refused one is not in the log.
+//! - No reply reflects an older state than an earlier reply.
+//! - A lock expires on time, give or take the clock skew between the nodes.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ use super::log_replay::Replayed;
 use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, Ended};
 
-/// Compares what the clients were told with what the logs say. `apart_ms`: how much the clocks of two nodes may differ, if they
+/// Compares the clients' replies with the logs. `apart_ms` is the maximum clock skew between two nodes, if the clocks
 /// do not jump.
 pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: Option<u64>) -> Checked {
     let mut places: BTreeMap<&[u8], Vec<(u32, Index, u32)>> = BTreeMap::new();
@@ -54,7 +55,7 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_
     apart_ms.map_or(Ok(()), |apart_ms| check_expiry(calls, logs, apart_ms))
 }
 
-/// A write with a name takes effect once, however often it is sent, and everybody who sends it hears the same of it.
+/// A named write takes effect once, however often it is sent, and every sender gets the same result.
 fn check_named(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     let mut done: BTreeMap<&[u8], Vec<(u64, &OperationResult)>> = BTreeMap::new();
     for ((index, position), (operations, results)) in logs.values().flat_map(|log| log.effects()) {
@@ -92,7 +93,7 @@ fn twice(call: &ClientCall, places: &[(u64, &OperationResult)]) -> Violation {
     Violation::new("a write with a name is done once", format!("{call:?} was done at {places:?}"))
 }
 
-/// Calls that were answered: when, where and what.
+/// The answered calls, each with its return time, log position and reply.
 fn answered(calls: &[ClientCall]) -> impl Iterator<Item = (&ClientCall, u64, &Position, Option<Value>)> {
     calls.iter().filter_map(|call| match &call.ended {
         Some(Ended { returned, outcome: CallOutcome::Done { position, results } }) => {
@@ -102,7 +103,7 @@ fn answered(calls: &[ClientCall]) -> impl Iterator<Item = (&ClientCall, u64, &Po
     })
 }
 
-/// Whoever asks after an answer hears of a state that is as new at least.
+/// A call that starts after a reply sees a state at least as new as that reply.
 fn check_order(calls: &[ClientCall]) -> Checked {
     let mut events: Vec<(u64, bool, &ClientCall, &Position)> = Vec::new();
     for (call, returned, position, _) in answered(calls) {
@@ -125,7 +126,7 @@ fn check_order(calls: &[ClientCall]) -> Checked {
     Ok(())
 }
 
-/// A read gives what its log says at its place.
+/// A read returns the value that the log gives at the read's position.
 fn check_reads(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     for (call, _, position, found) in answered(calls) {
         let words = words(&call.operations[0]);
@@ -139,10 +140,10 @@ fn check_reads(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked 
     Ok(())
 }
 
-/// A lock that was granted: when it was asked for, when that was answered, and for how long it is taken, in milliseconds.
+/// A granted lock: time of the request, time of the reply, and duration, all in milliseconds.
 type LockGrant = (u64, u64, u64);
 
-/// A lock is not free before its time has passed, and not shown long after that.
+/// A lock neither expires early nor stays visible long after its deadline.
 fn check_expiry(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: u64) -> Checked {
     let mut taken = BTreeMap::<_, LockGrant>::new(); // by key and value
     for (call, returned, _, found) in answered(calls) {

@@ -1,4 +1,5 @@
-//! The commit rule: a leader commits by counting only entries of its own term, earlier ones with them (Raft 5.4.2).
+//! The commit rule: a leader counts replicas only for entries of its own term. Earlier entries commit indirectly (Raft
+//! 5.4.2).
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
@@ -8,7 +9,7 @@ use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::SimDisk;
 
-/// Term and commit index of whoever led at the last look, by node and group.
+/// Term and commit index of each replica that was leader at the last check, by node and group.
 #[derive(Debug)]
 pub(crate) struct CommitRule {
     led: Vec<Vec<Option<(Term, Index)>>>,

@@ -1,9 +1,9 @@
-//! State machine safety and permanence of commits: at a committed index every replica has the same entry, for ever
-//! (Raft 5.4.3), also across crashes and snapshots.
+//! State machine safety: every replica has the same entry at a committed index, forever, even across crashes and
+//! snapshots (Raft 5.4.3).
 //!
-//! The first replica that commits an index fixes its entry, to the last byte: it goes into the archive. Every replica is
-//! compared with that when its own commit index passes, and its terms again from its base after each restart; what its log
-//! does not hold any more is in a snapshot, whose state `state_hash` compares.
+//! The first replica that commits an index fixes the entry's bytes, which go into the archive. Each replica is compared
+//! with the archive as its commit index advances. After a restart, its terms are compared again from its base.
+//! Compacted entries are in a snapshot, whose state `state_hash` checks.
 
 use std::borrow::Cow;
 
@@ -13,9 +13,9 @@ use ringraft_raft::{EntryId, Index, Term};
 use super::archive::{Archive, Archived};
 use super::{ReplicaKey, Violation};
 
-/// How the log of a replica is read.
+/// Read access to a replica's log.
 pub(crate) struct Log<T, R> {
-    /// Its disk was damaged on purpose: records of it may be missing.
+    /// The disk was damaged on purpose, so records may be missing.
     pub(crate) damaged: bool,
     /// The term at an index.
     pub(crate) term_at: T,
@@ -23,11 +23,11 @@ pub(crate) struct Log<T, R> {
     pub(crate) record: R,
 }
 
-/// Up to where each replica was compared, by node and group.
+/// The last index compared for each replica, by node and group.
 #[derive(Debug)]
 pub(crate) struct Committed {
     terms: Vec<Vec<Index>>,
-    /// Bytes are compared once for each node: after a restart the production checksums have read them.
+    /// Bytes are compared only once per node: after a restart the production checksums cover them.
     records: Vec<Vec<Index>>,
 }
 
@@ -40,14 +40,14 @@ impl Committed {
         self.terms[node].fill(0);
     }
 
-    /// A replica was given up: when it comes back, it has nothing.
+    /// Forgets a dropped replica: if it comes back, it starts empty.
     pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.terms[replica.node][replica.group as usize] = 0;
         self.records[replica.node][replica.group as usize] = 0;
     }
 
-    /// Looks at one replica, whose base is in the archive; the last entry whose commit is news, if any. What a damaged disk
-    /// does not hold any more, another replica is the first to show.
+    /// Checks a replica whose base is in the archive. Returns the last newly committed entry, if any. An entry that is
+    /// missing from a damaged disk is archived from another replica.
     pub(crate) fn observe<'a>(
         &mut self,
         replica: ReplicaKey,
@@ -93,7 +93,7 @@ impl Committed {
             *terms = index;
         }
         *records = (*terms).max(*records);
-        // What was committed stays in the log of whoever knows it.
+        // A replica keeps the entries that it knows to be committed.
         if view.last.index < view.commit_index {
             let seen = format!("{replica} committed up to {}, its log ends at {}", view.commit_index, view.last.index);
             return Err(Violation::new("committed entries are kept", seen));
@@ -114,7 +114,7 @@ mod tests {
 
     const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
 
-    /// What is found when a replica shows entries of `terms` above a base, with a payload.
+    /// Runs the checker on a replica that has entries of `terms` above `base`, each with `payload`.
     fn observed(
         committed: &mut Committed,
         archive: &mut Archive,

@@ -1,5 +1,5 @@
-//! Monotonic cursors: terms, votes, commit, applied and durable positions and the bases of logs never go back while a
-//! process lives; what is below a base is applied.
+//! Monotonic cursors: terms, votes, log bases and the commit, applied and durable positions never go back while a
+//! process lives. All entries up to a base are applied.
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::inspect::LogCursors;
@@ -8,7 +8,7 @@ use ringraft_raft::EntryId;
 use super::{ReplicaKey, Violation, is_news};
 use crate::checkers::Checked;
 
-/// The last view of everything.
+/// The last observed state of every replica and log.
 #[derive(Debug)]
 pub(crate) struct Cursors {
     groups: Vec<Vec<Option<GroupView>>>,
@@ -26,17 +26,17 @@ impl Cursors {
         self.logs[node].fill(None);
     }
 
-    /// The last entry a replica had when it was looked at; `None`: this process was not seen with one.
+    /// The replica's last entry at the previous check; `None` if the replica was not seen in this process.
     pub(crate) fn last(&self, replica: ReplicaKey) -> Option<EntryId> {
         self.groups[replica.node][replica.group as usize].map(|view| view.last)
     }
 
-    /// A replica was given up.
+    /// Forgets a dropped replica.
     pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.groups[replica.node][replica.group as usize] = None;
     }
 
-    /// Looks at the cursors of a log.
+    /// Checks the cursors of a log.
     pub(crate) fn log(&mut self, node: usize, shard: usize, now: LogCursors) -> Checked {
         let before = self.logs[node][shard].replace(now);
         let ordered = now.durable <= now.submitted && now.submitted <= now.accepted;
@@ -50,7 +50,7 @@ impl Cursors {
         Err(Violation::new("monotonic cursors", seen))
     }
 
-    /// Looks at a replica; whether anything is new.
+    /// Checks a replica and returns whether it has changed.
     pub(crate) fn group(&mut self, replica: ReplicaKey, now: &GroupView) -> Result<bool, Violation> {
         let before = self.groups[replica.node][replica.group as usize].replace(*now);
         let ordered = now.base.index <= now.last_applied

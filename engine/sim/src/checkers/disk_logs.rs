@@ -1,7 +1,7 @@
-//! What is on the disks in the end: every sound one holds the committed log, from the base of its replica on.
+//! The final check of the disks: each undamaged disk holds the committed log from its replica's base on.
 //!
-//! The log is recovered from the medium with the production recovery. Invariants checked: its entries are contiguous, they
-//! are those of the archive to the last byte, none is missing between the replica's base and the last commit.
+//! The production recovery reads the log from the medium. Invariants checked: the entries are contiguous, they equal
+//! the archived ones byte for byte, and none is missing between the replica's base and the last commit.
 
 use std::collections::BTreeMap;
 
@@ -15,18 +15,18 @@ use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::Medium;
 
-/// What the disk of one shard holds of a group.
+/// The entries of one group on the disk of one shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct DiskLog {
     first: Index,
     last: Index,
     entries: Index,
-    /// The first entry that is not what was committed.
+    /// The first entry that differs from the committed one.
     different: Option<Index>,
 }
 
 impl DiskLog {
-    /// Takes in a live record of the log, in whatever order they stand on the disk.
+    /// Adds a live record of the log. Records may come in any order.
     fn add(&mut self, index: Index, is_archived: bool) {
         self.first = if self.entries == 0 { index } else { self.first.min(index) };
         self.last = self.last.max(index);
@@ -36,7 +36,7 @@ impl DiskLog {
         }
     }
 
-    /// What is wrong with it for a replica with this base, when everything up to `committed` is committed.
+    /// Describes the defect, if any, given the replica's base and the last committed index.
     fn problem(&self, base: Index, committed: Index) -> Option<String> {
         if let Some(index) = self.different {
             return Some(format!("at index {index} stands another entry than was committed"));
@@ -81,7 +81,7 @@ fn read(node: usize, medium: &mut Medium, archive: &Archive) -> Result<BTreeMap<
     let mut problem = None;
     medium.images(&recovered, |file: FileNumber, image| {
         let mut visit = |record: RecordView<'_>| {
-            // What is not committed yet may be anything.
+            // Uncommitted entries may have any content.
             let is_archived = archive.get(record.group, record.index).is_none_or(|entry| entry.is(record.bytes));
             groups.entry(record.group).or_default().add(record.index, is_archived);
         };

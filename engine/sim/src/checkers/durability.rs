@@ -1,13 +1,14 @@
-//! Durability: after a crash a replica has everything it had reported durable, vote included; a damaged one stops instead.
+//! Durability: after a crash a replica has everything that it had reported durable, including its vote. A damaged
+//! replica stops instead.
 //!
 //! ```text
 //!   before   known.base | known.base + 1 ......... last durable
 //!   after            base | base + 1 ................. last      compared: from base + 1 to the last durable
 //! ```
 //!
-//! What lies at or below the new base is in a snapshot: the base must be in the archive, and `state_hash` compares the
-//! state. The base may lie beyond what this replica had committed only where a leader's snapshot took the place of its log;
-//! of what it held behind that, entries that contradict the base are gone with right.
+//! Entries up to the new base are in a snapshot: the base must be in the archive, and `state_hash` checks the state.
+//! The base may exceed the replica's old commit index only if a leader's snapshot replaced its log. In that case, it is
+//! correct to discard later entries that conflict with the base.
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
@@ -16,11 +17,11 @@ use super::archive::Archive;
 use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
-/// What a replica had reported durable when its process ended.
+/// The state that a replica had reported durable when its process ended.
 #[derive(Clone, Debug, Default)]
 struct Durable {
     base: EntryId,
-    /// Terms of the entries behind the base.
+    /// Terms of the entries after the base.
     terms: Vec<Term>,
     hard_state: HardState,
 }
@@ -34,18 +35,18 @@ impl Durable {
         self.terms.last().map_or(self.base, |term| EntryId { term: *term, index: self.last_index() })
     }
 
-    /// The term of an entry behind the base.
+    /// The term of an entry after the base.
     fn term_at(&self, index: Index) -> Option<Term> {
         self.terms.get(index.checked_sub(self.base.index + 1)? as usize).copied()
     }
 
-    /// Whether a snapshot that ends with `base` takes the place of this log: it holds something else there, or nothing.
+    /// Whether a snapshot that ends at `base` replaces this log, because the log has a different entry there or none.
     fn gives_way_to(&self, base: EntryId) -> bool {
         base.index > self.base.index && self.term_at(base.index) != Some(base.term)
     }
 }
 
-/// By node and group.
+/// The last durable state, by node and group.
 #[derive(Debug)]
 pub(crate) struct Durability {
     known: Vec<Vec<Durable>>,
@@ -56,11 +57,11 @@ impl Durability {
         Self { known: vec![vec![Durable::default(); groups]; nodes] }
     }
 
-    /// The process ends.
+    /// Records the durable state of a replica whose process ends.
     pub(crate) fn note(&mut self, replica: ReplicaKey, view: &GroupView, term_at: impl Fn(Index) -> Option<Term>) {
         let hard_state = view.durable_hard_state;
         if view.durable_index < view.base.index {
-            // A snapshot is taking the place of the log: it may come back with either.
+            // A snapshot is replacing the log: the replica may restart with either.
             self.known[replica.node][replica.group as usize] = Durable { hard_state, ..Durable::default() };
             return;
         }
@@ -69,7 +70,8 @@ impl Durability {
         self.known[replica.node][replica.group as usize] = Durable { base, terms, hard_state };
     }
 
-    /// The replica was given up; its term and vote stay. Returns up to where its log was durable: no more was acknowledged.
+    /// Forgets a dropped replica, except for its term and vote. Returns its last durable entry: it acknowledged nothing
+    /// beyond that.
     pub(crate) fn given_up(&mut self, replica: ReplicaKey) -> EntryId {
         let known = &mut self.known[replica.node][replica.group as usize];
         let last = known.last();
@@ -77,7 +79,7 @@ impl Durability {
         last
     }
 
-    /// The process is back without the replica: it had none, or an empty one that was made just before.
+    /// Checks a restart without the replica. That is allowed only if there was none, or a newly created, empty one.
     pub(crate) fn check_absent(&self, replica: ReplicaKey) -> Checked {
         let last = self.known[replica.node][replica.group as usize].last_index();
         if last == 0 {
@@ -87,13 +89,14 @@ impl Durability {
         Err(Violation::new("durable entries survive", seen))
     }
 
-    /// Whether a replica without a process had reported a committed entry durable.
+    /// Whether a replica whose process is down had reported a committed entry durable.
     pub(crate) fn holds(&self, replica: ReplicaKey, entry: EntryId) -> bool {
         let known = &self.known[replica.node][replica.group as usize];
         entry.index <= known.base.index || known.term_at(entry.index) == Some(entry.term)
     }
 
-    /// The disk has lost the end of the log, as far as the process that is back does not find it; up to where it was.
+    /// Accepts that the disk lost the entries that the restarted process lacks. If any are missing, returns the log's
+    /// former last entry.
     pub(crate) fn lose(
         &mut self,
         replica: ReplicaKey,
@@ -113,7 +116,7 @@ impl Durability {
         self.known[node].fill(Durable::default());
     }
 
-    /// The process is back, with a base that is in the archive.
+    /// Checks a replica after a restart. Its base must be in the archive.
     pub(crate) fn check(
         &self,
         replica: ReplicaKey,
@@ -124,7 +127,7 @@ impl Durability {
         let known = &self.known[replica.node][replica.group as usize];
         let from = if known.gives_way_to(view.base) { known.last_index() } else { view.base.index };
         for index in from + 1..=known.last_index() {
-            // A log may come back with more of its front than it had kept.
+            // Recovery may bring back entries that were already compacted.
             let expected = known.term_at(index).or_else(|| archive.term_at(replica.group, index));
             let found = term_at(index);
             if found != expected {
@@ -159,7 +162,7 @@ mod tests {
     const REPLICA: ReplicaKey = ReplicaKey { node: 0, group: 0 };
     const ARCHIVED: [Term; 4] = [1, 1, 2, 2];
 
-    /// A log: its base's index and the terms of the entries from index 1, of which those up to the base are not shown.
+    /// A log with these terms from index 1. Entries up to `base` are hidden.
     fn at(base: Index, terms: &[Term]) -> impl Fn(Index) -> Option<Term> {
         move |index: Index| if index <= base { None } else { terms.get(index as usize - 1).copied() }
     }

@@ -7,14 +7,14 @@ use ringraft_raft::{Role, Term};
 
 use super::{ReplicaKey, Violation};
 
-/// Who led which group in which term.
+/// The leader of each group and term.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionSafety {
     leaders: BTreeMap<(u32, Term), usize>,
 }
 
 impl ElectionSafety {
-    /// Looks at one replica; whether it has just become leader.
+    /// Checks a replica and returns whether it has just become leader.
     pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView) -> Result<bool, Violation> {
         if view.role != Role::Leader {
             return Ok(false);

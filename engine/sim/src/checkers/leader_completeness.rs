@@ -1,6 +1,6 @@
-//! Leader completeness: whoever becomes leader has every entry committed in an earlier term (Raft 5.4.1), in its log or
-//! below its base.
-//! A leader of an old term, elected late, need not have what a later one has committed meanwhile.
+//! Leader completeness: a new leader has every entry committed in an earlier term (Raft 5.4.1), in its log or below its
+//! base.
+//! A leader of an old term that is elected late may lack entries that a newer leader has committed meanwhile.
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{Index, Term};

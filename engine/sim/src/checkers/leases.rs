@@ -1,7 +1,8 @@
-//! Nobody is elected while another holds a lease, running or paused, by the clock of its own node.
+//! No replica is elected while another one, running or paused, holds a lease according to its own clock.
 //!
-//! A leader of an earlier term than the holder's, whose votes were long on their way, commits nothing and breaks no lease.
-//! Stronger than what clients can see: it needs no read at the right moment. A process that is gone holds nothing.
+//! Delayed votes may elect a leader of an earlier term than the holder's. It commits nothing and breaks no lease.
+//! This check is stronger than what clients can see: it needs no read at the right moment. A dead process holds no
+//! lease.
 
 use ringraft_raft::Term;
 

@@ -1,6 +1,6 @@
-//! Log matching: two logs with the same entry at an index are the same up to there (Raft 5.3).
+//! Log matching: two logs with the same entry at an index are the same up to that index (Raft 5.3).
 //!
-//! Below its base a log is what the archive says: two logs are compared from the lower of their bases.
+//! Two logs are compared from the lower of their bases. The archive supplies the entries below a log's base.
 
 use ringraft_raft::{Index, Term};
 

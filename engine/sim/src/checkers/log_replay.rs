@@ -1,10 +1,9 @@
-//! The committed log, replayed from index 1: acknowledged is there, refused is not, everything applied once.
+//! Replays the committed log from index 1 and compares it with the replies that the clients got.
 //!
-//! The archive of a group is replayed twice: through the production state machine, whose answers must be the ones the
-//! clients got, and through a plain map, whose state must be the one the production machine ends in. That the disks hold the
-//! same log is for `disk_logs`.
-//! Invariants checked: an acknowledged call stands at the place its answer named and gave that answer; a call that was
-//! told to have failed took no effect; no call took effect twice; the final values are what the log says.
+//! A group's archive is replayed twice. The production state machine must give the same replies as the clients got. A
+//! plain map must end in the same state as that state machine. `disk_logs` checks that the disks hold the same log.
+//! Invariants checked: an acknowledged call is at the position in its reply and gives that reply. A call reported as
+//! failed had no effect. No call took effect twice. The final values match the log.
 
 use std::collections::BTreeMap;
 
@@ -26,20 +25,20 @@ pub(crate) type Values = BTreeMap<Vec<u8>, Vec<u8>>;
 /// The entry that set a key, and the value.
 type LoggedValue = (Index, Option<Vec<u8>>);
 
-/// The operations of a request, and what they gave.
+/// The operations of a request, and their results.
 type Effect = (Vec<Operation>, Vec<OperationResult>);
 
-/// What took effect in a group's log.
+/// The result of replaying a group's log.
 pub(crate) struct Replayed {
     /// State hash before the first entry and after each.
     pub(crate) hashes: Vec<u64>,
     /// Values by key.
     pub(crate) values: Values,
-    /// What every key was set to, in order: the entry and the value, `None` when it was deleted.
+    /// The writes to each key, in order: entry index and value (`None` for a delete).
     writes: BTreeMap<Vec<u8>, Vec<LoggedValue>>,
-    /// What commands and told times make of the log.
+    /// The model state for commands and clock operations.
     pub(crate) command_model: CommandModel,
-    /// Every request that took effect or read something: place, operations, results.
+    /// Operations and results of every request that took effect or read something, by position.
     effects: BTreeMap<(Index, u32), Effect>,
 }
 
@@ -54,7 +53,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
         let mut outcomes = Vec::new();
         let mut own = 0;
         let applied = machine.apply_entry(index, entry.term, payload, |at, outcome| {
-            // An answer that names another place is the first one's, given again.
+            // A reply that names another position is the cached reply to a retry.
             let is_first = (at.index, at.position) == (index, own);
             own += 1;
             if let OutcomeRef::Done(results) = outcome
@@ -113,7 +112,7 @@ impl Replayed {
         &self.effects
     }
 
-    /// What took effect at a place.
+    /// The request that took effect at a position.
     pub(crate) fn effect(&self, at: &Position) -> Option<&Effect> {
         self.effects.get(&(at.index, at.position))
     }
@@ -125,7 +124,7 @@ impl Replayed {
     }
 }
 
-/// Applies a request to a plain map and compares what it gives.
+/// Applies a request to a plain map and compares the results.
 fn apply_plainly(values: &mut Values, operations: &[Operation], results: &[OperationResult], at: Position) -> Checked {
     let mut after = values.clone_of(operations);
     let mut given = Vec::new();
@@ -146,7 +145,7 @@ fn apply_plainly(values: &mut Values, operations: &[Operation], results: &[Opera
                 }
                 OperationResult::Compared { swapped, current: if swapped { None } else { current } }
             }
-            // No load asks for these here: a plain map has no versions, and `commands.rs` has the rest.
+            // The load sends none of these here: a plain map has no versions, and `commands.rs` checks the rest.
             Operation::OpenSession { .. }
             | Operation::CompareVersion { .. }
             | Operation::Range { .. }
@@ -159,7 +158,7 @@ fn apply_plainly(values: &mut Values, operations: &[Operation], results: &[Opera
     if operations.len() > 1
         && let Some(failed) = given.iter().position(refused)
     {
-        // All or nothing: the failed comparison says what it found, the others that they did not happen.
+        // All or nothing: the failed comparison returns the current value, and the others return `NotApplied`.
         let same = results.len() == given.len()
             && results.get(failed) == given.get(failed)
             && results
@@ -202,7 +201,7 @@ impl CloneOf for Values {
     }
 }
 
-/// Compares what the clients were told with what the logs say.
+/// Compares the clients' replies with the logs.
 pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Checked {
     let effects = effects_by_value(logs)?;
     for (number, call) in history.calls.iter().enumerate() {
@@ -236,8 +235,8 @@ pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Chec
     Ok(())
 }
 
-/// Gives every call whose outcome its client does not know the outcome that the log shows: then the order of the whole
-/// history is known, and no search has to guess. A delete writes no value that could be found, its outcome stays unknown.
+/// Fills in unknown call outcomes from the log, so that the order of the history is known without a search. A delete
+/// writes no value to look for, so its outcome stays unknown.
 pub(crate) fn resolve(history: &mut History, logs: &BTreeMap<u32, Replayed>, now: u64) -> Checked {
     let effects = effects_by_value(logs)?;
     for call in &mut history.calls {

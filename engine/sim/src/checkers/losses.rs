@@ -1,4 +1,4 @@
-//! Losses: who has lost entries that it had acknowledged, since its disk lied about flushes, and whether it knows.
+//! Losses: tracks which replicas lost acknowledged entries because a disk lied about flushes, and whether they know.
 //!
 //! ```text
 //!   power lost, the disk had lied -> short, unaware -> told by its leader -> aware, votes for nobody without them
@@ -6,11 +6,12 @@
 //!                                        +---- its log reaches as far again ---+--> whole
 //! ```
 //!
-//! What can be survived: entries that were acknowledged by a node which lost them may stand on one other node only. While the
-//! node does not know that, nothing keeps it from electing somebody who lacks them: the run must not let such a vote out
-//! ([`Losses::votes_unaware`]; `lies.rs` kills the process before it leaves). From the moment it knows, any fault may come.
+//! Not every such fault can be survived. The lost entries may remain on only one other node. While the node is unaware
+//! of its loss, nothing stops it from electing a candidate that lacks them. So the run must suppress such a vote:
+//! [`Losses::votes_unaware`] detects it, and `lies.rs` kills the process before it is sent. Once the node is aware, any
+//! fault is allowed.
 //!
-//! Property: nobody is told of a loss that was none.
+//! Property: a loss is reported only to a replica that really had one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,30 +20,30 @@ use ringraft_raft::{EntryId, HardState, Index, Loss};
 
 use super::{ReplicaKey, Violation};
 
-/// A log that was longer once.
+/// A log that has lost its tail.
 #[derive(Clone, Copy, Debug)]
 struct ShortenedLog {
-    /// Its last durable entry before.
+    /// The last durable entry before the loss.
     last: EntryId,
-    /// Term and vote as it came back.
+    /// Term and vote at the restart.
     hard_state: HardState,
-    /// It was told of a loss up to here.
+    /// The replica knows of its loss up to this index.
     reported: Index,
 }
 
 impl ShortenedLog {
-    /// Whether it knows of everything that was committed by what it had acknowledged.
+    /// Whether the known loss covers all committed entries that the replica had acknowledged.
     fn is_aware(&self, committed: Index) -> bool {
         self.reported >= self.last.index.min(committed)
     }
 }
 
-/// By node and group.
+/// The losses, by node and group.
 #[derive(Debug, Default)]
 pub(crate) struct Losses {
-    /// Nodes whose disks lost what they had called flushed, and that have not started since.
+    /// Nodes whose disks lost flushed writes, and that have not restarted since.
     lied: BTreeSet<usize>,
-    /// Those that ever lost something.
+    /// Replicas that have ever lost entries.
     losers: BTreeSet<(usize, u32)>,
     short: BTreeMap<(usize, u32), ShortenedLog>,
 }
@@ -53,7 +54,7 @@ impl Losses {
         self.lied.insert(node);
     }
 
-    /// Whether some shard of the node has not been opened since.
+    /// Whether the node's disk lost flushed writes and some shard has not been opened since.
     pub(super) fn has_lied(&self, node: usize) -> bool {
         self.lied.contains(&node)
     }
@@ -71,24 +72,24 @@ impl Losses {
         self.short.insert(place, ShortenedLog { last, hard_state, reported: 0 });
     }
 
-    /// A process began: who did not know of its loss still does not, and what it voted is known.
+    /// Records term and vote at a restart. A replica that was unaware of its loss stays unaware.
     pub(super) fn restart(&mut self, replica: ReplicaKey, view: &GroupView) {
         if let Some(short) = self.short.get_mut(&(replica.node, replica.group)) {
             short.hard_state = view.hard_state;
         }
     }
 
-    /// Whether some log of the node lacks what it had.
+    /// Whether some log of the node still lacks entries that it once had.
     pub(crate) fn is_short(&self, node: usize) -> bool {
         self.lied.contains(&node) || self.short.range((node, 0)..=(node, u32::MAX)).next().is_some()
     }
 
-    /// Whether a replica once had an entry on its disk which that has lost.
+    /// Whether a replica had this entry before its disk lost the tail of the log.
     pub(super) fn had(&self, replica: ReplicaKey, entry: EntryId) -> bool {
         self.short.get(&(replica.node, replica.group)).is_some_and(|short| entry.index <= short.last.index)
     }
 
-    /// Looks at a replica; whether it has just learnt of its loss.
+    /// Checks a replica and returns whether it has just learnt of its loss.
     pub(super) fn observe(
         &mut self,
         replica: ReplicaKey,
@@ -111,8 +112,8 @@ impl Losses {
         Ok(learns)
     }
 
-    /// Whether a replica that does not know of its loss has voted since it came back, for itself or another; its group has
-    /// committed so much.
+    /// Whether a replica that is unaware of its loss has voted since its restart, for itself or another. `committed` is
+    /// its group's last committed index.
     pub(super) fn votes_unaware(&self, replica: ReplicaKey, view: &GroupView, committed: Index) -> bool {
         self.short.get(&(replica.node, replica.group)).is_some_and(|short| {
             !short.is_aware(committed) && view.hard_state.voted_for.is_some() && view.hard_state != short.hard_state

@@ -1,4 +1,4 @@
-//! Members that change: whose copies and votes count, and what a replica may forget (Raft 6, thesis 4).
+//! Membership changes: checks which copies and votes count, and what a replica may forget (Raft 6, thesis 4).
 //!
 //! ```text
 //!   archive   initial members | entries ... | configuration | entries ... | configuration | ...
@@ -6,16 +6,16 @@
 //! ```
 //!
 //! Properties:
-//! - what is committed is on the disks of a quorum, of both majorities of a joint configuration; a configuration is
-//!   committed by its own quorum;
-//! - whoever becomes leader got the votes of a quorum of the configuration it stands for;
-//! - a replica's configurations are those of its log and snapshot: at its commit index the one in force there, behind it
-//!   what its own entries bring; a leader has one of the latter at most;
-//! - a node that was removed from the cluster is a member of no group again;
-//! - a replica is given up only when a configuration without its node was in force behind everything it held; who gave one
-//!   up votes for nobody, and promises nobody to, before it holds as much again.
+//! - A committed entry is on the disks of a quorum (both majorities in a joint configuration). A configuration is
+//!   committed by its own quorum.
+//! - A new leader got the votes of a quorum of its current configuration.
+//! - A replica's configurations match its log and snapshot. At its commit index it has the one in force there, and
+//!   after that those in its own entries. A leader has at most one uncommitted configuration.
+//! - A node that was removed from the cluster never becomes a member of a group again.
+//! - A replica is dropped only if a configuration without its node was in force at or after its last entry. The node
+//!   then grants no vote or pre-vote until its own log or the candidate's reaches as far as the dropped one.
 //!
-//! Relations: votes are read from the frames that carry them (`promises`), committed configurations from the archive.
+//! Votes are read from outgoing frames (`promises`), and committed configurations from the archive.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,26 +29,26 @@ use super::archive::Archive;
 use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
-/// A vote for the candidate at a place.
+/// A vote for the candidate with this node index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Vote {
-    /// It counts.
+    /// A real vote.
     Given(usize),
-    /// It would be given: an answer to a pre-vote.
+    /// A granted pre-vote.
     Promised(usize),
 }
 
-/// What is known of the members of every group.
+/// The observed membership state of every group.
 #[derive(Debug)]
 pub(crate) struct MembershipChecker {
     initial: Vec<Membership>,
     /// Committed configurations by group, each with the index of its entry.
     committed: Vec<Vec<(Index, Membership)>>,
-    /// Up to where the archive was read, by group.
+    /// The last index read from the archive, by group.
     read: Vec<Index>,
-    /// Places of the nodes that voted: by group, term and place of the candidate.
+    /// Node indexes of the voters, by group, term and node index of the candidate.
     votes: BTreeMap<(u32, Term, usize), BTreeSet<usize>>,
-    /// The last entry of logs that were given up, and of what others lost, by node and group.
+    /// The last entry that a replica gave up or lost, by node and group.
     forgotten: BTreeMap<(usize, u32), EntryId>,
     /// The last change that each replica was seen to propose, by node and group.
     proposed: BTreeMap<(usize, u32), Index>,
@@ -68,7 +68,7 @@ impl MembershipChecker {
         }
     }
 
-    /// Reads what came into the archive; the entries that bring a configuration.
+    /// Reads the newly archived entries and returns those that carry a configuration.
     pub(crate) fn learn(&mut self, group: u32, archive: &Archive) -> Result<Vec<EntryId>, Violation> {
         let read = &mut self.read[group as usize];
         let mut news = Vec::new();
@@ -93,8 +93,8 @@ impl MembershipChecker {
         behind.checked_sub(1).map_or(&self.initial[group as usize], |place| &committed[place].1)
     }
 
-    /// Looks at a configuration that was just committed, when these nodes were removed already. As a learner of group 0 each
-    /// hears that it was.
+    /// Checks that a newly committed configuration brings back none of the `removed` nodes. They may be learners of
+    /// group 0, which is how they learn of their removal.
     pub(crate) fn keeps_out(&self, group: u32, index: Index, removed: &[u64]) -> Checked {
         let membership = self.at(group, index);
         let is_back = |node: NodeId| membership.is_voter(node) || group != 0 && membership.contains(node);
@@ -114,7 +114,7 @@ impl MembershipChecker {
         let broken = |seen: String| Err(Violation::new("the members are those of the log", seen));
         let (commit, group) = (view.commit_index, replica.group);
         let (expected, here) = (self.at(group, commit), found.at(commit));
-        // Who joined knows nobody before the first entry that says so.
+        // A replica that joined knows no members before its first configuration entry.
         let knows_nobody = here.voters().is_empty() && found.changes().iter().all(|(index, _)| *index > commit);
         let is_young =
             self.committed[group as usize].iter().all(|(index, _)| *index > commit || *index <= view.base.index);
@@ -140,7 +140,7 @@ impl MembershipChecker {
         Ok(())
     }
 
-    /// A node says that it votes for a candidate, or would; the longer of the two logs ends with `last`.
+    /// Records and checks a vote or pre-vote. `last` ends the longer of the voter's and the candidate's logs.
     pub(crate) fn vote(&mut self, voter: ReplicaKey, term: Term, vote: Vote, last: EntryId) -> Checked {
         let (Vote::Given(candidate) | Vote::Promised(candidate)) = vote;
         if let Vote::Given(candidate) = vote {
@@ -157,7 +157,7 @@ impl MembershipChecker {
         Err(Violation::new("who gave up a log votes for nobody without it", seen))
     }
 
-    /// A replica that is there again has what the one before it had, or knows up to where that was.
+    /// Checks that a recreated replica has its predecessor's entries, or knows how far they reached.
     pub(crate) fn remembers(&self, replica: ReplicaKey, last: EntryId, withheld_until: EntryId) -> Checked {
         let held = self.forgotten.get(&(replica.node, replica.group)).copied().unwrap_or(EntryId::ZERO);
         if last >= held || withheld_until >= held {
@@ -168,14 +168,14 @@ impl MembershipChecker {
         Err(Violation::new("who gave up a log votes for nobody without it", seen))
     }
 
-    /// Whether a replica leads and has proposed another change since the last look.
+    /// Whether a replica is leader and has proposed a new change since the last check.
     pub(crate) fn proposes(&mut self, replica: ReplicaKey, view: &GroupView, found: &Memberships) -> bool {
         let (place, index) = ((replica.node, replica.group), found.last_index());
         let leads = view.role == Role::Leader && index > view.commit_index;
         leads && self.proposed.insert(place, index) != Some(index)
     }
 
-    /// Looks at the votes of a new leader.
+    /// Checks the votes of a new leader.
     pub(crate) fn elected(&self, replica: ReplicaKey, term: Term, membership: &Membership) -> Checked {
         let none = BTreeSet::new();
         let votes = self.votes.get(&(replica.group, term, replica.node)).unwrap_or(&none);
@@ -195,7 +195,8 @@ impl MembershipChecker {
         *held = (*held).max(promised);
     }
 
-    /// A replica is gone whose log reached up to `last`, of which it may have acknowledged what was durable, up to `promised`.
+    /// Checks a dropped replica. Its log ended at `last`, and it may have acknowledged the durable part, up to
+    /// `promised`.
     pub(crate) fn given_up(&mut self, replica: ReplicaKey, last: EntryId, promised: EntryId) -> Checked {
         self.forgets(replica, promised);
         let node = NodeId(replica.node as u64 + 1);
@@ -236,7 +237,7 @@ mod tests {
         (bytes, Membership::with(ids(voters), ids(outgoing), Vec::new()))
     }
 
-    /// Members 1, 2, 3 at first; entry 2 brings 2, 3, 4 beside them, entry 3 leaves those alone.
+    /// The members start as 1, 2, 3. Entry 2 is the joint configuration with 2, 3, 4, and entry 3 leaves only those.
     fn known() -> (MembershipChecker, Archive) {
         let nodes = (1..=3).map(|node| (NodeId(node), vec![format!("h{node}:1")]));
         let mut members = MembershipChecker::new(&Topology::initial(nodes, 1, 1, 3).unwrap());

@@ -1,33 +1,33 @@
-//! The checkers: one file per property, fed after every turn, at every start and end of a process, and at the end.
+//! The checkers, one file per property. They run after every turn, when a process starts or ends, and at the end.
 //!
 //! | property | file | when |
 //! |---|---|---|
-//! | a log begins behind a committed entry that is applied | `archive`, `cursors` | every turn, every start |
+//! | a log begins after a committed and applied entry | `archive`, `cursors` | every turn, every start |
 //! | one leader per term and group | `election_safety` | every turn |
-//! | what is told to peers is on the own disk | `promises` | every send |
-//! | a committed entry is on the disks of a quorum, of both majorities while members change | `membership` | every commit |
-//! | members are those of the log; one change at a time | `membership` | every turn |
+//! | state reported to peers is on the sender's disk | `promises` | every send |
+//! | a committed entry is on the disks of a quorum (both majorities during a change) | `membership` | every commit |
+//! | the members match the log; one change at a time | `membership` | every turn |
 //! | a new leader has the votes of a quorum of its configuration | `membership` | every election |
-//! | members keep their replicas; who gave one up votes for nobody without it | `membership` | every turn, every send |
+//! | members keep their replicas; a dropped log still restricts votes | `membership` | every turn, every send |
 //! | a leader commits by counting only in its own term | `commit_rule` | every turn |
-//! | a new leader is elected while nobody holds a lease | `leases` | every election |
+//! | no leader is elected while another holds a lease | `leases` | every election |
 //! | a new leader has every committed entry | `leader_completeness` | every election |
 //! | the same entry (all bytes) at a committed index, never rewritten | `committed` | every turn, every start |
-//! | logs that share an entry share what precedes it | `log_matching` | every second, end |
+//! | logs that share an entry share all earlier entries | `log_matching` | every second, end |
 //! | terms, commits, applied and durable cursors only grow | `cursors` | every turn |
-//! | equal state hash at equal index, a restored state that of the log | `state_hash` | every turn, every start, end |
-//! | what was durable is there after a crash | `durability` | every start |
+//! | equal state hash at equal index; a restored state matches the log | `state_hash` | every turn, every start, end |
+//! | durable data survives a crash | `durability` | every start |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
-//! | nobody is told of a loss that was none | `losses` | every turn |
-//! | ready is who has applied what was committed before | `readiness` | every turn |
-//! | a leader whose disk stands still gives up | `stalled_leader` | every tick |
-//! | the disks hold what is committed, from their bases on | `disk_logs` | end |
-//! | acknowledged is never lost, refused never happened, applied once | `log_replay` | end |
-//! | a read is as old as it allowed at most | `staleness` | end |
+//! | only real losses are reported | `losses` | every turn |
+//! | a ready replica has applied the earlier commits | `readiness` | every turn |
+//! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
+//! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
+//! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
+//! | a stale read respects its age bound | `staleness` | end |
 //! | the answers of all clients fit one order | `crate::linearizability` | end |
 //!
-//! Logs lose their fronts to snapshots: what was committed is kept whole in the `archive`, and a replica's log is compared
-//! with it from its base on, its base with the entry there, and its state with the state the archive gives.
+//! Snapshots compact the logs, so the `archive` keeps every committed entry. A replica's base and the entries after it
+//! are compared with the archive. Its state is compared with a replay of the archive.
 //!
 //! Invariant: a checker only reads; it never changes what happens next.
 
@@ -71,15 +71,15 @@ use crate::disk::{Medium, SimDisk};
 use crate::node::{Lost, Process, SimNode};
 use crate::plan::RunPlan;
 
-/// What went wrong, or nothing.
+/// The result of a check.
 pub(crate) type Checked = Result<(), Violation>;
 
 /// A property that does not hold.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Violation {
-    /// Which one.
+    /// The name of the property.
     pub property: String,
-    /// What was seen.
+    /// The evidence.
     pub seen: String,
 }
 
@@ -109,26 +109,26 @@ impl fmt::Display for ReplicaKey {
     }
 }
 
-/// What a look at a shard found worth telling.
+/// Notable events found while checking a shard.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ShardFindings {
-    /// Some replica became leader since the last look.
+    /// Some replica became leader since the last check.
     pub(crate) elected: bool,
     /// Some replica's term or vote is not on disk yet.
     pub(crate) voting: bool,
     /// Some leader has proposed another configuration.
     pub(crate) changing: bool,
-    /// A replica has just learnt that it lost entries; its leader, if it knows one.
+    /// Set if a replica has just learnt that it lost entries. Holds its leader, if known.
     pub(crate) aware: Option<Option<NodeId>>,
-    /// A replica has voted that lost entries and does not know.
+    /// A replica has voted while unaware that it lost entries.
     pub(crate) unaware_vote: bool,
     /// Some replica's entries were replaced.
     pub(crate) replaced: bool,
-    /// Of which group and term.
+    /// Names the group and term.
     pub(crate) text: String,
 }
 
-/// All checkers and what they remember.
+/// All checkers and their state.
 pub(crate) struct Checkers {
     archive: Archive,
     elections: election_safety::ElectionSafety,
@@ -167,7 +167,7 @@ impl Checkers {
         }
     }
 
-    /// Looks at a shard after something happened in it.
+    /// Checks a shard after an event.
     pub(crate) fn observe(
         &mut self,
         node: usize,
@@ -211,7 +211,7 @@ impl Checkers {
         Ok(seen)
     }
 
-    /// Replicas that were there at the last look and are not now were given up.
+    /// Treats replicas that have disappeared since the last check as dropped.
     fn look_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
             let replica = ReplicaKey { node, group };
@@ -229,7 +229,7 @@ impl Checkers {
         Ok(())
     }
 
-    /// Looks at what a node is about to send to a peer.
+    /// Checks the bytes that a node is about to send to a peer.
     pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard<SimDisk>) -> Checked {
         let (members, cursors) = (&mut self.members, &self.cursors);
         promises::check(node, peer, bytes, machine, |voter, term, candidate, last| {
@@ -238,7 +238,7 @@ impl Checkers {
         })
     }
 
-    /// Looks at a replica that has changed; whether it has just become leader.
+    /// Checks a replica that has changed, and returns whether it has just become leader.
     fn replica(
         &mut self,
         replica: ReplicaKey,
@@ -273,7 +273,7 @@ impl Checkers {
             self.on_quorum(replica, entry, &[self.members.at(replica.group, entry.index)], holds)?;
         }
         if let Some(entry) = committed {
-            // What is in force behind it may count already, or not yet.
+            // A configuration after this entry may or may not count already.
             let holds = |place| self.holds(place, replica.group, shard, entry, nodes);
             let either = [found.current(), self.members.at(replica.group, entry.index)];
             self.on_quorum(replica, entry, &either, holds)?;
@@ -292,8 +292,8 @@ impl Checkers {
         Ok(elected)
     }
 
-    /// Whether a node has an entry on its disk; one that lost its own is counted as if it still had it, a machine that
-    /// burnt down as it was then.
+    /// Whether a node has an entry on its disk. A node that lost its data counts as still having it. A destroyed
+    /// machine counts with its last durable state.
     fn holds(&self, place: usize, group: u32, shard: usize, entry: EntryId, nodes: &[SimNode]) -> bool {
         let node = &nodes[place];
         match node.process.as_ref().and_then(|process| process.shard(shard)) {
@@ -330,12 +330,12 @@ impl Checkers {
         Err(Violation::new("committed is on a quorum of disks", seen))
     }
 
-    /// Looks at a shard after one of its ticks.
+    /// Checks a shard after one of its ticks.
     pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         self.stalled.tick(node, shard, machine)
     }
 
-    /// A shard of a process is gone: what it had reported durable must be there when it comes back.
+    /// Records the durable state of a shard whose process ends. That state must survive the restart.
     pub(crate) fn shard_ends(&mut self, node: usize, machine: &Shard<SimDisk>) {
         for view in machine.group_views() {
             let term_at = |index| machine.term_at(view.group, index);
@@ -383,7 +383,7 @@ impl Checkers {
         log_matching::check(nodes, &self.archive)
     }
 
-    /// Every state that was ever seen is what a replay of the archive gave at its index.
+    /// Checks every observed state against the replay of the archive at the same index.
     pub(crate) fn compare_states(&self, group: u32, replayed: &Replayed) -> Checked {
         self.hashes.compare(group, &replayed.hashes)
     }
@@ -409,7 +409,7 @@ fn record_of<'a>(machine: &'a Shard<SimDisk>, medium: &Medium, group: u32, entry
     is_it.then_some(bytes)
 }
 
-/// The part of a view that checkers of the protocol look at: when it is as before there is nothing to do.
+/// Whether any field that the protocol checkers use has changed. If not, they can be skipped.
 pub(crate) fn is_news(before: &GroupView, now: &GroupView) -> bool {
     before.hard_state != now.hard_state
         || before.role != now.role

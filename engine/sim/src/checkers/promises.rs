@@ -1,7 +1,7 @@
-//! Promises: what a node tells its peers stands on its own disk when the bytes leave (Raft figure 2, thesis 3.8).
+//! Promises: state that a node reports to its peers is on its disk before the bytes leave (Raft figure 2, thesis 3.8).
 //!
-//! An acknowledgement names entries that are durable, a vote is durable before it is given or asked for, and nothing is
-//! said in a term that is not. Read from the very frames that go out.
+//! Acknowledged entries are durable. A vote is durable before it is granted or requested. The term of a message is
+//! durable. The checker parses the actual outgoing frames.
 
 use std::fmt::Debug;
 
@@ -17,8 +17,8 @@ use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 use crate::disk::SimDisk;
 
-/// Looks at the frames that node `node` sends to `peer`; hands every vote on: who votes, in which term, for whom, and where
-/// its log ends.
+/// Checks the frames that `node` sends to `peer`. Calls `vote` for each vote, with the voter, the term, the candidate
+/// and the voter's last entry.
 pub(crate) fn check(
     node: usize,
     peer: usize,

@@ -1,7 +1,7 @@
-//! A restarted replica is ready when it has applied what was committed before its leader led, and not sooner.
+//! A restarted replica is ready only after it has applied all entries committed before its leader's election.
 //!
-//! A leader's own first entry stands behind everything that was committed before. So whoever has applied an entry of a term
-//! that is not older than its own at the start has it all.
+//! A leader's first entry comes after all entries committed earlier. So a replica has them all once it has applied an
+//! entry of its startup term or a later term.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use ringraft_raft::{Index, Term};
 use super::{ReplicaKey, Violation};
 use crate::checkers::Checked;
 
-/// By node and group: the term at the start, and whether it was ready since.
+/// By node and group: the term at startup, and whether the replica has been ready since.
 #[derive(Debug, Default)]
 pub(crate) struct Readiness {
     started: BTreeMap<(usize, u32), (Term, bool)>,
@@ -23,7 +23,7 @@ impl Readiness {
         self.started.insert((replica.node, replica.group), (view.hard_state.current_term, false));
     }
 
-    /// The replica was given up: another one may begin with nothing.
+    /// Forgets a dropped replica: its successor may start empty.
     pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.started.remove(&(replica.node, replica.group));
     }

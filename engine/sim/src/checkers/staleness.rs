@@ -1,10 +1,9 @@
-//! A stale read that bounds the age of its answer misses nothing that was acknowledged before that.
+//! A stale read with an age bound sees every call that was acknowledged longer ago than the bound.
 //!
-//! What is acknowledged at a place of a group's log before (invocation of the read - its bound) stands at or below the place
-//! the read names. The bound is counted by the clock of the node that answered, so it may be longer in true time by what the
-//! slowest clock is slow.
+//! A call acknowledged before (invocation of the read - its bound) has a log position at or below the read's. The
+//! answering node measures the bound with its own clock, so the check extends it by the drift of the slowest clock.
 //!
-//! It looks at places only: that the values are those of the place is the linearizability check's.
+//! Only positions are compared here. The linearizability check verifies that the values match the positions.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +13,7 @@ use super::Violation;
 use crate::checkers::Checked;
 use crate::history::{CallOutcome, ClientCall, History};
 
-/// When something was answered, and the highest place answered by then.
+/// Pairs of a reply time and the highest index in any reply up to that time.
 type Answers = Vec<(u64, u64)>;
 
 /// Group, index and time of an answer.
@@ -26,7 +25,7 @@ fn answer(call: &ClientCall) -> Option<(u32, u64, u64)> {
     }
 }
 
-/// What was answered in each group, by time.
+/// The replies of each group, without stale reads, sorted by time.
 fn fresh_answers(history: &History) -> BTreeMap<u32, Answers> {
     let mut groups: BTreeMap<u32, Answers> = BTreeMap::new();
     let fresh = history.calls.iter().filter(|call| call.consistency != Consistency::Stale);
@@ -44,7 +43,7 @@ fn fresh_answers(history: &History) -> BTreeMap<u32, Answers> {
     groups
 }
 
-/// Checks the reads of `bounded` (place in the history, milliseconds).
+/// Checks the reads in `bounded`: (index in the history, bound in milliseconds).
 pub(crate) fn check(history: &History, bounded: &[(usize, u32)], slowest_clock_percent: u64) -> Checked {
     let groups = fresh_answers(history);
     for (place, bound_ms) in bounded {

@@ -1,6 +1,6 @@
-//! A leader whose own disk makes no progress gives up, so that another can lead (etcd #15247).
+//! A leader whose disk makes no progress steps down, so that another replica can lead (etcd #15247).
 //!
-//! Time is the node's own ticks: what a paused process does not count is not counted here.
+//! Time is measured in the node's own ticks, so pauses of the process do not count.
 
 use ringraft_engine::shard::Shard;
 use ringraft_raft::Role;
@@ -30,7 +30,7 @@ impl StalledLeader {
         self.waited[node].fill((0, 0));
     }
 
-    /// Looks at a shard after one of its ticks.
+    /// Checks a shard after one of its ticks.
     pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         let cursors = machine.log_cursors();
         let (durable, ticks) = &mut self.waited[node][shard];

@@ -1,13 +1,13 @@
-//! Equal state: replicas that applied the same index have the same state hash (the etcd 3.5 postmortem), which is the one
-//! that the committed log gives there.
+//! Equal state: replicas that applied the same index have the same state hash (the etcd 3.5 postmortem). It is the hash
+//! that a replay of the committed log gives at that index.
 //!
 //! ```text
-//!   applied entry by entry: compared with whoever was seen at the index before, and at the end with the replay
-//!   restored from a snapshot: compared at once with the state that the archive gives
+//!   applied entry by entry: compared with the first replica seen at that index, and at the end with the replay
+//!   restored from a snapshot: compared at once with a replay of the archive
 //! ```
 //!
-//! Relations: a state is restored when the index before which nothing can have been applied by this process is not 0: at
-//! its start, or when the base of its log jumps ahead of what it had applied.
+//! A state counts as restored if the process starts with an applied index above 0, or if the base of its log jumps past
+//! its applied index.
 
 use ringraft_engine::limits::Limits;
 use ringraft_engine::ports::views::GroupView;
@@ -20,11 +20,11 @@ use crate::checkers::Checked;
 
 const PROPERTY: &str = "equal state at equal index";
 
-/// The first hash seen after each applied index, by group, and what the archive gives, as far as it was asked for.
+/// By group: the first hash seen at each applied index, and reference hashes computed on demand from the archive.
 #[derive(Debug)]
 pub(crate) struct StateHashes {
     seen: Vec<Vec<Option<(u64, usize)>>>,
-    /// By node and group: `None` before the first look at a process.
+    /// The applied index, by node and group; `None` before the first check of a process.
     applied: Vec<Vec<Option<Index>>>,
     references: Vec<Reference>,
 }
@@ -43,7 +43,7 @@ impl StateHashes {
         self.applied[node].fill(None);
     }
 
-    /// A replica was given up.
+    /// Forgets a dropped replica.
     pub(crate) fn forget(&mut self, replica: ReplicaKey) {
         self.applied[replica.node][replica.group as usize] = None;
     }
@@ -72,7 +72,7 @@ impl StateHashes {
         Ok(())
     }
 
-    /// A state that was not made by applying entries is the one that they make.
+    /// Checks that a restored state equals the state that applying the entries gives.
     fn restored(&mut self, replica: ReplicaKey, view: &GroupView, archive: &Archive) -> Checked {
         let (index, here) = (view.last_applied, view.state_hash);
         let reference = &mut self.references[replica.group as usize];
@@ -87,7 +87,7 @@ impl StateHashes {
         Err(Violation::new(PROPERTY, text))
     }
 
-    /// Every hash ever seen is the one of a replay, whose `hashes` begin before the first entry.
+    /// Checks every observed hash against a replay. `hashes[0]` is the hash before the first entry.
     pub(crate) fn compare(&self, group: u32, hashes: &[u64]) -> Checked {
         for (index, seen) in self.seen[group as usize].iter().enumerate() {
             let Some((hash, node)) = seen else { continue };
@@ -102,7 +102,7 @@ impl StateHashes {
     }
 }
 
-/// A state machine that follows the archive when it is asked, and the hashes it had on its way.
+/// A state machine that replays the archive on demand, and its hash after each entry.
 #[derive(Debug)]
 struct Reference {
     group: u32,
@@ -143,7 +143,7 @@ mod tests {
         StateHashes::new(1, 1, Limits::default())
     }
 
-    /// A replica that has applied up to `applied` and whose log begins behind `base`.
+    /// A replica that has applied up to `applied` and whose log begins after `base`.
     fn at(base: Index, applied: Index, state_hash: u64) -> GroupView {
         GroupView { state_hash, ..view(EntryId { term: 1, index: base }, applied, applied) }
     }

@@ -1,4 +1,4 @@
-//! What the tests of checkers share: archives, views of replicas and records made by hand.
+//! Test helpers for the checkers: hand-made archives, replica views and records.
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Role, Term};

@@ -1,15 +1,15 @@
-//! Damage behind the program's back: flipped bits, zeroed and misdirected blocks, lost metadata, cut files.
+//! Silent corruption: flipped bits, zeroed and misdirected blocks, lost metadata, truncated files.
 //!
-//! Invariant: only what is durable and called so by a later batch is damaged, which is what recovery promises to notice
-//! (`wal/FORMAT.md`, rows 09 to 29). Row 27, damage of the last batch that nothing calls durable, is left out: nothing on
-//! the disk tells it from a torn write.
+//! Invariant: a batch is damaged only if a later batch declares it durable. Recovery promises to detect such damage
+//! (`wal/FORMAT.md`, rows 09 to 29). Row 27, damage to a last batch that nothing declares durable, is left out because
+//! it cannot be distinguished from a torn write.
 
 use ringraft_wal::batch::BatchHeader;
 
 use super::{Block, BlockDamage, Medium, MetaFile, Random};
 
 impl Medium {
-    /// Damages one place; says which, or `None` when there is nothing to damage yet.
+    /// Damages one location and describes it. Returns `None` if there is nothing to damage yet.
     pub(crate) fn damage(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {
         match damage {
             BlockDamage::MetaLost => {
@@ -53,7 +53,7 @@ impl Medium {
         Some(format!("{damage:?} in block {place} of {number:04}.segment"))
     }
 
-    /// Blocks (file, block) of batches that a later batch calls durable.
+    /// Blocks (file, block) of batches that a later batch declares durable.
     fn called_durable(&self) -> Vec<(usize, usize)> {
         let mut batches = Vec::new();
         let mut called = 0;

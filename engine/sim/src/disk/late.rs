@@ -1,12 +1,12 @@
-//! What a killed process leaves behind on the virtual disk: writes still on their way, and bytes that nobody flushed.
+//! The in-flight writes and unflushed bytes that a killed process leaves on the virtual disk.
 //!
 //! ```text
-//!   killed --> a write is lost | stands in the file, not flushed | is late: it lands within two seconds
+//!   killed --> a write is lost | is in the file, not flushed | is late: it lands within two seconds
 //!   next start --> waits for the late ones, flushes, reads (`ringraft_wal::opening`)
-//!   power lost --> of what was not flushed any part is as before
+//!   power lost --> any part of the unflushed data reverts
 //! ```
 //!
-//! Invariant: what a live process was told to be durable is never taken back here.
+//! Invariant: data that was reported durable to a live process is never reverted here.
 
 use ringraft_wal::opening::{OpenStep, steps};
 use ringraft_wal::{DiskOperation, FileNumber};
@@ -14,7 +14,7 @@ use ringraft_wal::{DiskOperation, FileNumber};
 use super::{Block, Buffer, Medium, MetaFile, ProcessEnding};
 use crate::random::Random;
 
-/// What stood somewhere before a write that was not flushed.
+/// The old contents that unflushed writes replaced.
 #[derive(Debug, Default)]
 pub(super) struct Unflushed {
     /// File, block, its bytes; the newest write last.
@@ -23,8 +23,8 @@ pub(super) struct Unflushed {
 }
 
 impl Medium {
-    /// The process is gone: decides what of the unfinished operations is on the medium. Returns the names of the writes that
-    /// land later.
+    /// Decides which unfinished operations of a dead process reach the medium. Returns the ids of the writes that land
+    /// later.
     pub(crate) fn crash(&mut self, ending: ProcessEnding, random: &mut Random) -> Vec<u64> {
         if ending == ProcessEnding::PowerLost {
             self.lose_unflushed(random);
@@ -37,7 +37,7 @@ impl Medium {
                 && matches!(operation, DiskOperation::Write { .. })
                 && random.chance(250_000)
             {
-                // A new name: the moment at which the process would have been told is of no account any more.
+                // Use a new id, so that the completion event scheduled for the old one is ignored.
                 late.push(self.next_operation);
                 self.late.push((self.next_operation, operation));
                 self.next_operation += 1;
@@ -51,7 +51,7 @@ impl Medium {
         late
     }
 
-    /// A late write reaches the medium. `false`: this is the name of no such write.
+    /// Applies a late write to the medium. Returns `false` if no late write has this id.
     pub(crate) fn land(&mut self, name: u64) -> bool {
         let Some(place) = self.late.iter().position(|(late, _)| *late == name) else { return false };
         if let (_, DiskOperation::Write { file, offset, buffer, length, .. }) = self.late.remove(place) {
@@ -78,7 +78,7 @@ impl Medium {
         }
     }
 
-    /// Writes what may be as before after a loss of power.
+    /// Writes bytes that a power loss may revert.
     pub(super) fn write_unflushed(&mut self, file: FileNumber, offset: u64, bytes: &[u8]) {
         let first = (offset / self.config.block_bytes as u64) as usize;
         let places = first..first + bytes.len() / self.config.block_bytes;
@@ -88,14 +88,14 @@ impl Medium {
         self.unflushed.blocks.extend(before);
     }
 
-    /// A flushed write covers what stood in its blocks.
+    /// Marks blocks as flushed: a power loss can no longer revert them.
     pub(super) fn is_flushed(&mut self, file: FileNumber, blocks: std::ops::Range<usize>) {
         if !self.unflushed.blocks.is_empty() {
             self.unflushed.blocks.retain(|(other, place, _)| *other != file.0 || !blocks.contains(place));
         }
     }
 
-    /// Notes `wal.meta` as it was before it is replaced and the folder is not flushed.
+    /// Saves the old `wal.meta` before it is replaced without a flush of the folder.
     pub(super) fn replace_meta_unflushed(&mut self) {
         self.unflushed.meta.get_or_insert(self.meta.clone());
     }

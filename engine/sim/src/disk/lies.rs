@@ -1,7 +1,7 @@
-//! A disk that called flushed what it had only in its cache: at a loss of power the end of the log is gone, without a trace.
+//! A disk that reports cached writes as flushed: a power loss removes the tail of the log without a trace.
 //!
-//! Invariant: only entries are lost, nothing that a vote, a snapshot, a change of members or another segment depends on: a
-//! replica that lost a vote may elect two leaders in one term, and nothing could tell it.
+//! Invariant: only entries are lost, and nothing that a vote, a snapshot, a membership change or another segment
+//! depends on. A replica that lost a vote could elect two leaders in one term, and could not detect the loss.
 
 use ringraft_wal::FileNumber;
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
@@ -9,12 +9,12 @@ use ringraft_wal::record::{self, FLAG_MEMBERSHIP, RecordKind};
 
 use super::{Medium, Random};
 
-/// Batches that are lost at most.
+/// The maximum number of batches lost.
 const BATCHES_MAX: u64 = 12;
 
 impl Medium {
-    /// Loses the last batches of the log as far as they hold nothing but entries. How many: 0 when the last one holds more.
-    /// To be called when the power was lost.
+    /// Call after a power loss. Drops trailing batches that hold only entries, and returns their number: 0 if the last
+    /// batch holds other records.
     pub(crate) fn lose_tail(&mut self, random: &mut Random) -> usize {
         let Some((file, batches)) = self.newest_segment() else { return 0 };
         let wanted = random.between(1, BATCHES_MAX) as usize;
@@ -22,13 +22,13 @@ impl Medium {
             batches.into_iter().rev().map_while(|(block, is_lost)| is_lost.then_some(block)).collect();
         let count = lost.len().min(wanted);
         if let Some(first) = lost[..count].last() {
-            self.files[file].blocks[*first..].fill(None); // what an unfinished write left behind it too
+            self.files[file].blocks[*first..].fill(None); // including the remains of an unfinished write
         }
         count
     }
 
-    /// The file of the newest segment, and its batches: where each begins, and whether it may be lost. `None`: a later one was
-    /// begun and its first batch is missing, so that what stands behind it would tell what was durable before.
+    /// The file of the newest segment, with the start of each batch and whether it may be lost. Returns `None` if a
+    /// later segment was started and lacks its first batch: its other batches would reveal the loss.
     fn newest_segment(&self) -> Option<(usize, Vec<(usize, bool)>)> {
         let header = |file: usize, block: usize| {
             let bytes = self.files[file].blocks.get(block)?.as_ref()?;
@@ -61,7 +61,7 @@ fn holds_only_entries(mut records: &[u8]) -> bool {
             Ok(Some((view, consumed))) if view.kind == RecordKind::Entry && view.flags & FLAG_MEMBERSHIP == 0 => {
                 records = &records[consumed.min(records.len())..];
             }
-            Ok(None) | Err(_) => return true, // an unfinished write: nobody was told of it
+            Ok(None) | Err(_) => return true, // an unfinished write, never acknowledged
             Ok(Some(_)) => return false,
         }
     }

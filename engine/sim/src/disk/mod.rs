@@ -1,4 +1,4 @@
-//! The virtual disk of one shard: what is on the medium, what is on its way there, what a crash leaves.
+//! The virtual disk of one shard: stored data, operations in flight, and the effects of a crash.
 //!
 //! ```text
 //!   Shard --submit--> SimDisk --take--> Medium::begin --(time passes)--> Medium::finish --> completion
@@ -7,10 +7,10 @@
 //!                                          +-- killed: a write is there, is not there, or lands later (`late`)
 //! ```
 //!
-//! Invariants: bytes of the medium change only when a write lands, in a crash, or by injected damage; an operation
-//! reported done is on the medium. A folder is as the production disk leaves it: segment files are counted in
-//! `wal.meta` only when they are complete, files behind the count may be there, short or not.
-//! It has no clock and no randomness of its own: the caller gives both.
+//! Invariants: the medium changes only when a write lands, in a crash, or by injected damage. An operation reported as
+//! done is on the medium. As in production, `wal.meta` counts only complete segment files. Files beyond that count may
+//! exist, short or full-length.
+//! The caller supplies time and randomness.
 
 mod damage;
 mod late;
@@ -39,14 +39,14 @@ impl AsRef<[u8]> for Buffer {
     }
 }
 
-/// The disk as the shard sees it: a list of what it asked for.
+/// The disk as the shard sees it: a list of submitted operations.
 #[derive(Debug, Default)]
 pub(crate) struct SimDisk {
     submitted: Vec<DiskOperation<Buffer>>,
 }
 
 impl SimDisk {
-    /// What was asked for since the last call.
+    /// Takes the operations submitted since the last call.
     pub(crate) fn take(&mut self) -> Vec<DiskOperation<Buffer>> {
         std::mem::take(&mut self.submitted)
     }
@@ -75,9 +75,9 @@ impl Disk for SimDisk {
 /// How an operation ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DiskVerdict {
-    /// As it should.
+    /// Success.
     Sound,
-    /// An error; of a write any part may have reached the medium.
+    /// An error. Any part of a write may have reached the medium.
     Failed,
     /// No space is left (only where a segment is made or a snapshot written).
     NoSpace,
@@ -88,24 +88,24 @@ pub(crate) enum DiskVerdict {
 pub(crate) enum ProcessEnding {
     /// The process was killed: an unfinished write is there or not there.
     Killed,
-    /// The power went: any subset of its blocks is there, the last of them torn.
+    /// Power loss: any subset of an unfinished write's blocks survives, with the last one torn.
     PowerLost,
 }
 
-/// What was done to a sound block behind the program's back.
+/// Kinds of silent corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockDamage {
     BitFlip,
     Zeroed,
-    /// The bytes of another block stand there.
+    /// The block holds the bytes of another block.
     Misdirected,
-    /// Both copies of `wal.meta`.
+    /// Both copies of `wal.meta` are damaged.
     MetaLost,
     /// An old `wal.meta` is back: it counts fewer files.
     MetaOld,
     /// A segment file is shorter than it was.
     FileCut,
-    /// A bit of a finished snapshot file.
+    /// A bit flips in a finished snapshot file.
     SnapshotBitFlip,
 }
 
@@ -142,10 +142,10 @@ pub(crate) struct Medium {
     files: Vec<SegmentFile>,
     meta: MetaFile,
     snapshots: BTreeMap<SnapshotName, Vec<u8>>,
-    /// Being written; what of it survives a crash is of no account, because the next start removes it.
+    /// Snapshot files being written. Their state after a crash is irrelevant, because the next start removes them.
     parts: BTreeMap<SnapshotName, Vec<u8>>,
     pending: Vec<(u64, DiskOperation<Buffer>)>,
-    /// Writes of killed processes on their way.
+    /// In-flight writes of killed processes.
     late: Vec<(u64, DiskOperation<Buffer>)>,
     unflushed: late::Unflushed,
     next_operation: u64,
@@ -174,7 +174,7 @@ impl Medium {
         &self.config
     }
 
-    /// Starts an operation and names it.
+    /// Starts an operation and returns its id.
     pub(crate) fn begin(&mut self, operation: DiskOperation<Buffer>) -> u64 {
         let name = self.next_operation;
         self.next_operation += 1;
@@ -182,13 +182,13 @@ impl Medium {
         name
     }
 
-    /// Whether a pending operation is a read, a write or the making of a segment; `None` when it is gone.
+    /// The kind of a pending operation; `None` if it is no longer pending.
     pub(crate) fn kind(&self, name: u64) -> Option<OperationKind> {
         let (_, operation) = self.pending.iter().find(|(pending, _)| *pending == name)?;
         Some(OperationKind::of(operation))
     }
 
-    /// Ends an operation; `None` when a crash forgot it.
+    /// Completes an operation. Returns `None` if a crash discarded it.
     pub(crate) fn finish(
         &mut self,
         name: u64,
@@ -255,7 +255,7 @@ impl Medium {
         bytes
     }
 
-    /// The bytes of a record, as they stand on the medium.
+    /// The bytes of a record, as stored on the medium.
     pub(crate) fn record(&self, place: RecordPlace) -> Vec<u8> {
         let block_bytes = self.config.block_bytes as u64;
         let start = place.offset / block_bytes * block_bytes;
@@ -322,8 +322,8 @@ impl Medium {
         }
     }
 
-    /// What the production disk does before recovery: reads `wal.meta`, checks the files, makes the first segments.
-    /// `steps`: how many segments may be made before the process is gone; `None`: it is not going to be.
+    /// Prepares recovery like the production disk: reads `wal.meta`, checks the files, creates the first segments.
+    /// `steps` is the number of segments that may be created before the process crashes; `None` means no crash.
     pub(crate) fn open(&mut self, space_segments: u32, steps: Option<u32>) -> Result<(), OpenError> {
         let count = match self.meta {
             MetaFile::Counts(count) => count,
@@ -362,12 +362,12 @@ impl Medium {
         Ok(())
     }
 
-    /// Whether there is nothing of a log (`has_log` in `engine/src/host/start.rs`).
+    /// Whether the folder has no log files (`has_log` in `engine/src/host/start.rs`).
     pub(crate) fn is_empty(&self) -> bool {
         matches!(self.meta, MetaFile::Missing) && self.files.is_empty()
     }
 
-    /// Segment files counted.
+    /// The number of segment files according to `wal.meta`.
     pub(crate) fn file_count(&self) -> u32 {
         match self.meta {
             MetaFile::Counts(count) => count,
@@ -413,7 +413,7 @@ impl Medium {
         }
     }
 
-    /// Everything is gone.
+    /// Erases everything.
     pub(crate) fn wipe(&mut self) {
         self.files.clear();
         self.meta = MetaFile::Missing;
@@ -445,7 +445,7 @@ pub(crate) enum OperationKind {
 }
 
 impl OperationKind {
-    /// Whether it is about a snapshot's file, not the log.
+    /// Whether the operation is on a snapshot file rather than the log.
     pub(crate) fn is_of_snapshot(self) -> bool {
         matches!(self, Self::SnapshotWrite | Self::SnapshotChange | Self::SnapshotRead)
     }

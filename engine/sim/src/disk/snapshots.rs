@@ -1,8 +1,8 @@
-//! Snapshot files on the virtual disk: how operations on them end, what a crash leaves of them, and their damage.
+//! Snapshot files on the virtual disk: their operations, crash behaviour and corruption.
 //!
-//! Pieces of a part file are promised nothing: a crash may leave them lost, torn or whole, and as the next start removes
-//! every part file, that is not told apart. A finish or a removal that a crash or an error interrupts has happened or not,
-//! nothing in between, because the production disk flushes a file before it renames it and a folder after it.
+//! A crash may leave the pieces of a part file lost, torn or whole. The next start removes all part files, so these
+//! cases are not distinguished. A finish or a removal is atomic under crashes and errors, because the production disk
+//! flushes the file before a rename and the folder after it.
 
 use ringraft_wal::{DiskError, DiskOperation, Done, FileName, SnapshotName};
 
@@ -74,15 +74,15 @@ impl Medium {
         behind.get(..length).map(|found| Done::Read(Buffer(found.to_vec()))).ok_or(short)
     }
 
-    /// An operation on a snapshot file was interrupted: it has happened or not.
+    /// Decides at random whether an interrupted operation on a snapshot file took effect.
     pub(super) fn survive_snapshot_operation(&mut self, operation: &DiskOperation<Buffer>, random: &mut Random) {
         let has_effect = !matches!(operation, DiskOperation::ReadSnapshot { .. });
         if has_effect && random.chance(500_000) {
-            self.apply_snapshot_operation(operation).ok(); // what could not be done has not happened
+            self.apply_snapshot_operation(operation).ok(); // a failed operation has no effect
         }
     }
 
-    /// Flips one bit of a finished file; says where, `None` when there is none.
+    /// Flips one bit of a finished file and describes where. Returns `None` if there is no such file.
     pub(super) fn damage_snapshot(&mut self, random: &mut Random) -> Option<String> {
         let names: Vec<SnapshotName> = self.snapshots.keys().copied().collect();
         if names.is_empty() {
@@ -138,7 +138,7 @@ mod tests {
         Wal::new(medium.config().clone(), recovered, disk)
     }
 
-    /// Ends what was asked for; an operation on a snapshot ends by the verdict, and its end is returned.
+    /// Completes the submitted operations. A snapshot operation ends according to `verdict`; its result is returned.
     fn end(
         medium: &mut Medium,
         wal: &mut Wal<SimDisk>,
@@ -166,8 +166,8 @@ mod tests {
 
     const NAME: SnapshotName = SnapshotName { group: 4, index: 9 };
 
-    /// Two pieces, the end, the mark; stops and loses power before the step `crash_before`. Says whether it was finished and
-    /// whether the mark is durable.
+    /// Writes two pieces, finishes the file and appends the mark, but loses power before step `crash_before` completes.
+    /// Returns whether the file was finished and whether the mark is durable.
     fn written(medium: &mut Medium, crash_before: u32, random: &mut Random) -> (bool, bool) {
         let mut disk = SimDisk::default();
         let mut wal = start(medium, &mut disk);

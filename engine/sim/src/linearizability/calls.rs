@@ -1,7 +1,7 @@
-//! The calls of a history sorted by what is known of them, and the keys that belong together.
+//! Splits the calls of a history into known and unknown outcomes, and their keys into components.
 //!
-//! Invariant: keys of one component are joined by requests of several operations; no request spans two components, so each
-//! can be checked alone (linearizability is local: Herlihy and Wing 1990, theorem 1).
+//! Invariant: a request with several operations joins its keys into one component. No request spans two components, so
+//! each can be checked alone (linearizability is local: Herlihy and Wing 1990, theorem 1).
 
 use foldhash::fast::FixedState;
 use hashbrown::{HashMap, HashSet};
@@ -13,14 +13,14 @@ use crate::history::{CallOutcome, ClientCall, Ended, History};
 /// A call that was answered.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Known<'a> {
-    /// Its place in the history.
+    /// Its index in the history.
     pub(super) number: usize,
     pub(super) call: &'a ClientCall,
     pub(super) returned: u64,
     pub(super) position: Position,
     pub(super) results: &'a [OperationResult],
     pub(super) reads_only: bool,
-    /// It asked for whatever a replica has: it may lie in the past.
+    /// The call is a stale read, so it may see a past state.
     pub(super) stale: bool,
 }
 
@@ -28,14 +28,14 @@ pub(super) struct Known<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Unknown<'a> {
     pub(super) call: &'a ClientCall,
-    /// It stands behind this place of its group's log, or at it: what stood there had been answered before it began.
+    /// A lower bound for its log position: the highest position answered before the call began.
     pub(super) behind: LogPosition,
 }
 
 /// A place in the log of one group: index, position in the entry.
 pub(super) type LogPosition = (u64, u32);
 
-/// What a history holds.
+/// The relevant calls of a history.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls<'a> {
     pub(super) known: Vec<Known<'a>>,
@@ -47,16 +47,16 @@ pub(super) fn key_of(operation: &Operation) -> Option<&[u8]> {
     operation.as_operation_ref().key()
 }
 
-/// Only gets: the call never enters the log.
+/// Whether the call has only gets. Such a call never enters the log.
 fn reads_only(call: &ClientCall) -> bool {
     call.operations.iter().all(|operation| matches!(operation, Operation::Get { .. }))
 }
 
 impl<'a> Calls<'a> {
-    /// Sorts the calls; those without effect that matters (failed, unknown reads, unknown sessions) are left out.
+    /// Classifies the calls. Skips those without a relevant effect: failed calls, unknown reads and unknown sessions.
     ///
     /// # Errors
-    /// Results that do not fit their operations, a session given twice, a key in two groups.
+    /// Results do not fit their operations, a session was issued twice, or a key is in two groups.
     pub(super) fn of(history: &'a History) -> Result<Self, Violation> {
         let mut calls = Self { known: Vec::with_capacity(history.calls.len()), unknown: Vec::new() };
         for (number, call) in history.calls.iter().enumerate() {
@@ -89,7 +89,7 @@ impl<'a> Calls<'a> {
         }
     }
 
-    /// The calls, component of keys by component, in the order of the history; sessions are in none.
+    /// Splits the calls by key component, keeping their order. Calls that open sessions belong to no component.
     pub(super) fn components(&self) -> Vec<Calls<'a>> {
         let mut joined = Joined::default();
         for call in self.known.iter().map(|known| known.call).chain(self.unknown.iter().map(|unknown| unknown.call)) {
@@ -119,7 +119,7 @@ impl<'a> Calls<'a> {
         components
     }
 
-    /// The same calls without the unknown ones none of whose values was seen by an answered call.
+    /// A copy that keeps an unknown call only if an answered call saw one of its values.
     pub(super) fn with_observed_only(&self) -> Self {
         let mut seen: HashSet<(&[u8], &[u8]), FixedState> = HashSet::default();
         for known in &self.known {
@@ -230,7 +230,7 @@ fn check_groups(known: &[Known<'_>]) -> Result<(), Violation> {
     Ok(())
 }
 
-/// The highest place answered in each group by any time.
+/// For each group and point in time, the highest position answered so far.
 #[derive(Debug, Default)]
 pub(super) struct AnsweredPositions {
     groups: HashMap<u32, Vec<(u64, LogPosition)>, FixedState>,
@@ -261,7 +261,7 @@ impl AnsweredPositions {
     }
 }
 
-/// Keys joined by the requests that name them together.
+/// A union-find over keys: keys in the same request are joined.
 #[derive(Debug, Default)]
 struct Joined<'a> {
     numbers: HashMap<&'a [u8], usize, FixedState>,

@@ -1,26 +1,27 @@
-//! Linearizability: do the answers of a history agree with one order of its calls that respects their order in time?
+//! Linearizability: is there an order of a history's calls that respects real time and explains all replies?
 //!
 //! ```text
-//!  history ─▶ calls ─▶ 1 witness: sort by position, hold against time, replay ──▶ agrees: that order is the proof
+//!  history ─▶ calls ─▶ 1 witness: sort by position, check against time, replay ──▶ agrees: that order is the proof
 //!                          │ a component of keys does not replay
 //!                          ├─▶ 1b search: place its unknown writes among the calls in the order of their positions
 //!                          └─▶ 2 search without positions ─▶ no order at all, or one that the positions contradict
 //! ```
 //!
-//! 1. **Witness.** Every answer names its place in the log: (group, index, position in the entry); a read names the index it
-//!    saw and stands behind that whole entry. A million calls take under a second, also on one key.
-//! 2. **Search**, per component of keys (keys that requests of several operations name together): Wing and Gong with memory
-//!    (`search.rs`). It trusts no position. A witness that replays is a proof whether servers lie or not, so [`check`] needs
-//!    the search only for what does not replay; [`check_without_positions`] runs it alone, as a second opinion and for
-//!    histories without positions. Beyond the bound on work a component is *undecided*, and counted.
-//! 3. **Stale reads** promise less: all keys of the call as they were together behind some entry that was committed before
-//!    the call returned, namely the one whose index it names. Nothing is promised about two stale reads of one client, which
-//!    may go to two replicas: the index in their answers tells the client which one is newer. But what a stale read saw is
-//!    committed: a linearizable call that begins after it stands behind it.
+//! 1. **Witness.** Every reply names its log position: (group, index, position in the entry). A read names the index
+//!    that it saw and is ordered after that whole entry. A million calls take under a second, even on one key.
+//! 2. **Search**, per component (keys connected by requests with several operations): Wing and Gong with memoization
+//!    (`search.rs`). It trusts no position. A witness that replays is a proof even if servers lie, so [`check`]
+//!    searches only components that do not replay. [`check_without_positions`] runs the search alone, as a second
+//!    opinion and for histories without positions. A component that exceeds the work limit is counted as *undecided*.
+//! 3. **Stale reads** promise less. A stale read returns all its keys as they were after the entry whose index it
+//!    names, and that entry was committed before the call returned. Two stale reads of one client may go to different
+//!    replicas, so their order is not guaranteed; the indexes in the replies show which is newer. But a stale read sees
+//!    only committed state, so a linearizable call that begins later is ordered after it.
 //!
-//! A call whose outcome is unknown may have taken effect once, at any time after its invocation, or never: it is placed only
-//! where an answer needs it. A call that failed has no effect. Exactly-once follows: a write that took effect twice, or a
-//! failed one that did, is an effect no order explains, as long as values are unique or compare-and-sets count.
+//! A call with an unknown outcome took effect either never or once, at any time after its invocation. It is placed only
+//! where a reply needs it. A failed call has no effect. This also checks exactly-once: no order explains a write that
+//! took effect twice or a failed write that took effect, provided that values are unique or compare-and-sets act as
+//! counters.
 
 mod calls;
 mod model;
@@ -38,7 +39,7 @@ use self::violation::{bytes_text, result_text};
 use self::witness::Contradiction;
 use crate::history::{CallOutcome, ClientCall, Ended, History};
 
-/// What was checked.
+/// Counts of the checked calls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CheckSummary {
     /// Calls with an answer.
@@ -53,7 +54,7 @@ pub struct CheckSummary {
     pub undecided: usize,
 }
 
-/// Applications of a call to the model in one search at most. About a second, and 100 MB of memory for what was tried.
+/// The maximum number of calls that one search applies to the model: about a second, and 100 MB for visited states.
 pub const STEPS_MAX: u64 = 3_000_000;
 
 /// Checks a history with the positions its answers name.
@@ -116,7 +117,7 @@ fn summary_of(calls: &Calls<'_>) -> CheckSummary {
     CheckSummary { answered: calls.known.len(), stale_reads, unknown: calls.unknown.len(), searched: 0, undecided: 0 }
 }
 
-/// Most unknown writes were seen by nobody: first without those, with a part of the work; then with all.
+/// Most unknown writes are never observed. Searches without those first, on part of the budget, and then with all.
 fn search_with_unknown(component: &Calls<'_>, order: CallOrder) -> SearchResult {
     let observed = component.with_observed_only();
     if observed.unknown.len() < component.unknown.len()
@@ -127,7 +128,7 @@ fn search_with_unknown(component: &Calls<'_>, order: CallOrder) -> SearchResult 
     search(component, order, STEPS_MAX)
 }
 
-/// The positions of a component do not explain its results: is that all, or is there no order at all?
+/// Classifies a component whose positions do not explain its results: either another order does, or none.
 fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradiction) -> Violation {
     let mut fresh = component.clone();
     fresh.known.retain(|known| !known.stale);
@@ -161,7 +162,7 @@ fn classify(history: &History, component: &Calls<'_>, contradiction: &Contradict
     violation
 }
 
-/// Positions contradict time; says so only if some keys have no order of their calls whatever the positions are.
+/// Called when positions contradict time. Returns a violation only if some component has no valid order at all.
 fn no_order_at_all(history: &History, calls: &Calls<'_>) -> Option<Violation> {
     calls.components().iter().find_map(|component| match search_with_unknown(component, CallOrder::Time) {
         SearchResult::Impossible(stuck) => Some(not_linearizable(history, component, &stuck)),
@@ -202,7 +203,7 @@ fn explained(mut violation: Violation, history: &History, calls: &Calls<'_>) -> 
     violation
 }
 
-/// A value was seen behind a later write of its key.
+/// The violation for a value that was read after it had been overwritten.
 fn returned(history: &History, component: &Calls<'_>, place: usize) -> Violation {
     let reader = component.known[place];
     let mut reason = format!("call {} saw a value that another write stands behind", reader.number);

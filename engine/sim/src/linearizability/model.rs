@@ -1,11 +1,11 @@
-//! What the state machine promises, written down once more: the sequential meaning of operations, with undo.
+//! A reference model of the state machine: the sequential semantics of operations, with undo.
 //!
-//! Deliberately not the production state machine: two readings of the same promise check each other.
+//! It deliberately avoids the production state machine, so that two implementations check each other.
 //!
-//! Invariants: `undo_to(mark)` restores exactly the state at `mark()`; the fingerprint is a function of the keys and values
-//! alone, not of the way to them.
-//! It knows neither sessions nor positions, and no bound on the size of answers (an answer that is too large is an error to
-//! the client and no effect).
+//! Invariants: `undo_to(mark)` restores exactly the state at `mark()`. The fingerprint depends only on the current keys
+//! and values, not on their history.
+//! The model has no sessions, no positions and no limit on reply size (for the client, an oversized reply is an error
+//! without effect).
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -25,7 +25,7 @@ pub(super) struct Model<'a> {
 pub(super) struct Mismatch {
     /// Which operation of the call.
     pub(super) operation: usize,
-    /// What it should have given.
+    /// The result according to the model.
     pub(super) expected: OperationResult,
 }
 
@@ -46,12 +46,12 @@ impl<'a> Model<'a> {
         self.fingerprint
     }
 
-    /// Where [`Model::undo_to`] can go back to.
+    /// A point that [`Model::undo_to`] can return to.
     pub(super) fn mark(&self) -> usize {
         self.undo.len()
     }
 
-    /// Takes back everything since `mark`.
+    /// Undoes everything since `mark`.
     pub(super) fn undo_to(&mut self, mark: usize) {
         while self.undo.len() > mark
             && let Some((key, previous)) = self.undo.pop()
@@ -60,15 +60,15 @@ impl<'a> Model<'a> {
         }
     }
 
-    /// Nothing before now will be taken back.
+    /// Discards the undo log.
     pub(super) fn forget_undo(&mut self) {
         self.undo.clear();
     }
 
-    /// Applies a call and holds its results against the model.
+    /// Applies a call and checks its results against the model.
     ///
     /// # Errors
-    /// The first contradiction; the state is as before then.
+    /// The first mismatch. The state is then unchanged.
     pub(super) fn apply(&mut self, operations: &'a [Operation], results: &[OperationResult]) -> Result<(), Mismatch> {
         let mark = self.mark();
         let mut contradiction = None;
@@ -96,7 +96,7 @@ impl<'a> Model<'a> {
         Ok(())
     }
 
-    /// Lets a call take effect whose results nobody knows. Tells whether the state changed.
+    /// Applies a call with unknown results. Returns whether the state changed.
     pub(super) fn apply_unknown(&mut self, operations: &'a [Operation]) -> bool {
         let (mark, before) = (self.mark(), self.fingerprint);
         for (at, operation) in operations.iter().enumerate() {
@@ -131,7 +131,7 @@ impl<'a> Model<'a> {
                 OperationResult::Session { client } => OperationResultRef::Session { client: *client },
                 _ => OperationResultRef::Session { client: 0 },
             },
-            // The model has no versions, no order and no commands; calls with these are refused as malformed before.
+            // The model has no versions, key order or commands. Such calls were already rejected as malformed.
             Operation::CompareVersion { .. }
             | Operation::Range { .. }
             | Operation::Command { .. }

@@ -1,9 +1,10 @@
-//! The known calls that are not yet placed, in the order of their beginnings and in that of their ends.
+//! The known calls that are not yet placed, ordered both by invocation and by return.
 //!
-//! Two doubly linked lists through arrays; removing keeps the links of what is removed, so restoring is as cheap.
+//! These are two doubly linked lists in arrays. A removed call keeps its links, so restoring it is as cheap as removing
+//! it.
 //! Invariant: calls are restored in the reverse order of their removal.
 
-/// See the file's head. Calls are numbered by rank.
+/// The pending calls, numbered by rank.
 #[derive(Debug)]
 pub(super) struct Pending {
     spans: Vec<(u64, u64)>,
@@ -12,7 +13,7 @@ pub(super) struct Pending {
     count: usize,
 }
 
-/// One list; the last place is its head.
+/// One list; the last array element is its head.
 #[derive(Debug)]
 struct IndexList {
     next: Vec<u32>,
@@ -46,7 +47,7 @@ impl IndexList {
 }
 
 impl Pending {
-    /// All of them pending: when each began and ended.
+    /// Starts with all calls pending. `spans` gives their invocation and return times.
     pub(super) fn new(spans: impl Iterator<Item = (u64, u64)>) -> Self {
         let spans: Vec<(u64, u64)> = spans.collect();
         let ranks = || (0..spans.len() as u32).collect::<Vec<_>>();
@@ -77,13 +78,13 @@ impl Pending {
         self.count += 1;
     }
 
-    /// When the first of them ended; nothing that began later may come before it.
+    /// The earliest return of a pending call. No call that began later may be ordered before that call.
     pub(super) fn first_return(&self) -> u64 {
         let first = self.by_returned.next[self.spans.len()];
         self.spans.get(first as usize).map_or(u64::MAX, |span| span.1)
     }
 
-    /// All of them, in the order of their beginnings.
+    /// All pending calls, in order of invocation.
     pub(super) fn in_order(&self) -> impl Iterator<Item = u32> {
         let mut at = self.spans.len() as u32;
         std::iter::from_fn(move || {
@@ -92,7 +93,7 @@ impl Pending {
         })
     }
 
-    /// Those that began before any of them ended.
+    /// The pending calls that began before any pending call returned.
     pub(super) fn first(&self) -> impl Iterator<Item = u32> {
         let latest = self.first_return();
         self.in_order().take_while(move |rank| self.spans[*rank as usize].0 <= latest)

@@ -1,17 +1,17 @@
-//! The search for an order of calls that explains their results: Wing and Gong's, with Lowe's memory of what was tried.
+//! Searches for an order of calls that explains their results: Wing and Gong's algorithm, with Lowe's memoization.
 //!
-//! Depth first: place a call that may be next (no call that is not yet placed ended before it began) and whose results the
-//! model agrees with, else take the last one back. A set of placed calls that led to a state is never tried twice; sets and
-//! states are remembered by 128-bit fingerprints.
+//! The search is depth first. A call is eligible if no unplaced call returned before it began. Each step places an
+//! eligible call whose results match the model, or else backtracks. No pair of placed calls and state is tried twice;
+//! both are remembered as 128-bit fingerprints.
 //!
-//! Three rules cut the search without losing an order:
-//! * a call that may be next and only observes is placed at once: later it could only fail;
-//! * an unknown write is placed only where it makes the next known call come out right, because it can always be delayed
-//!   until then; a call of several operations may need several (where unknown calls of several operations or compare-and-sets
-//!   are about, whose effects are entangled, they are placed anywhere);
-//! * calls are tried in the order of their positions. That is a hint and no more: a lie costs time, not truth.
+//! Three rules shorten the search without missing an order:
+//! * An eligible call that only observes is placed at once: postponing it cannot help.
+//! * An unknown write is placed only where it makes the next known call match, because it can always be delayed until
+//!   then. A call with several operations may need several such writes. If some unknown calls are entangled
+//!   (compare-and-sets or several operations), unknown calls are tried anywhere.
+//! * Calls are tried in the order of their positions. This is only a hint: wrong positions cost time, not correctness.
 //!
-//! The work is bounded; beyond the bound the answer is that it is not decided.
+//! The work is bounded. Beyond the bound, the result is undecided.
 
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
@@ -22,16 +22,16 @@ use super::calls::{Calls, Known, LogPosition, Unknown, is_write, key_of};
 use super::model::Model;
 use super::pending::Pending;
 
-/// What orders the known calls.
+/// The ordering constraint for the known calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CallOrder {
-    /// The order of their positions, reads at one place in any order; the order in time binds unknown calls only.
+    /// Log positions; reads at one position may come in any order. Real time constrains only unknown calls.
     Given,
-    /// Only time: what ended before another began comes first.
+    /// Real time only: a call that returned before another began comes first.
     Time,
 }
 
-/// What the search found.
+/// The result of the search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SearchResult {
     /// There is an order.
@@ -48,7 +48,7 @@ enum NextCall {
     Unknown(u32),
 }
 
-/// One placed call, and the others that could stand in its place; the choices of the last frame end the list of all.
+/// One placed call and its alternatives. The last frame's choices are at the end of the shared list of choices.
 #[derive(Debug)]
 struct SearchFrame {
     first: usize,
@@ -92,7 +92,7 @@ pub(super) fn search(calls: &Calls<'_>, order: CallOrder, steps_max: u64) -> Sea
     search.run()
 }
 
-/// Its effect depends on the state, or is on several keys.
+/// Whether a call's effect depends on the state or spans several keys.
 fn is_entangled(operations: &[Operation]) -> bool {
     operations.len() > 1 || matches!(operations, [Operation::CompareAndSet { .. }])
 }
@@ -142,7 +142,7 @@ impl Search<'_> {
         self.frames.push(SearchFrame { first, next: first, complete, undo_mark, taken: None });
     }
 
-    /// Takes back the choice of the last frame and makes its next one; false when there is none.
+    /// Undoes the last frame's choice and makes the next one. Returns false if none is left.
     fn advance(&mut self) -> bool {
         loop {
             self.take_back();
@@ -232,7 +232,8 @@ impl Search<'_> {
         }
     }
 
-    /// The first call that fits, or the unknown ones that make it fit. True: it only observes, no other need be tried.
+    /// Chooses the first call that fits, or the unknown calls that make it fit. Returns true if it only observes, so
+    /// that no other call needs to be tried.
     fn choose_first(&mut self) -> bool {
         if self.pending.is_empty() {
             return true;
@@ -281,8 +282,8 @@ impl Search<'_> {
         }
     }
 
-    /// It may matter to a known call that may be next, or to another unknown one: until one of these follows it can be
-    /// delayed.
+    /// Whether an unknown call shares a key with an eligible known call or another unplaced unknown call. If not, it
+    /// can be delayed.
     fn is_about(&mut self, number: usize) -> bool {
         let this = &self.unknown[number].call.operations;
         let of_known = |rank: &u32| share_a_key(this, &self.known[*rank as usize].call.operations);
@@ -292,7 +293,7 @@ impl Search<'_> {
         self.window.iter().any(of_known) || self.unknown.iter().enumerate().any(of_unknown)
     }
 
-    /// The unknown calls that may be next, change something, and are good for something.
+    /// Chooses the eligible unknown calls that change the state and satisfy `good`.
     fn choose_unknown(&mut self, good: impl Fn(&mut Self, usize) -> bool) {
         let latest = self.pending.first_return();
         let next = if self.order == CallOrder::Given { self.next_place() } else { (u64::MAX, u32::MAX) };

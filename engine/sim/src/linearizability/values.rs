@@ -1,11 +1,11 @@
-//! What values alone prove: no value is seen that nobody wrote, and none comes back once it was overwritten.
+//! Checks on values alone: every value read was written, and no overwritten value comes back.
 //!
-//! These two are refutations without a search, also in histories with so many unknown writes that a search would not end:
-//! * an answered call saw a value that no other call had begun to write when it returned, or only a failed one;
-//! * between the calls that saw one value, or between its writer and them, stands an answered write of the key. This one
-//!   trusts positions, and speaks only of values that one call alone wrote.
+//! Two findings refute a history without a search, even if it has too many unknown writes for one:
+//! * An answered call saw a value, but by its return no other call, or only a failed one, had begun to write it.
+//! * An answered write to the key lies between two calls that saw the same value, or between that value's writer and a
+//!   reader. This check trusts positions, and applies only to values with a single writer.
 //!
-//! It says nothing about absent keys, nor about which of two equal values was seen.
+//! Neither check covers absent keys, or distinguishes two equal values.
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -15,12 +15,12 @@ use super::violation::{Rule, Violation, bytes_text};
 
 type Pair<'a> = (&'a [u8], &'a [u8]);
 
-/// Who may have written a value to a key.
+/// The calls that may have written a given value to a key.
 #[derive(Clone, Copy)]
 struct Writers {
     first_invoked: u64,
     count: usize,
-    /// One of them, by its place in the history, unless its outcome is unknown.
+    /// The history index of one of these calls, unless its outcome is unknown.
     known: Option<usize>,
 }
 
@@ -42,10 +42,10 @@ fn observations<'a>(known: &Known<'a>) -> impl Iterator<Item = Pair<'a>> {
     known.call.operations.iter().zip(known.results).filter_map(|(operation, result)| observation(operation, result))
 }
 
-/// Every value that was seen had been begun to be written before the call that saw it returned.
+/// Checks that the write of every observed value began before the observing call returned.
 ///
 /// # Errors
-/// The first that had not.
+/// The first value for which it did not.
 pub(super) fn check_origins(calls: &Calls<'_>) -> Result<(), Violation> {
     let writers = writers(calls);
     for reader in &calls.known {
@@ -65,7 +65,7 @@ pub(super) fn check_origins(calls: &Calls<'_>) -> Result<(), Violation> {
     Ok(())
 }
 
-/// A value seen behind a later write of its key; `calls` are sorted by position. Tells the reader's place in the order.
+/// Finds a read of an overwritten value, and returns the reader's index in `calls`, which are sorted by position.
 pub(super) fn find_return_of_overwritten(calls: &Calls<'_>) -> Option<usize> {
     let writers = writers(calls);
     let mut last_write: HashMap<&[u8], usize, FixedState> = HashMap::default();

@@ -1,4 +1,4 @@
-//! What is wrong with a history, and with which calls, in lines a person can read.
+//! Describes a violation and the calls involved in human-readable form.
 //!
 //! It decides nothing.
 
@@ -11,7 +11,7 @@ use crate::history::{CallOutcome, ClientCall, Ended};
 /// The promise that was broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Rule {
-    /// A call is not one: results that do not belong to its operations, or a return before the invocation.
+    /// A call's results do not fit its operations, or it returned before its invocation.
     Malformed,
     /// Two writes name the same place in the log.
     SamePlace,
@@ -25,7 +25,7 @@ pub enum Rule {
     NotLinearizable,
     /// The results can be explained, but not in the order of the positions.
     PositionsAgainstResults,
-    /// A stale read returned what was never current at the index it names, or anywhere.
+    /// A stale read returned a value that was not current at the index that it names, or never was.
     StaleRead,
 }
 
@@ -34,17 +34,17 @@ pub enum Rule {
 pub struct Violation {
     /// Which promise.
     pub rule: Rule,
-    /// What was seen.
+    /// The evidence.
     pub reason: String,
     /// The calls involved: their places in [`crate::history::History::calls`].
     pub calls: Vec<usize>,
     lines: Vec<String>,
 }
 
-/// Calls shown at most.
+/// The maximum number of calls shown.
 const CALLS_SHOWN_MAX: usize = 12;
 
-/// Bytes of a key or value shown at most.
+/// The maximum number of bytes shown of a key or value.
 const BYTES_SHOWN_MAX: usize = 48;
 
 impl Violation {
@@ -58,7 +58,7 @@ impl Violation {
         violation
     }
 
-    /// Adds calls that help to understand it; one that is there already is not added again.
+    /// Adds calls that help to explain the violation, skipping duplicates.
     pub(super) fn add<'a>(&mut self, calls: impl IntoIterator<Item = (usize, &'a ClientCall)>) {
         for (number, call) in calls {
             if self.calls.len() < CALLS_SHOWN_MAX && !self.calls.contains(&number) {
@@ -162,7 +162,7 @@ fn optional_text(bytes: Option<&[u8]>) -> String {
     bytes.map_or_else(|| String::from("(absent)"), bytes_text)
 }
 
-/// Bytes in quotes, long ones cut.
+/// Formats bytes in quotes, truncated if long.
 pub(super) fn bytes_text(bytes: &[u8]) -> String {
     match bytes.get(..BYTES_SHOWN_MAX) {
         Some(start) if bytes.len() > BYTES_SHOWN_MAX => {

@@ -1,8 +1,8 @@
-//! The order the servers claim: calls sorted by their positions, held against time and replayed.
+//! The order that the servers claim: calls are sorted by position, checked against real time, and replayed.
 //!
-//! A write stands at its place in the log; a read stands behind the whole entry whose index it names. When this order
-//! agrees with time and the replay with every result, the history is linearizable whatever the servers are: the order
-//! itself is the proof. Where positions lie, this stage can only reject.
+//! A write is ordered at its log position, a read after the whole entry whose index it names. If this order agrees with
+//! real time and the replay matches every result, the order itself proves the history linearizable, without trust in
+//! the servers. Wrong positions can only make this stage reject.
 
 use super::calls::Known;
 use super::model::{Mismatch, Model};
@@ -17,7 +17,7 @@ pub(super) struct Contradiction {
     pub(super) mismatch: Mismatch,
 }
 
-/// Sorts by position; reads at one place, among which no order matters, by their beginning.
+/// Sorts by position. Reads at the same position, whose order is irrelevant, are sorted by invocation.
 pub(super) fn sort(known: &mut [Known<'_>]) {
     known.sort_by_key(|known| {
         let at = known.position;
@@ -25,11 +25,11 @@ pub(super) fn sort(known: &mut [Known<'_>]) {
     });
 }
 
-/// Holds sorted calls against time.
+/// Checks sorted calls against real time.
 ///
 /// # Errors
-/// Two writes at one place; a call that stands before another but began after it had ended. Stale reads may lie in the past,
-/// but what they saw was committed: whatever begins after their return stands behind it.
+/// Two writes have the same position, or a call is ordered before one that returned before it began. Stale reads may
+/// see the past, but only committed state: a call that begins after their return must be ordered after them.
 pub(super) fn check_time(known: &[Known<'_>]) -> Result<(), Violation> {
     let mut latest: Option<&Known<'_>> = None;
     let mut previous: Option<&Known<'_>> = None;
@@ -63,7 +63,7 @@ fn pair<'a>(first: &Known<'a>, second: &Known<'a>) -> [(usize, &'a ClientCall); 
 /// Replays sorted calls, group by group.
 ///
 /// # Errors
-/// The first contradiction. Calls whose outcome is unknown are not among them, so it may be theirs.
+/// The first contradiction. Calls with an unknown outcome are not replayed, so one of them may explain it.
 pub(super) fn replay(known: &[Known<'_>]) -> Result<(), Contradiction> {
     let mut model = Model::new();
     let mut group = None;

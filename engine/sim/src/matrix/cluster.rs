@@ -1,6 +1,6 @@
-//! Three production shards over images of their disks, driven until nothing moves any more.
+//! Three production shards over disk images, driven until they are idle.
 //!
-//! A network that loses nothing and disks that finish at once: here only what stands on the disks is in question.
+//! The network loses nothing and disk operations complete at once: only the disk contents are under test.
 //! Invariant: the same images give the same run.
 
 use std::sync::Arc;
@@ -99,7 +99,7 @@ impl MatrixCluster {
         self.nodes[node].as_mut().unwrap_or_else(|| panic!("a node that is down was asked"))
     }
 
-    /// Ends disk operations and delivers messages until nothing moves.
+    /// Completes disk operations and delivers messages until the cluster is idle.
     pub(super) fn settle(&mut self) -> Result<(), String> {
         for _ in 0..ROUNDS_MAX {
             let mut moved = false;
@@ -152,7 +152,7 @@ impl MatrixCluster {
         Err(format!("no leader of group {group} after {LEADER_TICKS_MAX} ticks although a majority started"))
     }
 
-    /// Asks the leader of the keys' group; the answer, once nothing moves any more.
+    /// Sends an operation to the leader of the key's group, and returns the result once the cluster is idle.
     pub(super) fn ask(&mut self, key: &str, operation: Operation) -> Result<Option<OperationResult>, String> {
         let leader = self.leader(ringraft_net::slots::group_of_key(key.as_bytes(), GROUPS))?;
         let request = Request { operations: vec![operation], ..Request::default() };
@@ -174,7 +174,7 @@ impl MatrixCluster {
         }
     }
 
-    /// Sets a key on disks that do not finish any more.
+    /// Sets a key while the disks complete no operations.
     pub(super) fn put_without_flush(&mut self, key: &str, value: &str) -> Result<(), String> {
         self.nodes.iter_mut().flatten().for_each(|node| node.flushing = false);
         match self.ask(key, Operation::Put { key: key.into(), value: value.into() })? {
@@ -183,7 +183,7 @@ impl MatrixCluster {
         }
     }
 
-    /// What a key has.
+    /// Reads a key.
     pub(super) fn get(&mut self, key: &str) -> Result<Option<String>, String> {
         match self.ask(key, Operation::Get { key: key.into() })? {
             Some(OperationResult::Value(value)) => Ok(value.map(|value| String::from_utf8_lossy(&value).into_owned())),
@@ -191,7 +191,7 @@ impl MatrixCluster {
         }
     }
 
-    /// Whether all nodes that are up have applied the same, to the same state.
+    /// Whether all running nodes have the same applied indexes and state hashes.
     pub(super) fn states_are_equal(&mut self) -> bool {
         let mut states = self.nodes.iter().flatten().map(|node| {
             let groups = node.shard.status().groups;
@@ -201,7 +201,7 @@ impl MatrixCluster {
         states.all(|state| Some(&state) == first.as_ref())
     }
 
-    /// Ends every process at once. Of unfinished writes some blocks survive, some half, some not.
+    /// Kills all processes at once. Each block of an unfinished write is kept, torn or lost.
     pub(super) fn kill(mut self) -> Vec<Image> {
         (0..NODES)
             .map(|node| {

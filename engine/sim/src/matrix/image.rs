@@ -1,9 +1,9 @@
-//! What stands on one replica's disk, and what can go wrong with it.
+//! The contents of one replica's disk, and the ways to damage them.
 //!
-//! An image holds the bytes that the production WAL wrote: its segment files and `wal.meta`. Opening one does, in the same
-//! order, what the production disk does before it recovers; recovery itself is the production one.
+//! An image holds the segment files and the `wal.meta` that the production WAL wrote. Opening an image runs the same
+//! checks in the same order as the production disk, and then the production recovery.
 //!
-//! Invariant: damage is a function of the image and of what stood there earlier; nothing is random.
+//! Invariant: damage depends only on the image and on the disk's earlier contents; nothing is random.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ pub enum ImageDamageKind {
     FlipBody,
     /// A block of zeros.
     Zeroed,
-    /// What stood there before the file was used last.
+    /// The block reverts to its contents from before the file's last use.
     Stale,
     /// The first half of a block as it was written, the second as it was before.
     Torn,
@@ -52,7 +52,7 @@ pub enum ImageDamageKind {
     MetaShort,
     /// `wal.meta` is not there.
     MetaMissing,
-    /// `wal.meta` as it was before the last file that was written to was made.
+    /// `wal.meta` as it was before the last used segment file was created.
     MetaStale,
 }
 
@@ -90,14 +90,14 @@ impl ImageDamageKind {
     }
 }
 
-/// One damage: what, and where. Damage of a whole file has block 0, of `wal.meta` also file 0.
+/// One fault and its location. Damage to a whole file has block 0; damage to `wal.meta` also has file 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ImageDamage {
-    /// What.
+    /// The kind of damage.
     pub kind: ImageDamageKind,
-    /// In which segment file.
+    /// The segment file.
     pub file: FileNumber,
-    /// In which block of it.
+    /// The block in that file.
     pub block: usize,
 }
 
@@ -115,7 +115,7 @@ impl std::fmt::Display for ImageDamage {
 }
 
 impl Image {
-    /// The image with `damage` done to it; `before` is what stood on the disk before the log was written.
+    /// A copy of the image with `damage` applied. `before` holds the disk contents from before the log was written.
     #[must_use]
     pub fn damaged(&self, damage: &[ImageDamage], before: &Self, config: &ValidConfig) -> Self {
         let mut image = self.clone();
@@ -160,10 +160,10 @@ impl Image {
         }
     }
 
-    /// Does what a start does: reads `wal.meta`, looks at the files, recovers.
+    /// Opens the image like a starting node: reads `wal.meta`, checks the files and recovers.
     ///
     /// # Errors
-    /// What a start would refuse the folder with.
+    /// The error with which a node would refuse the folder.
     pub fn open(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         let Some(meta) = &self.meta else { return Err(RecoveryError::MetaMissing) };
         let meta = Meta::decode(meta)?;

@@ -1,8 +1,10 @@
-//! What a damaged replica does when it starts, and whether that is allowed.
+//! Starts a damaged replica and checks that its behaviour is allowed.
 //!
-//! Allowed: it starts with all its entries; or it stops with an error that names a file (and the byte, where a block is
-//! damaged); or it starts with fewer entries where row 27 of the WAL's `FORMAT.md` says that one disk cannot tell: no intact
-//! header calls what is missing durable. Whether that last case loses anything is for the cluster to show.
+//! Three behaviours are allowed:
+//! - It starts with all its entries.
+//! - It stops with an error that names a file (and the byte, if a block is damaged).
+//! - It starts with fewer entries, and no intact header declares the missing ones durable. One disk cannot detect this
+//!   (row 27 of the WAL's `FORMAT.md`). The cluster run shows whether data is lost.
 
 use ringraft_wal::recovery::Note;
 use ringraft_wal::{Recovered, RecoveryError};
@@ -10,25 +12,25 @@ use ringraft_wal::{Recovered, RecoveryError};
 use super::image::{Image, ImageDamage, ImageDamageKind};
 use super::scenario::{KilledReplica, each_entry, hard_states_of};
 
-/// What a replica starts with, as far as it matters to the others.
+/// The state in which a replica starts, as far as it affects the other replicas.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Start {
     /// Everything it had.
     Full {
-        /// Writing goes on in a new segment.
+        /// Writing continues in a new segment.
         torn: bool,
         last_sequence: u64,
     },
-    /// The log up to this batch, which had fewer entries or other votes.
+    /// The log is cut after this batch, so it has fewer entries or different votes.
     Cut { torn: bool, last_sequence: u64 },
     /// It does not start.
     Stopped,
 }
 
-/// Starts one replica over its damaged image.
+/// Starts one replica from its damaged image.
 ///
 /// # Errors
-/// What it did is not allowed.
+/// The replica's behaviour is not allowed.
 pub(super) fn start(
     replica: &KilledReplica,
     damage: &[ImageDamage],
@@ -43,7 +45,7 @@ pub(super) fn start(
     }
 }
 
-/// The error names a file that was damaged, and where a block is, the byte.
+/// Checks that the error names a damaged file and, for block damage, the byte.
 fn check_error(error: &RecoveryError, damage: &[ImageDamage]) -> Result<(), String> {
     let text = error.to_string();
     let names = |damage: &ImageDamage| {

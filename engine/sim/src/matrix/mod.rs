@@ -1,8 +1,8 @@
-//! The matrix of storage faults: every damage of a log, every pair of them, on one, two and all replicas.
+//! The matrix of storage faults: every fault in a log and every pair of faults, on one, two and all replicas.
 //!
-//! In the manner of protocol-aware recovery (Alagappan et al., FAST 2018): a cluster of production shards writes known
-//! entries over several segments, some of them in files that were used before, and is killed. Then its disks are damaged case
-//! by case, it is started again, and what it has is held against what it had acknowledged.
+//! The method follows protocol-aware recovery (Alagappan et al., FAST 2018). A cluster of production shards writes
+//! known entries over several segments, some in recycled files, and is killed. For each case, the disks are damaged,
+//! the cluster restarts, and its data is compared with the acknowledged writes.
 //!
 //! ```text
 //!   scenario (write, kill) -> image (damage, open) -> judge (one replica: full, cut, stopped)
@@ -10,17 +10,18 @@
 //! ```
 //!
 //! A case must end in one of these ways:
-//! * all start with everything;
-//! * some stop, each naming file and byte, or start without their newest batch, and the cluster serves everything;
-//! * too many stop: the cluster is not available, and nothing is lost;
-//! * lost: two replicas start without an acknowledged batch that *nothing else on their disks* calls durable. That is row
-//!   27 of the WAL's `FORMAT.md`, no disk can tell it from a torn write, and every such case is counted.
+//! * All replicas start with all their data.
+//! * Some stop, naming file and byte, or start without their newest batch. The cluster still serves all data.
+//! * Too many stop: the cluster is unavailable, but nothing is lost.
+//! * Data is lost: two replicas start without an acknowledged batch that *nothing else on their disks* declares
+//!   durable. This looks like a torn write (row 27 of the WAL's `FORMAT.md`). Every such case is counted.
 //!
-//! All else is a violation: silently shorter, divergent, an error that names nothing, a majority that does not serve.
+//! Anything else is a violation: a silently shortened log, divergence, an error that names no file, or a majority that
+//! does not serve.
 //!
-//! Replicas that start alike (same end of the log) behave alike, so the cluster is run once for every combination of
-//! starts, over the images of the first case of each, and the others are counted. What it does not do: faults while the
-//! cluster runs, that is the simulator's.
+//! Replicas that start with the same log end behave alike. So the cluster runs once per combination of start states, on
+//! the images of the first such case, and the other cases are only counted. Faults in a running cluster are left to the
+//! simulator.
 
 pub mod cluster;
 pub mod image;
@@ -39,10 +40,10 @@ pub use self::report::{CaseCounts, CaseOutcome, MatrixReport, MatrixRow};
 pub use self::scenario::ClusterEnding;
 use self::scenario::{CrashScenario, KilledReplica};
 
-/// How much is tried.
+/// How much of the matrix to run.
 #[derive(Clone, Copy, Debug)]
 pub struct MatrixOptions {
-    /// Every how many pairs of damages one is tried; 1: all.
+    /// Try every n-th pair of faults; 1 tries all.
     pub pair_stride: usize,
     /// Threads that try them.
     pub threads: usize,
@@ -57,7 +58,7 @@ const VIOLATIONS_MAX: usize = 20;
 /// Starts of one replica: how many cases of each kind of damage led to each.
 type Starts = BTreeMap<(String, Start), u64>;
 
-/// What was found out about one replica.
+/// The results for one replica.
 #[derive(Default)]
 struct ReplicaFindings {
     singles: Starts,
@@ -235,7 +236,7 @@ fn for_each_combination(choices: &[Vec<(Option<Start>, u64)>], visit: &mut dyn F
     descend(choices, &mut Vec::new(), 1, visit);
 }
 
-/// Starts the cluster over the first images that led to these starts (`None`: not damaged) and asks for everything.
+/// Starts the cluster on the first images that led to these starts (`None`: undamaged) and reads all keys.
 fn run_cluster(
     scenario: &CrashScenario,
     found: &[ReplicaFindings],

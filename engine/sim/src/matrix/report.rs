@@ -16,7 +16,7 @@ pub enum CaseOutcome {
     Serves,
     /// So many replicas stop that the cluster does not serve; nothing is lost.
     Stopped,
-    /// Lost in the one window in which a disk cannot tell (row 27 of the WAL's `FORMAT.md`).
+    /// Data was lost in the one case that a disk cannot detect (row 27 of the WAL's `FORMAT.md`).
     Lost,
 }
 
@@ -25,9 +25,9 @@ pub enum CaseOutcome {
 pub struct MatrixRow {
     /// How the cluster had ended.
     pub ending: ClusterEnding,
-    /// What was damaged, on each of the replicas, in places of its own on each.
+    /// The kind of damage. Its location is chosen independently on each replica.
     pub damage: String,
-    /// How many replicas.
+    /// The number of damaged replicas.
     pub replicas: usize,
 }
 
@@ -54,28 +54,28 @@ impl CaseCounts {
         } += count;
     }
 
-    /// All of them.
+    /// The total number of cases.
     #[must_use]
     pub fn total(&self) -> u64 {
         self.recovered + self.serves + self.stopped + self.lost
     }
 }
 
-/// What the matrix found.
+/// The results of the matrix.
 #[derive(Clone, Debug, Default)]
 pub struct MatrixReport {
     /// The table.
     pub rows: BTreeMap<MatrixRow, CaseCounts>,
     /// Times a cluster was started.
     pub cluster_runs: u64,
-    /// Cases that ended as none may.
+    /// The number of cases with a forbidden outcome.
     pub violation_count: u64,
-    /// The first of them.
+    /// Descriptions of the first violations.
     pub violations: Vec<String>,
 }
 
 impl MatrixReport {
-    /// Cases that lost something in the window.
+    /// The number of cases with this ending that lost data undetectably.
     #[must_use]
     pub fn lost(&self, ending: ClusterEnding) -> u64 {
         self.rows.iter().filter(|(row, _)| row.ending == ending).map(|(_, counts)| counts.lost).sum()

@@ -1,8 +1,8 @@
-//! The logs that are damaged: three replicas with known acknowledged entries, over several segments, some in files that were
-//! used before.
+//! Builds the logs to be damaged: three replicas with known acknowledged entries, over several segments, some in
+//! recycled files.
 //!
-//! Each replica's disk first carries a log of a group that nobody hosts, written and reclaimed by the production WAL, so that
-//! its files have earlier uses. Then the cluster writes; then it is killed.
+//! First the production WAL writes and reclaims the log of a dummy group on each disk, so that the files hold old data.
+//! Then the cluster writes and is killed.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +15,14 @@ use ringraft_wal::{FileNumber, HardState, Recovered, ValidConfig, Wal};
 use super::cluster::{GROUPS, MatrixCluster, NODES, config};
 use super::image::{Image, ImageDamage, ImageDamageKind};
 
-/// A group that no node hosts: its log only gives the files an earlier use.
+/// A group that no node hosts: its log only fills the files with old data.
 const EARLIER_GROUP: u32 = 99;
 /// Batches of that log.
 const EARLIER_BATCHES: u64 = 150;
 /// Acknowledged writes of the cluster.
 const WRITES: usize = 48;
 
-/// Ticks after the last write, if the cluster comes to rest.
+/// Ticks after the last write, if the cluster is killed when idle.
 const IDLE_TICKS: usize = 12;
 
 /// How the cluster ended.
@@ -30,14 +30,14 @@ const IDLE_TICKS: usize = 12;
 pub enum ClusterEnding {
     /// Killed when it had been idle for a tick: the logs are marked.
     Idle,
-    /// Killed at the moment the last write was acknowledged: nothing calls the last batch durable.
+    /// Killed right when the last write was acknowledged: nothing declares the last batch durable.
     AtOnce,
-    /// Killed in the middle of the next flush, of which some blocks were written, some half and some not.
+    /// Killed during the next flush, whose blocks are a mix of written, torn and lost.
     MidFlush,
 }
 
 impl ClusterEnding {
-    /// All of them.
+    /// All endings.
     pub const ALL: [Self; 3] = [Self::Idle, Self::AtOnce, Self::MidFlush];
 
     /// The name in the table.
@@ -65,7 +65,7 @@ pub(super) struct IntactBatch {
 pub(super) struct KilledReplica {
     pub(super) config: ValidConfig,
     pub(super) image: Image,
-    /// What stood on the disk before the cluster wrote.
+    /// The disk contents before the cluster wrote.
     pub(super) before: Image,
     pub(super) batches: Vec<IntactBatch>,
     /// Payload of every entry by group and index, with its term.
@@ -107,7 +107,7 @@ impl CrashScenario {
     }
 }
 
-/// A disk whose files the production WAL has written and used again several times.
+/// A disk whose files the production WAL has written and recycled several times.
 fn used_before(node: usize) -> Result<Image, String> {
     let config = config(node);
     let mut disk = MemDisk::new(&config, 3);
@@ -147,7 +147,7 @@ impl KilledReplica {
         Ok(Self { config, image, before, batches, entries, hard_states })
     }
 
-    /// Every damage of one block that belongs to the log or to the space behind it, of one segment file, of `wal.meta`.
+    /// All single faults: in each block of the log and the block after it, in each segment file, and in `wal.meta`.
     pub(super) fn damages(&self) -> Vec<ImageDamage> {
         let mut places: Vec<(FileNumber, usize)> = Vec::new();
         for batch in &self.batches {
@@ -169,7 +169,7 @@ impl KilledReplica {
         damages
     }
 
-    /// The highest batch that a header called durable which `damage` does not touch.
+    /// The highest batch declared durable by a header that `damage` leaves intact.
     pub(super) fn durable_beside(&self, damage: &[ImageDamage]) -> u64 {
         let touched = |batch: &IntactBatch| {
             damage.iter().any(|damage| {

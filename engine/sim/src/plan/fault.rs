@@ -72,7 +72,7 @@ impl Fault {
         Self::LateAnswers,
     ];
 
-    /// How often it is drawn beside the others.
+    /// The relative frequency of this class.
     pub(super) fn weight(self) -> u32 {
         match self {
             Self::Kill | Self::PowerLoss | Self::Trap | Self::Pause | Self::Partition => 8,

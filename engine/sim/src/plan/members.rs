@@ -1,10 +1,10 @@
-//! The part of a plan that lets nodes come and go: spare nodes, how often the operator acts, and how far he may go.
+//! The part of a plan for membership changes: spare nodes, how often the operator acts, and within which limits.
 //!
-//! A third of the seeds has it. The budget of faults that lose data counts by the members of a group then, which change:
-//! such seeds draw no damage, wipe or dead disk of the nemesis, and no disk that stands still for ever. Instead the
-//! operator lets a machine burn down and replaces it, one at a time: the next one burns when the cluster has removed the
-//! one before, so that of the voters of every configuration in use, three or more, at most one is ever lost.
-//! Relations: it draws from a stream of its own, last of all, so that a seed without it is what it was.
+//! A third of the seeds have it. The budget for data-losing faults would depend on a group's changing members, so in
+//! these seeds the nemesis draws no damage, wipe, dead disk or permanent stall. Instead, the operator destroys a
+//! machine and replaces it. The next machine is destroyed only after the cluster has removed the previous one. So every
+//! configuration in use loses at most one of its three or more voters.
+//! This part draws last and from its own stream, so it does not affect the other seeds.
 
 use super::{Fault, RunPlan, SECOND_US};
 use crate::random::Random;
@@ -14,21 +14,21 @@ use crate::random::Random;
 pub(crate) struct MembershipChurn {
     /// Pause of the operator between two changes, on average.
     pub(crate) pause_us: u64,
-    /// So many nodes stay at least.
+    /// The minimum number of nodes.
     pub(crate) floor: usize,
-    /// Weights: a node is added, removed, replaced while it runs, replaced after it burnt down.
+    /// Weights: a node is added, removed, replaced while it runs, replaced after it was destroyed.
     pub(crate) jobs: [u32; 4],
-    /// So many of a million leaders that propose other members come to harm before that is done.
+    /// The chance per million that a fault hits a leader right after it proposes a membership change.
     pub(crate) ambush_per_million: u32,
 }
 
-/// Replicas of a group, once there are as many nodes.
+/// Replicas per group, once there are enough nodes.
 const REPLICATION_FACTOR: u32 = 3;
-/// Faults after which a node's data is gone, which members that change have no budget for.
+/// Faults that destroy a node's data. Plans with membership changes have no budget for them.
 const LOSING: [Fault; 4] = [Fault::Damage, Fault::Wipe, Fault::DeadDisk, Fault::DiskStallForEver];
 
 impl MembershipChurn {
-    /// Changes at the pace of a script.
+    /// Only a script triggers changes.
     pub(crate) fn scripted() -> Self {
         Self { pause_us: u64::MAX, floor: 1, jobs: [0; 4], ambush_per_million: 0 }
     }
@@ -66,11 +66,11 @@ pub(super) fn draw(plan: &mut RunPlan) {
 }
 
 impl RunPlan {
-    /// Places for nodes that may join.
+    /// Adds spare nodes that may join.
     fn make_room(&mut self, spares: usize, random: &mut Random) {
         self.nodes += spares;
         self.replication_factor = REPLICATION_FACTOR;
-        // A newcomer is like one of those that are there: the drift of clocks that leases allow for stays what it was.
+        // A spare copies a founder's clock and disk speed, so the drift that leases allow for does not change.
         for _ in 0..spares {
             let like = random.below(self.founders as u64) as usize;
             self.node_tick_us.push(self.node_tick_us[like]);
@@ -78,8 +78,8 @@ impl RunPlan {
         }
     }
 
-    /// Disks lose what they called flushed. That takes the place of what else a node does not come back from, and happens
-    /// while the others mostly serve: who lost something has to be told of it.
+    /// Lets disks lose flushed writes. This replaces the permanent faults. Faults are spaced out so that the other
+    /// nodes mostly serve: they must report the loss to the affected node.
     pub(super) fn let_disks_lie(&mut self) {
         for fault in LOSING {
             self.set_weight(fault, 0);

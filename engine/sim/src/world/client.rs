@@ -1,8 +1,8 @@
-//! The simulated clients: the production client core with virtual sockets, and what became of every call.
+//! The simulated clients: the production client core over virtual sockets, with a record of every call.
 //!
-//! Invariants: every call stands in the history from the moment it is handed to the core; a call ends once; a client that
-//! is started anew leaves its calls without an end, which means their outcome is unknown.
-//! What they ask is in `load.rs`.
+//! Invariants: a call enters the history when it is handed to the core. A call ends once. When a client restarts, its
+//! pending calls never end, so their outcome is unknown.
+//! `load.rs` generates the requests.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -30,7 +30,7 @@ pub(crate) struct SimClient {
     connections: BTreeMap<LinkId, ConnectionId>,
     /// The moment for which a tick is scheduled.
     tick_at_us: u64,
-    /// Calls that did not end, by tag: their place in the history.
+    /// The history index of each pending call, by tag.
     pub(crate) open: BTreeMap<u64, usize>,
     pub(crate) generator: RequestGenerator,
 }
@@ -68,7 +68,7 @@ fn new_core(plan: &RunPlan, client: usize, generation: u32) -> Core {
 }
 
 impl World {
-    /// Does what the core asks for until it asks for nothing.
+    /// Executes the core's actions until none is left.
     pub(crate) fn pump(&mut self, client: usize) -> Checked {
         loop {
             let mut quiet = true;
@@ -131,7 +131,7 @@ impl World {
         self.due(due);
     }
 
-    /// Something came for a client.
+    /// Handles network input for a client.
     pub(crate) fn client_part(&mut self, client: usize, generation: u32, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
         let place = &mut self.clients[client];
@@ -181,7 +181,7 @@ impl World {
         }
     }
 
-    /// Hands a call to the core; its tag is its place in the history.
+    /// Submits a call to the core. Its tag is its index in the history.
     pub(crate) fn submit(
         &mut self,
         client: usize,
@@ -193,7 +193,7 @@ impl World {
         self.hand_over(client, tag, operations, freshness, deadline_us)
     }
 
-    /// The same for a call that stands in the history, or among the commands.
+    /// Submits a call and records it, depending on its tag, in the history or in the list of commands.
     pub(crate) fn hand_over(
         &mut self,
         client: usize,
@@ -224,7 +224,7 @@ impl World {
         self.pump(client)
     }
 
-    /// Writes down what became of calls.
+    /// Records the outcomes of completed calls.
     fn completed(&mut self, client: usize) -> Checked {
         let now_us = self.now_us();
         let place = &mut self.clients[client];
@@ -264,7 +264,7 @@ impl World {
         Ok(())
     }
 
-    /// The client's process ends and is started again: nobody hears what became of its calls.
+    /// Restarts the client's process. The outcomes of its pending calls stay unknown.
     pub(crate) fn restart_client(&mut self, client: usize) -> Checked {
         let now_us = self.now_us();
         let place = &mut self.clients[client];

@@ -1,8 +1,8 @@
-//! What clients do with commands: they count, take locks that expire, add to lists, and read all of them.
+//! The command workload: clients increment counters, take locks that expire, append to lists, and read all of these.
 //!
-//! Their keys are no others', and their calls stand beside the history: `checkers/commands.rs` looks at them.
-//! Some have a name, and are sent again: by a client that heard no answer, or by another at the same time.
-//! Invariant: no other command that writes is sent twice by two calls, so whoever finds it in a log knows whose it is.
+//! Commands have their own keys and are recorded outside the history; `checkers/commands.rs` checks them.
+//! Some have a name and are sent again, by a client that got no reply or by another client at the same time.
+//! Invariant: every unnamed write command is unique, so a command in a log identifies its call.
 
 use ringraft_net::wire::Operation;
 
@@ -16,14 +16,14 @@ use crate::random::Random;
 /// Set in the tags of these calls.
 pub(crate) const COMMAND: u64 = 1 << 62;
 
-/// How often a call is a write that was sent before.
+/// The chance that a call repeats an earlier named write.
 const AGAIN_PER_MILLION: u32 = 100_000;
-/// How many of the counting calls have a name.
+/// The chance that an increment has a name.
 const NAMED_PER_MILLION: u32 = 500_000;
 /// How long their answers are kept: longer than a run.
 const KEPT_MS: &str = "3600000";
 
-/// All of them.
+/// The generator and the record of all command calls.
 pub(crate) struct Commands {
     random: Random,
     pub(crate) calls: Vec<ClientCall>,

@@ -1,8 +1,8 @@
-//! What each fault does to the world, and how it ends.
+//! Applies faults to the world and ends them.
 //!
-//! Invariants: only a minority of the nodes is ever lost for good (damaged, wiped, dead or for ever stalled disks), so that
-//! every acknowledged write still stands on a whole majority; after [`World::heal`] no fault begins or comes back, but the
-//! lost stay lost.
+//! Invariants: only a minority of the nodes is ever lost for good (damaged, wiped, dead or permanently stalled disks),
+//! so that an intact majority preserves every acknowledged write. After [`World::heal`] no fault begins or recurs, but
+//! lost nodes stay lost.
 
 use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::NodeState;
@@ -20,7 +20,7 @@ use crate::network::{Party, Side};
 use crate::node::{Lost, Process, SetTrap, SimNodeState};
 use crate::plan::Fault;
 
-/// What is planned for a leader that changes members happens within this.
+/// The maximum delay between a leader's proposal of a membership change and the fault aimed at it.
 const AMBUSH_US: u64 = 150_000;
 
 impl World {
@@ -39,7 +39,7 @@ impl World {
         self.act(action)
     }
 
-    /// A leader has just proposed other members: something may happen to it before that is done.
+    /// May schedule a fault for a leader that has just proposed a membership change.
     pub(crate) fn ambush(&mut self, node: usize) {
         let per_million = self.plan.members.as_ref().map_or(0, |members| members.ambush_per_million);
         let random = &mut self.streams.nemesis;
@@ -184,7 +184,8 @@ impl World {
         self.raise(node, shard);
     }
 
-    /// What the node leads it hands over first: changes of members wait for leaders that do not know of them.
+    /// Hides new topologies from a node, then makes it leader. It first hands over the groups that it leads, because a
+    /// membership change cannot proceed under a leader that does not know of it.
     fn mislead(&mut self, for_us: u64) {
         if self.active_faults.over {
             return;
@@ -270,7 +271,7 @@ impl World {
         }
     }
 
-    /// Blocks the ways of a cut and numbers it.
+    /// Blocks the paths of a partition and returns its number.
     fn cut(&mut self, cut: Cut) -> u64 {
         let nodes = self.plan.nodes;
         let pairs = |from: &dyn Fn(usize) -> bool, to: &dyn Fn(usize) -> bool| {
@@ -316,7 +317,7 @@ impl World {
                 let node = self.aim(target);
                 pairs(&|other| other == node, &|other| other != node)
             }
-            Cut::OneWay(from, to) => vec![(from, to)], // of a single node: itself, which nothing uses
+            Cut::OneWay(from, to) => vec![(from, to)], // with one node, this is an unused self-link
             Cut::Clients(target) => {
                 let node = self.aim(target);
                 self.clients_hosts().flat_map(|client| [(client, node), (node, client)]).collect()
@@ -393,7 +394,7 @@ impl World {
         Ok(())
     }
 
-    /// A fault that a node does not come back from; only as long as a majority is left.
+    /// Applies a permanent fault to a node, provided that a majority remains.
     fn lose_for_good(&mut self, action: FaultAction) -> Checked {
         let (target, lost) = match action {
             FaultAction::StallForEver { target } => (target, Lost::Stalled),
@@ -456,7 +457,7 @@ impl World {
         Ok(())
     }
 
-    /// No more faults: what can recover recovers; what is lost stays lost.
+    /// Ends all temporary faults. Lost nodes stay lost.
     pub(crate) fn heal(&mut self) -> Checked {
         self.note(format_args!("all faults end"));
         self.active_faults.epoch += 1;

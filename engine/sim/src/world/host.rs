@@ -1,8 +1,8 @@
-//! The executor of one shard: what the tasks of a production one do with disk and ticker, with virtual ones.
+//! The executor of one shard: does the work of the production tasks with a virtual disk and ticker.
 //!
-//! The counterpart of `engine/src/host/executor.rs`: it calls the same `ShardServer`, and decides nothing but when.
-//! Invariants: nothing leaves after a fatal error, and a tick that is late comes once. Connections are in `sockets.rs` and
-//! `peers.rs`.
+//! It is the counterpart of `engine/src/host/executor.rs`: it calls the same `ShardServer` and decides only the timing.
+//! Invariants: nothing is sent after a fatal error, and a late tick fires only once. Connections are in `sockets.rs`
+//! and `peers.rs`.
 
 use ringraft_engine::ports::fatal::Fatal;
 use ringraft_engine::ports::io::Now;
@@ -22,7 +22,7 @@ const NEXT_SLICE_US: u64 = 20;
 const LATE_US_MAX: u64 = 2_000_000;
 
 impl World {
-    /// There is work for a shard's turn task.
+    /// Schedules a turn for a shard that has work.
     pub(crate) fn raise(&mut self, node: usize, shard: usize) {
         let place = &mut self.nodes[node];
         let (incarnation, paused) = (place.incarnation, place.state == SimNodeState::Paused);
@@ -35,14 +35,14 @@ impl World {
         self.events.after(delay_us, Event::Turn { node, incarnation, shard });
     }
 
-    /// The time has come for which a shard asked for a turn, if it has not asked for another since.
+    /// Fires a shard's alarm, unless the shard has set another one since.
     pub(crate) fn alarm(&mut self, node: usize, incarnation: u32, shard: usize, alarm_us: u64) {
         if self.nodes[node].host(incarnation, shard).is_some_and(|host| host.alarm_us == Some(alarm_us)) {
             self.raise(node, shard);
         }
     }
 
-    /// What the clocks of a machine show.
+    /// Reads the clocks of a machine.
     pub(crate) fn clocks(&self, node: usize) -> Now {
         let now_us = self.now_us();
         Now { clock_us: self.nodes[node].clock_us(now_us), unix_ms: self.plan.calendar.unix_ms(node, now_us) }
@@ -116,7 +116,7 @@ impl World {
         Ok(())
     }
 
-    /// Lets the checkers look at a shard.
+    /// Runs the checkers on a shard.
     pub(crate) fn observe(&mut self, node: usize, shard: usize) -> Checked {
         let seen = self.checkers.observe(node, shard, &self.nodes, self.events.now_us())?;
         self.statistics.elections += u64::from(seen.elected);
@@ -163,7 +163,7 @@ impl World {
         }
     }
 
-    /// A disk operation comes to its end, whether or not the process is still there.
+    /// Completes a disk operation, whether or not the process is still alive.
     pub(crate) fn disk_done(&mut self, node: usize, shard: usize, operation: u64) -> Checked {
         let now_us = self.now_us();
         if self.nodes[node].media[shard].land(operation) {
@@ -207,7 +207,7 @@ impl World {
         Ok(())
     }
 
-    /// How an operation ends by the present trouble of the disk.
+    /// Decides an operation's result from the disk's current faults.
     fn verdict(&mut self, node: usize, kind: OperationKind) -> DiskVerdict {
         let trouble = &mut self.nodes[node].trouble;
         let failing = match kind {
@@ -227,7 +227,7 @@ impl World {
         DiskVerdict::Failed
     }
 
-    /// A shard says that the node must stop.
+    /// Handles a fatal error of a shard.
     fn failed(&mut self, node: usize, shard: usize, fatal: &Fatal) -> Checked {
         self.note(format_args!("n{} shard {shard} stops: {fatal}", node + 1));
         self.statistics.stops_with_error += 1;
@@ -248,7 +248,7 @@ impl World {
         self.shard_failed(node, shard, Some(down_us))
     }
 
-    /// A shard cannot go on. The others of its process stop gracefully, and somebody may start it again.
+    /// Ends a failed shard. The other shards of the process stop gracefully, and the process may be restarted.
     pub(crate) fn shard_failed(&mut self, node: usize, shard: usize, restart_us: Option<u64>) -> Checked {
         if let Some(process) = &mut self.nodes[node].process {
             process.board.life_mut().end_as(End::Failed);
@@ -257,7 +257,7 @@ impl World {
         self.end_shard(node, shard)
     }
 
-    /// The crash that waited happens.
+    /// Crashes the node whose trap was triggered.
     pub(crate) fn spring(&mut self, node: usize) -> Checked {
         let Some(SetTrap { trap, ending, down_us, .. }) = self.nodes[node].trap.take() else { return Ok(()) };
         self.note(format_args!("n{} crashes at {trap:?}", node + 1));
@@ -265,7 +265,7 @@ impl World {
         self.end_process(node, ending, Some(down_us))
     }
 
-    /// The executor of a shard ends; with the last one the process does.
+    /// Ends a shard's executor. The process ends with its last shard.
     fn end_shard(&mut self, node: usize, shard: usize) -> Checked {
         let now_us = self.now_us();
         let Some(process) = &mut self.nodes[node].process else { return Ok(()) };
@@ -281,7 +281,7 @@ impl World {
             self.due(due);
         }
         if !is_last {
-            return Ok(()); // those that are still opened end when they see it
+            return Ok(()); // shards that are still opening end when they notice
         }
         self.note(format_args!("n{} ended: {end:?}", node + 1));
         match end {
@@ -295,7 +295,7 @@ impl World {
         self.end_process(node, ProcessEnding::Killed, restart_us)
     }
 
-    /// The process is gone: disks keep what they keep, connections end or fall silent. `down_us`: it is started again.
+    /// Ends the process: its disks crash, and its connections close or go silent. It restarts after `down_us`, if set.
     pub(crate) fn end_process(&mut self, node: usize, ending: ProcessEnding, down_us: Option<u64>) -> Checked {
         self.count_reads(node);
         let place = &mut self.nodes[node];
@@ -332,14 +332,14 @@ impl World {
         Ok(())
     }
 
-    /// Adds up what the shards of a process, which are about to go, counted themselves.
+    /// Adds the counters of a process's shards to the statistics before the shards are dropped.
     pub(crate) fn count_reads(&mut self, node: usize) {
         for shard in self.nodes[node].process.iter().flat_map(Process::shards) {
             self.statistics.count(&shard.status().counters);
         }
     }
 
-    /// Somebody starts the process after a while.
+    /// Schedules a start of the process.
     pub(crate) fn start_after(&mut self, node: usize, down_us: u64) {
         self.nodes[node].starts += 1;
         let attempt = self.nodes[node].starts;

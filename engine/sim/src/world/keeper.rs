@@ -1,7 +1,8 @@
-//! The keeper of a node, which writes what the node is to remember; and the founder that comes back with an empty disk.
+//! Simulates the keeper, which persists a node's metadata files, and founders that come back with an empty disk.
 //!
-//! The counterpart of `engine/src/host/keeper.rs`. The rules are `engine/src/shard/introductions.rs`, the production ones.
-//! Invariant: a file has its new content when its write has ended, not when it was asked for.
+//! It is the counterpart of `engine/src/host/keeper.rs` and uses the production rules in
+//! `engine/src/shard/introductions.rs`.
+//! Invariant: a file changes when its write completes, not when the write is requested.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,20 +15,20 @@ use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::node::SetTrap;
 
-/// It looks so often whether there is something to write (as in production).
+/// The interval at which the keeper checks for changes (as in production).
 const ROUND_US: u64 = 200_000;
-/// Writing a small file takes up to that, on a busy disk.
+/// The maximum time to write a small file on a busy disk.
 const WRITE_US_MAX: u64 = 20_000;
 
 impl World {
-    /// What the files of a node say when its process starts.
+    /// The introductions that a starting process loads from its files.
     pub(crate) fn introductions(&self, node: usize) -> Introductions {
         let place = &self.nodes[node];
         let others = || (1..=self.plan.founders as u64).filter(|id| *id != node as u64 + 1).collect::<BTreeSet<u64>>();
         Introductions::new(place.others.clone(), place.newcomer.then(others)).of_joined(!place.founder)
     }
 
-    /// Somebody waits for what the keeper writes.
+    /// Wakes the keeper early, because a connection waits for its write.
     pub(crate) fn wake_keeper(&mut self, node: usize) {
         let incarnation = self.nodes[node].incarnation;
         let Some(process) = &mut self.nodes[node].process else { return };
@@ -40,7 +41,7 @@ impl World {
         }
     }
 
-    /// The keeper looks what there is to write.
+    /// The keeper collects the state to persist and starts the write.
     pub(crate) fn keep(&mut self, node: usize, round: u32) {
         let incarnation = self.nodes[node].incarnation;
         let Some(process) = &mut self.nodes[node].process else { return };
@@ -54,7 +55,7 @@ impl World {
         self.events.after(delay_us, Event::Kept { node, incarnation });
     }
 
-    /// It is written. A founder that enough of the others have let in takes part from then on.
+    /// Completes the keeper's write. A founder starts to take part once enough other founders have admitted it.
     pub(crate) fn kept(&mut self, node: usize) {
         let place = &mut self.nodes[node];
         let Some(process) = &mut place.process else { return };
@@ -94,12 +95,12 @@ impl World {
         }
     }
 
-    /// Whether the cluster has begun: before that, who loses a node makes the cluster anew.
+    /// Whether the cluster has formed. If a node is lost before that, an operator would recreate the cluster.
     pub(crate) fn has_begun(&self) -> bool {
         self.nodes[..self.plan.founders].iter().all(|founder| !founder.newcomer || founder.lost.is_some())
     }
 
-    /// Somebody who does not know better gives `--init` a second time, over a disk that was wiped.
+    /// Simulates an operator who wrongly passes `--init` again on a wiped disk.
     pub(crate) fn found_again(&mut self, node: usize) {
         self.nodes[node].newcomer = false; // it may be the second time: then the first --init is gone, too
         if !self.nodes[node].founder || !self.streams.crash.chance(500_000) {

@@ -1,9 +1,9 @@
-//! Disks that lied about flushes: when one loses its end of a log, and what must not happen before its node knows.
+//! Disks that lie about flushes: decides when a log loses its tail, and limits faults until the node knows.
 //!
-//! Invariants: only as many nodes lack what they had acknowledged, or are lost for good, as may be lost at all; a node that
-//! does not know what it lost elects nobody: its process is killed before such a vote leaves. More than that the protocol cannot
-//! survive: what stands on one other node only is gone when that one is away, and nobody is left who could tell.
-//! Who knows is in `checkers/losses.rs`, what a disk loses in `disk/lies.rs`.
+//! Invariants: nodes that lack acknowledged entries count against the same budget as nodes lost for good. A node that
+//! is unaware of its loss never sends a vote: its process is killed first. The protocol cannot survive more than that:
+//! if the only other copy of an entry is unreachable, no node can detect the loss.
+//! `checkers/losses.rs` tracks which nodes know, and `disk/lies.rs` decides which data is lost.
 
 use super::World;
 use crate::checkers::Checked;
@@ -14,12 +14,12 @@ use crate::nemesis::{Cut, FaultAction, FaultTarget, Trap};
 use crate::node::{SetTrap, SimNodeState};
 use crate::plan::Fault;
 
-/// A node that was killed with its vote is away for so long: nobody stands in that term any more when it is back.
+/// The downtime of a node killed to suppress its vote: long enough for that term's election to be over.
 const AWAY_US: u64 = 1_000_000;
-/// The disks of others stand still for so long after a node may have lost something.
+/// How long the other disks stay stalled after a node may have lost entries.
 const STILL_US: u64 = 1_500_000;
-/// So many of a million nodes that learn of their loss see the one who told them go, and those restart who could not write
-/// what is lost.
+/// The chance per million of a follow-up fault when a node learns of its loss: its leader is isolated, and the nodes
+/// that could not write the lost entries restart.
 const AMBUSH_PER_MILLION: u32 = 800_000;
 
 impl World {
@@ -29,8 +29,7 @@ impl World {
         (0..self.plan.nodes).filter(|other| *other != node).filter(is_loser).count()
     }
 
-    /// Some disks stand still, so that the others commit without them while their leader goes on; then the target loses the
-    /// end of its log.
+    /// Stalls some followers' disks, so that entries commit without them. Then the target loses the tail of its log.
     pub(crate) fn lie(&mut self, target: FaultTarget, aside_us: u64, down_us: u64) -> Checked {
         let node = self.aim(target);
         if aside_us == 0 {
@@ -47,7 +46,7 @@ impl World {
         Ok(())
     }
 
-    /// The power of a node fails, and one of its disks had not kept what it called flushed.
+    /// Cuts a node's power, and makes one of its disks lose flushed writes.
     pub(crate) fn lose_tail(&mut self, node: usize, down_us: u64) -> Checked {
         let place = &self.nodes[node];
         let is_sound = place.state == SimNodeState::Running && place.lost.is_none();
@@ -66,7 +65,7 @@ impl World {
         Ok(())
     }
 
-    /// What follows from what the checkers saw of losses.
+    /// Schedules faults in response to the checkers' observations about losses.
     pub(crate) fn follow_losses(&mut self, node: usize, seen: &ShardFindings) {
         if seen.unaware_vote {
             self.note(format_args!("n{} votes and does not know what it lost", node + 1));
@@ -86,7 +85,7 @@ impl World {
             let cut = Cut::Isolate(FaultTarget::Node(leader.0 as usize - 1));
             let for_us = random.magnitude(1_000_000, 5_000_000);
             let down_us = random.magnitude(1_000, 50_000);
-            self.events.after(0, Event::Act(FaultAction::Cut { cut, for_us })); // before it sends again what was lost
+            self.events.after(0, Event::Act(FaultAction::Cut { cut, for_us })); // before it resends the lost entries
             let now_us = self.events.now_us();
             for other in (0..self.plan.nodes).filter(|other| self.nodes[*other].trouble.stalled_until_us > now_us) {
                 let crash =
@@ -95,7 +94,7 @@ impl World {
             }
         }
         if seen.replaced {
-            // When that was acknowledged, and before much else is: then the old entries are there again.
+            // Lose the tail just after the replacement is acknowledged, so that the old entries reappear.
             let (delay_us, down_us) = (random.magnitude(2_000, 50_000), random.magnitude(1_000, 50_000));
             self.events.after(delay_us, Event::Act(FaultAction::LoseTail { node, down_us }));
         }

@@ -1,8 +1,8 @@
-//! What the clients ask: reads and writes of hot and cold keys, one or several at once, every written value unique.
+//! The client workload: reads and writes of hot and cold keys, with one or several operations per request.
 //!
-//! Invariants: a value is written by one call of one client only, so that whoever reads it knows whose write it saw; the
-//! keys of one call share a tag and so a group.
-//! It does not look at answers, but to guess a value worth comparing with.
+//! Invariants: every written value is unique, so a value that is read identifies its write. The keys of one call share
+//! a tag and therefore a group.
+//! Replies are used only to pick expected values for compare-and-set.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::random::Random;
 const KEYS_PER_TAG: u64 = 3;
 /// Values remembered for comparing.
 const KNOWN_MAX: usize = 64;
-/// During overload a client asks so many times as often, and lets so many times as much be outstanding.
+/// During overload, a client's request rate and its limit of outstanding requests grow by this factor.
 const OVERLOAD: u64 = 12;
 
 /// How recent the state that a read sees must be.
@@ -33,7 +33,7 @@ impl Freshness {
     pub(crate) const LINEARIZABLE: Self = Self { consistency: Consistency::Linearizable, max_staleness_ms: 0 };
 }
 
-/// The part of a client that thinks of requests.
+/// A client's request generator.
 pub(crate) struct RequestGenerator {
     random: Random,
     /// Draws the kinds of reads.
@@ -136,7 +136,7 @@ impl RequestGenerator {
         operations
     }
 
-    /// Remembers what was seen, to compare with it later.
+    /// Remembers observed values for later compare-and-sets.
     pub(crate) fn learn(&mut self, operations: &[Operation], results: &[OperationResult]) {
         for pair in operations.iter().zip(results) {
             let (key, value) = match pair {
@@ -159,7 +159,7 @@ impl RequestGenerator {
     }
 }
 
-/// A key: what stands in braces decides its group.
+/// Builds a key. The tag in braces decides its group.
 fn key(tag: u64, number: u64) -> Vec<u8> {
     format!("{{t{tag}}}k{number}").into_bytes()
 }
@@ -171,7 +171,7 @@ pub(crate) fn all_keys(load: &ClientLoad) -> impl Iterator<Item = (u64, Vec<Vec<
 }
 
 impl World {
-    /// A client thinks of something to ask, and of when it will again.
+    /// A client generates a request and schedules its next one.
     pub(crate) fn client_ask(&mut self, client: usize, generation: u32) -> Checked {
         if self.clients[client].generation != generation || !self.clients_active {
             return Ok(());

@@ -1,4 +1,4 @@
-//! The world: everything there is in one run, and what happens when an event comes.
+//! The world: all state of one run, and the dispatch of events.
 //!
 //! ```text
 //!   Events --next--> World::happen --> processes (host.rs), clients (client.rs), disks, network, faults (faults.rs)
@@ -6,7 +6,8 @@
 //!      +--- scheduled ----+----> Checkers after every turn
 //! ```
 //!
-//! Invariants: one thread, one queue, no clock, no randomness but the seeded streams; each part draws from its own.
+//! Invariants: there is one thread, one queue and no real clock. All randomness comes from seeded streams, one per
+//! part.
 //! The phases of a run are in `run.rs`.
 
 mod client;
@@ -42,7 +43,7 @@ use crate::random::Random;
 use crate::statistics::Statistics;
 use crate::trace::{Trace, TraceMode};
 
-/// So much longer has the machine of each node been on than that of the one before.
+/// The uptime of each node's machine exceeds that of the previous node by this much.
 const HOUR_US: u64 = 3_600_000_000;
 
 /// The streams of randomness besides those of clients and network.
@@ -53,14 +54,14 @@ pub(crate) struct Streams {
     pub(crate) crash: Random,
 }
 
-/// Faults that are on at the moment and have no place of their own.
+/// Active faults whose state is not stored elsewhere.
 #[derive(Default)]
 pub(crate) struct ActiveFaults {
-    /// Bits flipped in so many of a million parts.
+    /// The chance per million that a part of a stream has a bit flipped.
     pub(crate) corrupt_per_million: u32,
     pub(crate) hazard: Option<Hazard>,
     pub(crate) overload: bool,
-    /// Blocked ways of each cut, by its number.
+    /// The blocked paths of each partition, by its number.
     pub(crate) cuts: BTreeMap<u64, Vec<(usize, usize)>>,
     pub(crate) next_cut: u64,
     /// Faults of an earlier epoch are over.
@@ -79,7 +80,7 @@ pub(crate) struct World {
     pub(crate) clients: Vec<SimClient>,
     pub(crate) history: History,
     pub(crate) commands: Commands,
-    /// Stale reads that bound how old their answer may be, in milliseconds, by their place in the history.
+    /// Stale reads with an age bound: (index in the history, bound in milliseconds).
     pub(crate) bounded: Vec<(usize, u32)>,
     pub(crate) checkers: Checkers,
     pub(crate) operator: Operator,
@@ -87,7 +88,7 @@ pub(crate) struct World {
     pub(crate) streams: Streams,
     pub(crate) active_faults: ActiveFaults,
     pub(crate) statistics: Statistics,
-    /// Clients ask for something new.
+    /// Whether clients still generate requests.
     pub(crate) clients_active: bool,
 }
 
@@ -105,7 +106,7 @@ impl World {
             made.newcomer = made.founder && plan.founders > 1;
             made
         });
-        // One client more than asks: it looks at everything when the rest is over.
+        // One extra client reads all keys at the end of the run.
         let clients: Vec<_> = (0..=plan.load.clients).map(|client| SimClient::new(&plan, client)).collect();
         let hosts = plan.nodes + clients.len();
         Self {
@@ -142,7 +143,7 @@ impl World {
         self.trace.line(self.events.now_us(), text);
     }
 
-    /// Lets events happen until a moment, that moment excluded.
+    /// Runs all events before `until_us`.
     pub(crate) fn run_until(&mut self, until_us: u64) -> Checked {
         while let Some(event) = self.events.next_before(until_us) {
             self.happen(event)?;
@@ -212,7 +213,7 @@ impl World {
         }
     }
 
-    /// Schedules what a call to the network said is due.
+    /// Schedules the arrivals that a network call returned.
     pub(crate) fn due(&mut self, due: impl IntoIterator<Item = Due>) {
         for (link, side, at_us) in due {
             self.events.at(at_us, Event::Arrive { link, side });

@@ -1,16 +1,16 @@
-//! The operator: adds, removes and replaces nodes while everything else goes on.
+//! The operator: adds, removes and replaces nodes during load and faults.
 //!
-//! He asks by the frames of `ringraft join` and `ringraft remove`, of whoever seems to lead group 0, and asks again until it
-//! is done: answers get lost, leaders change, nodes die.
+//! It sends the frames of `ringraft join` and `ringraft remove` to the apparent leader of group 0. It retries until it
+//! succeeds, because replies get lost, leaders change and nodes die.
 //!
 //! ```text
-//!   add, replace:  data folder with the topology somebody shows -> asked until granted -> the new node is started
-//!   remove:        asked until granted -> the node empties itself, hears that it was removed, and stops
+//!   add, replace:  data folder with some node's topology -> retry until granted -> the new node is started
+//!   remove:        retry until granted -> the node drains, learns that it was removed, and stops
 //!   burnt:         the machine and its disk are gone -> replace
 //! ```
 //!
-//! Invariants: one change is asked for at a time; a node that was removed or burnt never returns under its id; no machine
-//! burns before the cluster has removed the one that burnt before (`plan/members.rs`).
+//! Invariants: one change is requested at a time. A removed or destroyed node never returns under its id. No machine is
+//! destroyed before the cluster has removed the previous one (`plan/members.rs`).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ use crate::node::{Lost, Process, SimNodeState};
 use crate::plan::RunPlan;
 use crate::random::Random;
 
-/// What he is doing, by places of nodes.
+/// The operator's current task, with node indexes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Job {
     Add { new: usize },
@@ -42,7 +42,7 @@ enum Job {
     Replace { old: usize, new: usize },
 }
 
-/// A question to a node that waits for its answer.
+/// An admin request in flight.
 #[derive(Debug)]
 struct PendingRequest {
     node: usize,
@@ -56,7 +56,7 @@ struct PendingRequest {
 #[derive(Debug)]
 pub(crate) struct Operator {
     random: Random,
-    /// Places of the nodes that are to stay.
+    /// Indexes of the nodes that are meant to stay.
     members: Vec<usize>,
     tasks: VecDeque<OperatorTask>,
     next_task_us: u64,
@@ -67,11 +67,11 @@ pub(crate) struct Operator {
 
 /// Group 0 lives in this shard.
 const CONTROL_SHARD: usize = 0;
-/// He asks somebody else then.
+/// The timeout after which the operator retries a request.
 const PATIENCE_US: u64 = 6_000_000;
-/// How often a node does not hear of a removal while that is under way.
+/// The chance that a removal in progress is hidden from one node.
 const MISLED_PER_MILLION: u32 = 400_000;
-/// Between two looks.
+/// The minimum interval between the operator's steps.
 const STEP_US: u64 = 150_000;
 
 impl Operator {
@@ -87,12 +87,12 @@ impl Operator {
         }
     }
 
-    /// A script wants something done.
+    /// Queues a task from a script.
     pub(crate) fn task(&mut self, task: OperatorTask) {
         self.tasks.push_back(task);
     }
 
-    /// Nothing is under way or wished for.
+    /// Whether no task is in progress or queued.
     pub(crate) fn is_idle(&self) -> bool {
         self.job.is_none() && self.tasks.is_empty()
     }
@@ -118,7 +118,7 @@ impl World {
         shards.map(Shard::topology).max_by_key(|topology| topology.epoch())
     }
 
-    /// The operator looks what there is to do.
+    /// Takes one step: starts a task, or sends or retries its request.
     pub(crate) fn operator(&mut self) -> Checked {
         let now_us = self.now_us();
         let pause_us = STEP_US + self.operator.random.below(2 * STEP_US);
@@ -144,7 +144,7 @@ impl World {
         Ok(())
     }
 
-    /// Begins what is wished for, if it may be done.
+    /// Starts a task, if it is allowed.
     fn begin_job(&mut self, task: OperatorTask) -> Checked {
         let Some(newest) = self.newest_topology().map(Arc::clone).filter(|_| self.has_begun()) else { return Ok(()) };
         let members = self.operator.members.clone();
@@ -153,7 +153,7 @@ impl World {
         let may_burn = |node: usize| self.nodes[node].lost.is_none() || newest.removed().contains(&(node as u64 + 1));
         let one_burns =
             task != OperatorTask::ReplaceBurnt || (members.len() >= 3 && (0..self.plan.nodes).all(may_burn));
-        // What a newcomer took over goes back to where it was.
+        // Removing the newest node moves its replicas back to their former nodes.
         let newest_goes = task == OperatorTask::Remove && self.operator.random.chance(500_000);
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
         let job = match (task, new) {
@@ -176,7 +176,7 @@ impl World {
         Ok(())
     }
 
-    /// A member, often whoever leads group 0.
+    /// Picks a member, often the leader of group 0.
     fn somebody(&mut self, members: &[usize]) -> usize {
         let leader = self.control_leader().filter(|leader| members.contains(leader));
         let any = *self.operator.random.pick(members);
@@ -197,11 +197,11 @@ impl World {
         let place = &mut self.nodes[new];
         (place.born, place.instance, place.kept) = (true, instance, topology);
         if self.operator.random.chance(150_000) {
-            self.start_after(new, 1_000); // nobody waits for the cluster's answer
+            self.start_after(new, 1_000); // start before the cluster has replied
         }
     }
 
-    /// A machine and its disk are gone.
+    /// Destroys a machine and its disk.
     fn burn(&mut self, node: usize) -> Checked {
         self.statistics.nodes_burnt += 1;
         self.end_process(node, ProcessEnding::PowerLost, None)?;
@@ -212,7 +212,7 @@ impl World {
         Ok(())
     }
 
-    /// Asks somebody who may know for what the job needs.
+    /// Sends the task's request to a running node, usually the leader of group 0.
     fn ask(&mut self, job: Job) {
         let running: Vec<usize> =
             (0..self.nodes.len()).filter(|node| self.nodes[*node].state == SimNodeState::Running).collect();
@@ -258,7 +258,7 @@ impl World {
         }
     }
 
-    /// A node may have replied to the operator, who reads it, unless it gets lost.
+    /// Reads a node's reply to the operator, if there is one. The reply may get lost.
     pub(crate) fn operator_receives(&mut self, node: usize) -> Checked {
         let Some(pending) = self.operator.pending.as_mut().filter(|pending| pending.node == node) else {
             return Ok(());
@@ -276,7 +276,7 @@ impl World {
         let reply = reply.map_err(|error| Violation::new("operators are answered", error.to_string()))?;
         self.hang_up();
         if self.operator.random.chance(100_000) {
-            return Ok(()); // it is lost: he asks again
+            return Ok(()); // the reply is lost; the operator retries
         }
         self.answered(reply)
     }
@@ -307,7 +307,7 @@ impl World {
         if let Job::Remove { .. } = job
             && self.operator.random.chance(MISLED_PER_MILLION)
         {
-            // The node goes a few reports later; by then somebody who has not heard of it is to lead.
+            // The node leaves a few reports later. By then, a node that does not know of that should lead.
             let for_us = self.operator.random.between(6, 20) * self.plan.report_us;
             self.events.after(1, Event::Act(FaultAction::Mislead { for_us }));
         }

@@ -15,7 +15,7 @@ use crate::plan;
 
 /// As in the production host.
 const CONNECT_PATIENCE_US: u64 = 2_000_000;
-/// So many of a million questions are not answered in time by any name server.
+/// The chance per million that a name lookup times out.
 const UNRESOLVED_PER_MILLION: u32 = 10_000;
 
 impl World {
@@ -50,7 +50,7 @@ impl World {
         }
     }
 
-    /// Something came for the dialing side of a link between nodes.
+    /// Handles network input for the dialing side of a link between nodes.
     pub(crate) fn dialed_part(
         &mut self,
         node: usize,
@@ -90,7 +90,7 @@ impl World {
                     AfterGreeting::Over => return self.end_dialed(node, shard, link, "refused"),
                 }
             }
-            // Peers never send on this connection after the handshake: any byte, and the end, end it.
+            // Peers never send on this connection after the handshake, so any input ends it.
             Delivery::Bytes(_) | Delivery::End => {
                 return self.end_dialed(node, shard, link, "closed by the other side");
             }
@@ -98,7 +98,7 @@ impl World {
         self.obey(node, shard)
     }
 
-    /// A connection to a peer is over, or the attempt at one: its sender goes on.
+    /// Ends a connection or connection attempt to a peer. Its sender then takes the next steps.
     pub(crate) fn end_dialed(&mut self, node: usize, shard: usize, link: LinkId, reason: &str) -> Checked {
         let now_us = self.now_us();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };

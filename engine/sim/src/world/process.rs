@@ -1,10 +1,10 @@
 //! The life of a node's process: start, recovery, pause, graceful stop.
 //!
-//! The counterpart of `engine/src/host/start.rs`.
-//! Invariants: a shard serves nothing before the production recovery has accepted its disk; shards open one by one, so one may
-//! serve while another recovers or fails, but those of a node that is being made begin together; a node that refuses its own
-//! disk stays down, and that is a violation unless the disk was damaged; what recovery gives back is compared with what the
-//! node had reported durable.
+//! It is the counterpart of `engine/src/host/start.rs`. Invariants:
+//! - A shard serves nothing before the production recovery has accepted its disk.
+//! - Shards open one by one, so one may serve while another recovers or fails. The shards of a new node start together.
+//! - A node that refuses its disk stays down. That is a violation unless the disk was damaged.
+//! - The recovered state is compared with the state that the node had reported durable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,17 +33,17 @@ const SPACE_SEGMENTS: u32 = 1 << 16;
 const LOCK_PAUSE_US: u64 = 10_000;
 /// How long a graceful stop may take (as in the production host).
 const STOP_PATIENCE_US: u64 = 3_000_000;
-/// After so long a start that met a full disk is tried again.
+/// The delay before a start that hit a full disk is retried.
 const FULL_RETRY_US: u64 = 1_000_000;
 /// Time between two comparisons of the replicas' state hashes.
 const DIGEST_US: u64 = 1_000_000;
-/// A new member may lack so many bytes when it gets its vote.
+/// A new member may lag by this many bytes when it becomes a voter.
 const CATCH_UP_BYTES: u64 = 64 << 10;
 /// Connections of clients at one address; more than any client makes.
 const CONNECTIONS_PER_ADDRESS_MAX: usize = 1_024;
 
 impl World {
-    /// Somebody starts the process of a node that is down.
+    /// Starts the process of a node that is down.
     pub(crate) fn start(&mut self, node: usize, attempt: u32) -> Checked {
         let place = &mut self.nodes[node];
         if place.state != SimNodeState::Down || place.starts != attempt || place.refused.is_some() || !place.may_start()
@@ -64,7 +64,7 @@ impl World {
         let (incarnation, begins_together) = (place.incarnation, place.being_made);
         let stalled_until_us = place.trouble.stalled_until_us;
         if stalled_until_us == u64::MAX {
-            return Ok(()); // it reads for ever
+            return Ok(()); // the start hangs on the stalled disk
         }
         let mut delay_us = 0;
         for shard in 0..usize::from(self.plan.shards) {
@@ -97,7 +97,7 @@ impl World {
             self.begin_process(node)?;
         }
         if self.nodes[node].state != SimNodeState::Opening {
-            return Ok(()); // it did not come to that
+            return Ok(()); // a trap killed the process
         }
         if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
             return self.refused(node, shard, "the write-ahead log is missing");
@@ -117,7 +117,7 @@ impl World {
         }
     }
 
-    /// The first of its shards gets that far; or the process is killed while all of them make their logs.
+    /// Creates the process when its first shard opens. A trap may instead kill it while the shards create their logs.
     fn begin_process(&mut self, node: usize) -> Checked {
         let place = &mut self.nodes[node];
         place.makes_logs = !std::mem::replace(&mut place.has_identity, true) || creation_goes_on(place.being_made);
@@ -227,7 +227,7 @@ impl World {
         }
     }
 
-    /// A shard meets the others of its node, and does what follows from that.
+    /// Exchanges state between a shard and its node's board, and executes the resulting commands.
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         host.server.exchange(board);
@@ -235,7 +235,7 @@ impl World {
         self.obey(node, shard)
     }
 
-    /// A start that failed for a reason that may pass.
+    /// Handles a start that failed with a transient error.
     fn cannot_start(&mut self, node: usize, shard: usize, reason: &str) -> Checked {
         self.note(format_args!("n{} shard {shard} cannot start: {reason}", node + 1));
         self.statistics.failed_starts += 1;
@@ -254,7 +254,7 @@ impl World {
         self.shard_failed(node, shard, None)
     }
 
-    /// The process stands still: no ticks, no turns; what comes for it waits.
+    /// Pauses the process: it gets no ticks or turns, and its input is queued.
     pub(crate) fn pause(&mut self, node: usize, for_us: u64) {
         let place = &mut self.nodes[node];
         if place.state != SimNodeState::Running {
@@ -265,8 +265,7 @@ impl World {
         self.events.after(for_us, Event::Resume { node, incarnation });
     }
 
-    /// The process goes on: everything that waited is there at once, the ticker ticks once for the whole pause if
-    /// it was to tick in it.
+    /// Resumes the process. All queued input arrives at once, and any missed ticks collapse into one.
     pub(crate) fn resume(&mut self, node: usize, incarnation: u32) -> Checked {
         let place = &mut self.nodes[node];
         if place.incarnation != incarnation || place.state != SimNodeState::Paused {
@@ -294,7 +293,7 @@ impl World {
         self.read_what_waited(node, incarnation, deferred)
     }
 
-    /// Others may have read while the process could not send more.
+    /// Resumes blocked writers: their sockets may have drained during the pause.
     fn write_what_waited(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let host = self.nodes[node].host(incarnation, shard);
         let written: Vec<(LinkId, Side)> = host.into_iter().flat_map(|host| host.written()).collect();
@@ -325,7 +324,7 @@ impl World {
         Ok(())
     }
 
-    /// SIGTERM: new requests are refused, the process ends when it has done what it has, and is started again.
+    /// SIGTERM: the process refuses new requests, finishes the pending ones, exits and is restarted.
     pub(crate) fn stop_gracefully(&mut self, node: usize, down_us: u64) {
         if let Some(process) = &mut self.nodes[node].process {
             process.board.life_mut().end_as(End::Asked);

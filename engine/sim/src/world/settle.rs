@@ -1,9 +1,13 @@
-//! The end of a run whose members changed: the topology comes to rest, and every node has exactly what it says.
+//! The end of a run with membership changes: the topology stops changing, and every node matches it.
 //!
-//! Invariants looked for, within a bounded time after the faults: what operators asked for is done, no node joins or leaves
-//! any more, every group has its placement as members and nothing else, every node holds what it is a member of and nothing
-//! else, and who was removed has heard of it and stopped. A node idles when most of those it knows are gone too, since it
-//! does not take the word of fewer: it is switched off.
+//! Invariants that must hold within a bounded time after the faults:
+//! - All of the operator's requests are done, and no node is joining or leaving.
+//! - The members of every group are exactly its placement.
+//! - Every node holds replicas of exactly the groups that it is a member of.
+//! - Every removed node has learnt of its removal and stopped.
+//!
+//! A removed node believes only a majority of the nodes that it knows. If too many of those are gone too, it idles, and
+//! the simulator switches it off.
 
 use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::{NodeState, Topology};
@@ -17,11 +21,11 @@ use crate::node::{Process, SimNodeState};
 
 /// Pending changes end within this.
 const SETTLE_US: u64 = 120_000_000;
-/// Between two looks.
+/// The polling interval.
 const STEP_US: u64 = 250_000;
 
 impl World {
-    /// Lets pending changes of members end.
+    /// Runs until pending membership changes are complete.
     pub(crate) fn settle(&mut self) -> Checked {
         if self.plan.members.is_none() {
             return Ok(());
@@ -39,7 +43,7 @@ impl World {
         }
     }
 
-    /// Nodes that were removed while they were away, as were most of those they know.
+    /// Switches off nodes that cannot learn of their removal, because no majority of the nodes they know is left.
     pub(crate) fn switch_strangers_off(&mut self) -> Checked {
         let changes = self.plan.members.is_some();
         let newest = self.newest_topology().filter(|_| changes).map(std::sync::Arc::clone);
@@ -78,7 +82,7 @@ impl World {
         }
     }
 
-    /// What is missing for the members to be at rest.
+    /// Why the membership has not settled yet, if it has not.
     fn why_not_settled(&self) -> Option<String> {
         if !self.operator.is_idle() {
             return Some(format!("the operator is not done: {:?}", self.operator));

@@ -1,7 +1,7 @@
-//! Connections of a shard: accepted ones from their first frame to their end, and what goes out on all of them.
+//! The connections of a shard: the life of accepted connections, and the output on all connections.
 //!
-//! The counterpart of `engine/src/host/{accept,executor}.rs`: what to do with a connection the production `ShardServer` says;
-//! only the bytes' way is virtual. A socket takes as many bytes as it has room for, in the middle of a frame too.
+//! It is the counterpart of `engine/src/host/{accept,executor}.rs`. The production `ShardServer` makes the decisions;
+//! only the transport is virtual. A socket accepts as many bytes as fit, even if that splits a frame.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -22,9 +22,9 @@ use crate::trace::Trace;
 
 /// As in the production host.
 pub(crate) const HANDSHAKE_PATIENCE_US: u64 = 3_000_000;
-/// Between two looks whether an introduction is durable (as in the production host).
+/// The interval for polling whether an introduction is durable (as in the production host).
 const KEEPER_PAUSE_US: u64 = 5_000;
-/// A new peer is dialed within that.
+/// The maximum delay before a new peer is dialed.
 const LINK_US: u64 = 1_000;
 
 /// The address of a machine.
@@ -37,7 +37,7 @@ fn machine(party: Party) -> IpAddr {
 }
 
 impl World {
-    /// A timer of a process; it waits while the process stands still.
+    /// Fires a timer of a process, or defers it while the process is paused.
     pub(crate) fn timer(&mut self, event: Event) -> Checked {
         let (Event::Link { node, incarnation, .. }
         | Event::Greet { node, incarnation, .. }
@@ -81,7 +81,7 @@ impl World {
         Ok(())
     }
 
-    /// Does what a shard's server wants done.
+    /// Executes the commands of a shard's server.
     pub(crate) fn obey(&mut self, node: usize, shard: usize) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         loop {
@@ -102,7 +102,7 @@ impl World {
         }
     }
 
-    /// Something came for the accepting side of a link.
+    /// Handles network input for the accepting side of a link.
     pub(crate) fn accepted_part(&mut self, node: usize, shard: usize, link: LinkId, part: Delivery) -> Checked {
         let now_us = self.now_us();
         let incarnation = self.nodes[node].incarnation;
@@ -135,7 +135,7 @@ impl World {
         self.read(node, shard, link)
     }
 
-    /// Looks at the first frames of an accepted connection.
+    /// Handles the handshake frames of an accepted connection.
     fn greet(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let (now_us, incarnation) = (self.now_us(), self.nodes[node].incarnation);
         let clock_us = self.nodes[node].clock_us(now_us);
@@ -159,7 +159,7 @@ impl World {
         self.obey(node, shard)
     }
 
-    /// Hands over what came on an accepted connection, unless its reader waits for something else.
+    /// Passes the input of an accepted connection to the server, unless its reader is suspended.
     fn read(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let (now, incarnation) = (self.clocks(node), self.nodes[node].incarnation);
         let accepted =
@@ -194,7 +194,7 @@ impl World {
         self.obey(node, shard)
     }
 
-    /// When a look is due, whatever resting clients sent comes in before the turn.
+    /// If a poll is due, reads the input of resting clients before the turn.
     pub(crate) fn look_at_clients(&mut self, node: usize, shard: usize) -> Checked {
         let (incarnation, now_us) = (self.nodes[node].incarnation, self.now_us());
         let clock_us = self.nodes[node].clock_us(now_us);
@@ -214,19 +214,19 @@ impl World {
         Ok(())
     }
 
-    /// The other side of an accepted connection closed it, or the server wants that.
+    /// Ends an accepted connection because the other side or the server closed it.
     fn end_accepted(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let Some((host, _)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
         if accepted.reading == Reading::Resting {
             accepted.reading = Reading::On;
-            self.read(node, shard, link)?; // what came before the end counts
+            self.read(node, shard, link)?; // process the input from before the close
         }
         self.close_soon(node, shard, link);
         Ok(())
     }
 
-    /// Nothing more is read of an accepted connection.
+    /// Stops reading an accepted connection, and closes it after its grace period.
     fn close_soon(&mut self, node: usize, shard: usize, link: LinkId) {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return };
@@ -250,7 +250,7 @@ impl World {
         self.due(due);
     }
 
-    /// Sends what a turn brought, as far as sockets take it.
+    /// Sends the output of a turn, as far as the sockets accept it.
     pub(crate) fn send_all(&mut self, node: usize, shard: usize) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         if shard == 0 {
@@ -266,7 +266,7 @@ impl World {
         }
     }
 
-    /// One write of a turn: what the socket does not take is left to a writer.
+    /// Makes one write. A writer takes over the bytes that the socket does not accept.
     fn send(&mut self, node: usize, shard: usize, parcel: Parcel<LinkId>) -> Checked {
         let (incarnation, link) = (self.nodes[node].incarnation, parcel.link);
         let count = self.write(node, shard, &parcel, 0)?;
@@ -277,7 +277,7 @@ impl World {
         self.relieve(node, shard, link)
     }
 
-    /// Writes a parcel from a byte on; how many the socket took.
+    /// Writes a parcel from offset `start`. Returns the number of bytes that the socket accepted.
     fn write(&mut self, node: usize, shard: usize, parcel: &Parcel<LinkId>, start: usize) -> Result<usize, Violation> {
         let (incarnation, now_us, link) = (self.nodes[node].incarnation, self.now_us(), parcel.link);
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(0) };
@@ -302,7 +302,7 @@ impl World {
         Ok(count)
     }
 
-    /// Some replies of a client have left: requests that were not taken meanwhile are.
+    /// Resumes reading a client's requests after some of its replies have drained.
     fn relieve(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
@@ -315,7 +315,7 @@ impl World {
         }
     }
 
-    /// Sends every frame on its own way: lost, twice, late, before those that were sent earlier.
+    /// Sends each frame as a datagram, which may be lost, duplicated, delayed or reordered.
     fn send_loose(&mut self, node: usize, shard: usize, peer: usize, bytes: &[u8], hazard: Hazard) {
         let now_us = self.now_us();
         self.statistics.datagrams += 1;
@@ -337,7 +337,7 @@ impl World {
         }
     }
 
-    /// Bytes left a socket: if its shard waits to send more on it, that goes on.
+    /// Resumes the blocked writer, if any, of a socket that has room again.
     pub(crate) fn room_again(&mut self, link: LinkId, side: Side) -> Checked {
         let Some(Party::Shard { node, incarnation, shard }) = self.network.link(link).map(|link| link.party(side))
         else {
@@ -364,11 +364,11 @@ impl World {
             host.server.sent(parcel, length);
             self.relieve(node, shard, link)?;
         }
-        self.raise(node, shard); // there is room for answers that waited, and cores are told of what a full queue lost
+        self.raise(node, shard); // send waiting replies, and tell the cores about dropped messages
         Ok(())
     }
 
-    /// A frame that travelled on its own reached a node.
+    /// Delivers a datagram to a node.
     pub(crate) fn frame_arrived(&mut self, to: usize, shard: usize, datagram: u64) -> Checked {
         let Some((from, bytes)) = self.network.take_datagram(datagram, to) else { return Ok(()) };
         let now = self.clocks(to);
@@ -389,7 +389,7 @@ impl World {
     }
 }
 
-/// A line for every message of some frames between two nodes.
+/// Traces one line per peer message in these frames.
 fn print_messages(trace: &mut Trace, now_us: u64, from: usize, to: usize, bytes: &[u8]) {
     let mut start = 0;
     while let Ok(Some(parsed)) = frame::parse(&bytes[start..], &Limits::PEER) {

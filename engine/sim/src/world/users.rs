@@ -1,12 +1,12 @@
-//! Users: a client whose rights are taken and given back while everything else goes on.
+//! Users: the rights of one client, the guest, are revoked and restored during load and faults.
 //!
 //! ```text
-//!   document with the next epoch ── SetAccess ──> group 0 ──> every node goes by it, or has it in its folder: in force
-//!   in force without the guest's rights ──> whatever the guest asks from then on fails ──> a change that gives them back
+//!   document with the next epoch ── SetAccess ──> group 0 ──> every node uses it, or has it in its folder: in force
+//!   in force without the guest's rights ──> all later requests of the guest fail ──> a change restores the rights
 //! ```
-//! Invariants: the guest is an ordinary client with an ordinary load; all others may do everything, always; when the faults are
-//! over the guest has rights again.
-//! It does not know the rules: only who may do everything and who may do nothing.
+//! Invariants: the guest is an ordinary client with an ordinary load. All other clients always have full rights. The
+//! guest's rights are restored when the faults end.
+//! Individual rules are not modelled: a client has either all rights or none.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,19 +32,19 @@ use crate::random::Random;
 pub(crate) const GUEST: usize = 0;
 /// Group 0 lives in this shard.
 const CONTROL_SHARD: usize = 0;
-/// Between two looks, on average.
+/// The mean interval between steps.
 const STEP_US: u64 = 150_000;
 
-/// Who changes the rights, and what is known of them.
+/// The administrator who changes the rights, and the known state of those rights.
 #[derive(Debug)]
 pub(crate) struct AccessAdmin {
     random: Random,
-    /// The last change that was asked for, on a connection that is closed at the next look.
+    /// The connection of the last change request. The next step closes it.
     pending: Option<(usize, u32, ConnectionId)>,
     correlation: u32,
-    /// The newest document when rights were last given back: that change may still come.
+    /// The newest epoch at the last request to restore the rights. That request may still take effect.
     given_on: u64,
-    /// Since when the guest can do nothing, at any node.
+    /// The time since which all nodes bar the guest.
     barred_since_us: Option<u64>,
 }
 
@@ -54,7 +54,7 @@ impl AccessAdmin {
         Self { random, pending: None, correlation: 0, given_on: 0, barred_since_us: None }
     }
 
-    /// Nothing that the guest asks is done while he can do nothing.
+    /// Checks that a successful call of the guest did not start while the guest was barred.
     pub(crate) fn check(&self, call: &ClientCall) -> Checked {
         let Some(since_us) = self.barred_since_us.filter(|since_us| call.invoked > *since_us) else { return Ok(()) };
         let text = format!("since {since_us} us the client {GUEST} can do nothing, and this was done: {call:?}");
@@ -66,7 +66,7 @@ fn user(client: usize) -> String {
     format!("c{client}")
 }
 
-/// Everybody may do everything, but for the guest if he is barred.
+/// A document that gives every client full rights, except a barred guest.
 fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
     let users = (0..clients).map(|client| {
         let roles = if is_barred && client == GUEST { BTreeSet::new() } else { BTreeSet::from([String::from(ADMIN)]) };
@@ -75,19 +75,19 @@ fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
     Document { epoch, enforced: true, users: users.collect(), ..Document::default() }
 }
 
-/// Whether the guest may do nothing by this.
+/// Whether this document bars the guest.
 fn bars(access: &Access) -> bool {
     let document = access.text().and_then(|text| Document::decode(text).ok());
     document.is_some_and(|document| document.users.get(&user(GUEST)).is_some_and(|guest| guest.roles.is_empty()))
 }
 
-/// A number that differs from session to session by the place it is used at.
+/// A fixed stand-in for randomness. Sessions still differ, by the position at which it is used.
 fn salt() -> u64 {
     0x5eed
 }
 
 impl RunPlan {
-    /// What a shard is told of certificates.
+    /// The TLS settings of a shard.
     pub(crate) fn security(&self) -> SecuritySettings {
         let cluster = self.cluster();
         if self.users {
@@ -97,7 +97,7 @@ impl RunPlan {
         }
     }
 
-    /// What the certificate of somebody proves.
+    /// The identity that a party's certificate proves.
     pub(crate) fn proof(&self, party: Party) -> Proof {
         if !self.users {
             return Proof::NotAsked;
@@ -111,7 +111,7 @@ impl RunPlan {
 }
 
 impl World {
-    /// Somebody looks at the users, and changes them now and then.
+    /// Checks which rights are in force, and occasionally changes them.
     pub(crate) fn change_users(&mut self) {
         let pause_us = STEP_US / 2 + self.users.random.below(STEP_US);
         self.events.after(pause_us, Event::Users);
@@ -135,7 +135,7 @@ impl World {
         }
     }
 
-    /// Asks whoever may lead group 0 for the next document.
+    /// Sends the next document to a node, usually the leader of group 0.
     fn ask_for_users(&mut self, epoch: u64, bars_guest: bool) {
         if !bars_guest {
             (self.users.given_on, self.users.barred_since_us) = (epoch, None);
@@ -159,7 +159,7 @@ impl World {
     }
 }
 
-/// Whether a node goes by this document or a newer one, and will when it is started again.
+/// Whether a node enforces this epoch or a newer one, and still will after a restart.
 fn goes_by(node: &SimNode, epoch: u64) -> bool {
     let has_kept = node.access.as_ref().is_none_or(|(kept, _)| *kept >= epoch);
     let runs_by = |process: &Process| {

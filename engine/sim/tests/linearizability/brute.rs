@@ -1,6 +1,6 @@
-//! The definition of linearizability, executed: every order of the calls, without any cleverness.
+//! A brute-force check by the definition of linearizability: it tries every order of the calls.
 //!
-//! For a handful of calls only.
+//! It is usable only for a handful of calls.
 
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 use ringraft_sim::history::{CallOutcome, ClientCall, History};
@@ -9,13 +9,13 @@ use crate::script::{State, execute};
 
 struct Item<'a> {
     call: &'a ClientCall,
-    /// Place in the log, results and end; nothing for a call whose outcome is unknown.
+    /// Log position, results and return time; `None` if the outcome is unknown.
     answer: Option<(Position, &'a [OperationResult], u64)>,
     stale: bool,
 }
 
 impl Item<'_> {
-    /// This one must come before the other because of time. Nothing is in time before a stale read.
+    /// Whether real time orders this call before `other`. It orders no call before a stale read.
     fn precedes(&self, other: &Self) -> bool {
         !other.stale && self.answer.is_some_and(|(_, _, returned)| returned < other.call.invoked)
     }
@@ -25,7 +25,7 @@ impl Item<'_> {
     }
 }
 
-/// Is there an order of the calls that explains all answers; in the order of the positions, or whatever they are?
+/// Whether some order of the calls explains all replies. With `positions`, it must follow the log positions.
 pub(crate) fn is_linearizable(history: &History, positions: bool) -> bool {
     let items: Vec<Item<'_>> = history.calls.iter().filter_map(item).filter(|item| positions || !item.stale).collect();
     if positions && !places_agree_with_time(&items) {
@@ -65,7 +65,7 @@ fn explain(state: &State, left: &mut Vec<&Item<'_>>, positions: bool) -> bool {
     for at in 0..left.len() {
         let item = left[at];
         let too_early = left.iter().any(|other| {
-            // What a stale read saw is committed: an unknown call that began later stands behind it, too.
+            // A stale read sees committed state, so an unknown call that began later comes after it too.
             let earlier_place = positions && item.place().is_some() && other.place() < item.place();
             other.precedes(item) || other.place().is_some() && earlier_place
         });

@@ -1,6 +1,6 @@
-//! A published checker's opinion on the same histories.
+//! Cross-checks our checker against a published one.
 //!
-//! It knows neither positions nor unknown outcomes: complete histories of linearizable calls only.
+//! That one supports neither positions nor unknown outcomes, so it gets only complete histories of linearizable calls.
 
 use proptest::prelude::*;
 use ringraft_net::wire::{Operation, OperationResult};
@@ -29,14 +29,14 @@ impl Specification for Store {
     }
 }
 
-/// Nothing for a history that is not complete.
+/// Returns `None` for an incomplete history.
 fn published_opinion(history: &History) -> Option<bool> {
     let mut actions = Vec::new();
     for (process, call) in history.calls.iter().enumerate() {
         let ended = call.ended.as_ref()?;
         let CallOutcome::Done { results, .. } = &ended.outcome else { return None };
         let operation = (call.operations.clone(), results.clone());
-        // At one time calls come before responses: what only touches overlaps.
+        // At equal times, calls sort before responses, so intervals that touch count as overlapping.
         actions.push(((call.invoked, 0), (process, Action::Call(operation.clone()))));
         actions.push(((ended.returned, 1), (process, Action::Response(operation))));
     }

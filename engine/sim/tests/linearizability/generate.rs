@@ -11,9 +11,9 @@ use crate::script::{State, execute};
 pub(crate) struct Shape {
     pub(crate) calls: usize,
     pub(crate) keys: u32,
-    /// Different values; 0: every write writes another one.
+    /// The number of distinct values; 0 makes every written value unique.
     pub(crate) values: u32,
-    /// Calls that overlap, about.
+    /// The approximate number of overlapping calls.
     pub(crate) overlap: u64,
     /// Shares of all calls, in percent.
     pub(crate) unknown_percent: u32,
@@ -28,7 +28,7 @@ struct World {
     random: SmallRng,
     shape: Shape,
     state: State,
-    /// The states behind the latest entries, with their indexes.
+    /// The states after the latest entries, with their indexes.
     past: Vec<(u64, State)>,
     index: u64,
     position: u32,
@@ -226,7 +226,7 @@ fn place_of(call: &ClientCall) -> Option<Position> {
     }
 }
 
-/// A read keeps the position of reads, a write that of writes: only the index moves between the two kinds.
+/// Moves a call to another position. Between a read and a write, only the index is copied.
 fn set_place(call: &mut ClientCall, place: Option<Position>) {
     let (Some(place), Some(Ended { outcome: CallOutcome::Done { position, .. }, .. })) = (place, &mut call.ended)
     else {

@@ -1,4 +1,4 @@
-//! Histories written by hand: each kind of lie, and the honest ones that look like it.
+//! Hand-written histories: each kind of violation, and valid histories that resemble it.
 
 use ringraft_net::wire::OperationResult;
 use ringraft_sim::linearizability::{CheckSummary, Rule, Violation, check, check_without_positions};

@@ -1,4 +1,4 @@
-//! The linearizability checker against histories whose truth is known.
+//! Tests the linearizability checker on histories with a known verdict.
 
 mod brute;
 mod crosscheck;

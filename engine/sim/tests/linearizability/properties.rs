@@ -1,4 +1,4 @@
-//! Random histories: what a sequential execution gave is accepted; what is damaged is judged as the definition judges it.
+//! Random histories: sequential executions are accepted, and damaged ones get the same verdict as by brute force.
 
 use std::time::Instant;
 
@@ -9,7 +9,7 @@ use ringraft_sim::linearizability::{Rule, check, check_without_positions};
 use crate::brute;
 use crate::generate::{self, Shape};
 
-/// How much more a build with optimisation tries.
+/// An optimised build runs this many times more cases.
 const MORE: u32 = if cfg!(debug_assertions) { 1 } else { 20 };
 
 const SMALL: Shape =
@@ -39,7 +39,7 @@ fn has_one_key(history: &History) -> bool {
     keys.all(|operation| operation.key() == first.as_deref())
 }
 
-/// Both checks say what the definition says, and the rule fits.
+/// Both checks agree with the brute-force verdict, and report the right rule.
 fn agrees_with_the_definition(history: &History) -> Result<(), TestCaseError> {
     let (ordered, free) = (brute::is_linearizable(history, true), brute::is_linearizable(history, false));
     let checked = check(history);
@@ -51,7 +51,7 @@ fn agrees_with_the_definition(history: &History) -> Result<(), TestCaseError> {
         prop_assert!(!violation.to_string().is_empty());
         match violation.rule {
             Rule::NotLinearizable => prop_assert!(!free, "{}", violation),
-            // It speaks of the keys it names; other keys may have no order at all.
+            // The violation covers only the keys that it names; other keys may have no valid order at all.
             Rule::PositionsAgainstResults if has_one_key(history) => prop_assert!(free, "{}", violation),
             _ => {}
         }
@@ -72,7 +72,7 @@ proptest! {
         let history = generate::history(seed, shape);
         let checked = check(&history);
         prop_assert!(checked.is_ok(), "{}\n{}", checked.unwrap_err(), show(&history));
-        // Many unknown writes of few values can be too many orders to try.
+        // Many unknown writes with few distinct values can give too many orders to try.
         if shape.unknown_percent < 10 {
             prop_assert_eq!(checked.unwrap().undecided, 0);
         }
@@ -116,7 +116,7 @@ proptest! {
     }
 }
 
-/// The damages do break some histories and leave others whole, or the properties above say little.
+/// Damage must break some histories but not all; otherwise the properties above prove little.
 #[test]
 fn damage_breaks_some_histories_and_not_others() {
     let mut broken = 0;
@@ -128,7 +128,7 @@ fn damage_breaks_some_histories_and_not_others() {
     assert!((100..400).contains(&broken), "{broken} of 500");
 }
 
-/// One write of many vanishes: that is found in a long history, with unknown writes all about.
+/// One lost write is found in a long history with many unknown writes.
 #[test]
 fn one_lost_write_among_many_is_found() {
     let shape = Shape { calls: 500, keys: 10, values: 0, overlap: 12, unknown_percent: 5, ..SMALL };
@@ -138,7 +138,7 @@ fn one_lost_write_among_many_is_found() {
         let Some(read) = history.calls.iter().skip(250).position(saw_a_value) else { continue };
         let read = read + 250;
         let seen = value_seen(&history.calls[read]);
-        // The write whose value a read in the middle saw is said to have failed.
+        // Mark as failed the write whose value a read in the middle saw.
         let Some(write) = history.calls.iter().position(|call| is_known_write_of(call, &seen)) else { continue };
         history.calls[write].ended.as_mut().expect("known").outcome = CallOutcome::Failed;
         tried += 1;
@@ -175,7 +175,7 @@ fn is_known_write_of(call: &ClientCall, value: &[u8]) -> bool {
     writes && matches!(call.ended.as_ref().map(|ended| &ended.outcome), Some(CallOutcome::Done { .. }))
 }
 
-/// The time of the witness and of the search; printed, and held to a bound that only a change of its growth exceeds.
+/// Prints the run time of witness and search. The bound is loose: only worse asymptotic growth exceeds it.
 #[test]
 fn long_histories_take_little_time() {
     let thousands = if cfg!(debug_assertions) { 3 } else { 100 };

@@ -1,4 +1,4 @@
-//! Writing histories by hand, and what operations mean, said in the plainest way.
+//! Helpers for writing histories by hand, and a minimal model of the operations.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -65,7 +65,7 @@ impl Script {
         self.write(span, index, u32::MAX, vec![get(key)], vec![result])
     }
 
-    /// The last call was a stale read.
+    /// Marks the last call as a stale read.
     pub(crate) fn stale(&mut self) -> &mut Self {
         self.history.calls.last_mut().expect("a call").consistency = Consistency::Stale;
         self

@@ -1,4 +1,4 @@
-//! The spellings of other programs, as their documents have them, and what they come to.
+//! Tests how the documented settings of other programs translate to ours.
 
 use clap::Parser;
 

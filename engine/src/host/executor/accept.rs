@@ -1,8 +1,8 @@
-//! Accepted connections: waits for bytes and hands them to the [`ShardServer`](crate::node::ShardServer), which says what to
-//! do next.
+//! Reads from accepted connections and hands the bytes to the [`ShardServer`](crate::node::ShardServer), which decides
+//! what to do next.
 //!
 //! Data path 1/9.
-//! Invariants: a handshake has a deadline; whatever becomes of a connection, the server hears that it is over.
+//! Invariants: a handshake has a deadline. The server is notified of the end of every connection, whatever the cause.
 
 use std::io;
 use std::rc::Rc;
@@ -21,18 +21,18 @@ use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
 use crate::node::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
 
-/// Between two looks whether an introduction is durable.
+/// Polling interval while waiting for an introduction to become durable.
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);
-/// Between two looks whether there is room for another connection.
+/// Polling interval while waiting for room for another connection.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
-/// After the system refused to accept a connection.
+/// Pause after a failed `accept`.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// Whoever is refused may end what it says.
+/// Time that a refused client gets to finish sending.
 const LAST_WORDS: Duration = Duration::from_millis(100);
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
-/// Accepts connections for as long as the node lives; those it has no room for wait in the kernel.
+/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog.
 pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
         if !host.server.borrow_mut().has_place() {
@@ -74,7 +74,7 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut guest: Guest<C
     link.hang_up();
 }
 
-/// What comes of a handshake, if it does not take too long.
+/// Runs a handshake with a timeout.
 pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let patience = async {
         sleep(HANDSHAKE_PATIENCE).await;
@@ -83,7 +83,7 @@ pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>
     futures_lite::future::or(handshake, patience).await
 }
 
-/// Reads the first frames and answers them. Whether the connection stays.
+/// Reads the first frames and answers them. Returns whether the connection stays open.
 async fn greet(
     host: &ShardHost,
     link: &ConnectionHandle,
@@ -105,12 +105,13 @@ async fn greet(
                 host.node.wake_keeper();
                 sleep(KEEPER_PAUSE).await;
             }
-            // Who may be about to begin with TLS could not read it.
+            // Send no refusal: a client that is about to start TLS could not read it.
             Greeting::Refused if !is_begun && host.node.tls.mode() != Mode::Off => return Ok(false),
             Greeting::Stays | Greeting::Refused => {
                 link.stream().write_all(&answer).await.map_err(|error| error.to_string())?;
                 if greeting == Greeting::Refused && link.stream().has_tls() {
-                    // Closed with bytes unread, a socket takes back what tells why: what follows a token may be on its way.
+                    // Closing a socket with unread bytes resets it and discards the refusal. The bytes that follow a
+                    // token may still be in flight.
                     let _ = futures_lite::future::or(read_first(link, received), late_words()).await;
                 }
                 return Ok(greeting == Greeting::Stays);
@@ -124,7 +125,7 @@ async fn late_words() -> Result<(), String> {
     Ok(())
 }
 
-/// What the first bytes tell of who somebody is; goes on in TLS if they begin with that.
+/// Authenticates the other side from its first bytes. Switches to TLS if they start a TLS handshake.
 async fn prove(
     host: &ShardHost,
     link: &ConnectionHandle,
@@ -179,7 +180,7 @@ pub(super) async fn read_first(link: &ConnectionHandle, received: &mut ReceiveBu
 }
 
 impl ShardHost {
-    /// Takes what comes on a connection after its handshake, until it ends; `received` holds what came behind that.
+    /// Serves a connection from its handshake to its end. `received` holds the bytes that followed the handshake.
     async fn serve(
         self: &Rc<Self>,
         link: &ConnectionHandle,
@@ -198,7 +199,8 @@ impl ShardHost {
                 AfterReceive::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
                 AfterReceive::Rest => read_rested(link, &mut received).await,
                 AfterReceive::Full if !link.has_ended() => {
-                    // It gets no more to do until it takes what it asked for. The kernel ends it when it takes nothing.
+                    // Back-pressure: read no more requests until the client reads its replies. If it never does, the
+                    // kernel ends the connection.
                     link.relieved().await;
                     continue;
                 }
@@ -212,13 +214,13 @@ impl ShardHost {
         drop(received);
         let stays_for = guest.stays_for();
         if !stays_for.is_zero() {
-            // What was answered before a bad frame may still go out. A socket that is closed with bytes unread takes it back.
+            // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
             futures_lite::future::or(discard(link), sleep(stays_for)).await;
         }
     }
 }
 
-/// Reads what nobody wants, for ever.
+/// Reads and discards all input. Never returns.
 async fn discard(link: &ConnectionHandle) {
     let mut received = ReceiveBuffer::new();
     while let Ok(1..) = link.stream().read_some(&mut received, READ_BYTES_MIN).await {
@@ -227,7 +229,7 @@ async fn discard(link: &ConnectionHandle) {
     std::future::pending::<()>().await;
 }
 
-/// Reads what a client sent, not before clients are looked at.
+/// Waits for the next poll of the clients, then reads from this one.
 async fn read_rested(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> io::Result<usize> {
     link.looked_at().await;
     match link.stream().read_now(received, READ_BYTES_MIN)? {

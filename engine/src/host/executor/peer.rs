@@ -1,7 +1,7 @@
-//! Links to peers: takes the steps of a sender of the [`ShardServer`](crate::node::ShardServer) until they end.
+//! Outgoing links to peers: one task per link executes the steps that the [`ShardServer`](crate::node::ShardServer)
+//! decides.
 //!
-//! Once per link.
-//! Invariants: the resolver has a thread of its own; connecting and the handshake have deadlines.
+//! Invariants: names are resolved on a separate thread. Connecting and the handshake have deadlines.
 
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -19,7 +19,7 @@ use crate::node::{AfterGreeting, SenderId, SenderStep, To};
 
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
 const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
-/// Peers never send on a connection that they accepted: a read of it waits for its end.
+/// Size of the read that detects a closed link. After the handshake, peers never send on a connection they accepted.
 const NOTHING_BYTES: usize = 64;
 
 /// Keeps the link to a peer up for as long as the sender has another step.
@@ -46,7 +46,7 @@ pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
     }
 }
 
-/// Connects and lets the peer answer; `None`: the server knows that it came to nothing.
+/// Connects and runs the handshake. Returns `None` on failure, of which the server has then been notified.
 async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Option<ConnectionHandle> {
     let failed = |reason: String| host.server.borrow_mut().failed(sender, reason, &mut host.node.board());
     let link = match sockets::connect(address, CONNECT_PATIENCE, &SocketOptions::default()).await {
@@ -67,7 +67,7 @@ async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Opt
     None
 }
 
-/// The dialing side's handshake. Whether the link stands.
+/// The dialing side's handshake. Returns whether the link is up.
 async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> Result<bool, String> {
     let (mut hello, mut received) = (Vec::new(), ReceiveBuffer::new());
     if let Some(session) = host.node.tls.dialing(Some(sender.node.0)).map_err(|error| error.to_string())? {
@@ -92,7 +92,7 @@ async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> R
 }
 
 impl ShardHost {
-    /// Serves a link that stands until it breaks.
+    /// Serves an established link until it breaks.
     async fn serve_link(self: &Rc<Self>, sender: SenderId, link: ConnectionHandle) {
         self.work.raise();
         glommio::spawn_local(watch(link.clone())).detach();

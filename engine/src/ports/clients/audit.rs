@@ -1,6 +1,6 @@
-//! What clients did or wanted to do that belongs into the audit log, until the host takes it.
+//! Buffers audit events for allowed and refused client actions, until the host takes them.
 //!
-//! Invariant: it is bounded.
+//! Invariant: the buffer is bounded.
 
 use std::net::IpAddr;
 
@@ -12,7 +12,7 @@ use super::{Clients, ConnectionId};
 /// Events that may wait: the host takes them after each tick.
 const EVENTS_MAX: usize = 1_024;
 
-/// What waits for the host.
+/// Audit events that the host has not taken yet.
 #[derive(Debug, Default)]
 pub(super) struct Audit {
     events: Vec<AuditEvent>,
@@ -20,31 +20,31 @@ pub(super) struct Audit {
 }
 
 impl Clients {
-    /// A connection comes from there.
+    /// Records a connection's source address.
     pub fn came_from(&mut self, id: ConnectionId, from: IpAddr) {
         if let Some(client) = self.find(id) {
             client.from = Some(from);
         }
     }
 
-    /// An operator asks for something, which is passed on.
+    /// Records an operator's request that is passed on, if it asks for a change.
     pub(crate) fn note_operator(&mut self, id: ConnectionId, request: &AdminRequest) {
         if let Some(action) = change(request) {
             self.note_done(id, action);
         }
     }
 
-    /// Something is done for somebody.
+    /// Records an action performed for a client.
     pub(crate) fn note_done(&mut self, id: ConnectionId, action: String) {
         self.note(id, action, None, 0);
     }
 
-    /// Something is refused since its user may not do it.
+    /// Records a refusal for lack of rights.
     pub(crate) fn note_denied(&mut self, id: ConnectionId, kind: &'static str, why: &str, now_us: u64) {
         self.note_denied_as(id, kind, kind, why, now_us);
     }
 
-    /// The same for an action of some kind.
+    /// Like `note_denied`, but logs `action`. Repeated refusals are still grouped by `kind`.
     pub(crate) fn note_denied_as(
         &mut self,
         id: ConnectionId,
@@ -67,7 +67,7 @@ impl Clients {
         }
     }
 
-    /// What there is to write to the audit log.
+    /// Takes the pending events for the audit log.
     pub fn take_audited(&mut self) -> Vec<AuditEvent> {
         std::mem::take(&mut self.audit.events)
     }

@@ -1,12 +1,12 @@
-//! What a shard keeps of a client that speaks the Redis protocol: which commands wait for their replies.
+//! The state of a Redis connection, mainly the queue of commands that wait for their replies.
 //!
 //! ```text
 //!   commands    SET a      GET a      PING       SET b
 //!   places      [ waits ]  [ waits ]  [ +PONG ]  [ waits ]     a reply leaves when all before it have left
 //! ```
-//! Replies carry no numbers, so their order is all that tells which command they belong to.
-//! Invariants: each command gets one reply, in its turn; a read sees the writes before it on its connection and none behind
-//! it; what is answered before its turn takes few bytes.
+//! Redis replies carry no ids, so only their order matches them to commands.
+//! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
+//! ones. Replies that are ready out of order use little memory.
 
 mod gathered;
 mod kept;
@@ -27,21 +27,21 @@ use super::{ClientState, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
 const PLACES_MAX: usize = 4_096;
-/// No more commands are taken while replies of so many bytes wait for their turn.
+/// No more commands are accepted while this many bytes of replies wait for earlier replies.
 const PARKED_BYTES_MAX: usize = 64 << 10;
-/// No more commands are taken while requests of so many bytes are under way.
+/// No more commands are accepted while this many bytes of requests are in flight.
 const UNDER_WAY_BYTES_MAX: usize = 1 << 20;
-/// Bytes of commands that a client may send while it waits for members.
+/// Bytes of commands that a client may send while it is in a blocking command.
 const UNREAD_BYTES_MAX: usize = 64 << 10;
-/// Commands in the log whose replies are values, and can be long.
+/// Limit on logged commands in flight that return values, because their replies can be long.
 const VALUES_MAX: usize = 8;
 
-/// How a request comes to its reply.
+/// How a request is executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Path {
-    /// As its class says: reads need no entry in the log.
+    /// According to its class: a read needs no log entry.
     Direct,
-    /// Through the log, whatever it does.
+    /// Through the log, even if it only reads.
     Log,
 }
 
@@ -53,11 +53,11 @@ pub(crate) struct RedisClient {
     pub(crate) reads_here: bool,
     /// The name it gave itself.
     pub(crate) name: Vec<u8>,
-    /// Its next command is not taken yet: some of its replies leave first.
+    /// The next command is deferred until some replies have been sent.
     pub(crate) waits: bool,
-    /// Its next command is looked at again with the next tick, even if nothing is sent until then.
+    /// The next command is retried at the next tick, even if nothing is sent before then.
     pub(crate) waits_for_tick: bool,
-    /// A group without a leader that it asked for, and since which tick.
+    /// The leaderless group that the client waits for, and the tick when the wait began.
     pub(crate) leaderless: Option<(u32, u64)>,
     /// The commands since `MULTI`.
     pub(crate) transaction: Option<Transaction>,
@@ -65,17 +65,17 @@ pub(crate) struct RedisClient {
     pub(crate) watched: Vec<(Vec<u8>, Option<u64>)>,
     /// The command that waits until its keys have members.
     pub(crate) blocked: Option<Blocked>,
-    /// Its script, until that has taken effect.
+    /// The client's script, until its writes have taken effect.
     pub(crate) running: Option<Running>,
-    /// Its script found other keys than it had seen, and is to run again.
+    /// The keys that the script read have changed, so it must run again.
     is_outrun: bool,
-    /// Bytes of commands that came meanwhile.
+    /// Bytes of commands received while the client is blocked.
     pub(crate) unread_bytes: usize,
-    /// Of a command to several groups.
+    /// Partial results of a command that spans several groups.
     gathered: Gathered,
-    /// Its next command has at least so many bytes.
+    /// The minimum length of the next command, in bytes.
     pub(crate) needed_bytes: usize,
-    /// Number of the first place.
+    /// The request number of the first element of `places`.
     first: u32,
     places: VecDeque<PendingReply>,
     parked_bytes: usize,
@@ -89,9 +89,9 @@ pub(crate) struct Blocked {
     pub(crate) text: Vec<u8>,
     pub(crate) group: GroupId,
     pub(crate) slot: u16,
-    /// Until when it waits at most, by the clock of the host.
+    /// The deadline, on the host's clock.
     pub(crate) until_us: u64,
-    /// It found nothing, and is not under way.
+    /// The last attempt found nothing, and no attempt is in flight.
     pub(crate) is_parked: bool,
 }
 
@@ -110,26 +110,26 @@ pub(crate) struct OpenRequest {
 
 #[derive(Debug)]
 enum PendingReply {
-    /// A request of this group is to be answered.
+    /// A request to this group awaits its result.
     Waits(OpenRequest),
-    /// The reply, which waits for its turn.
+    /// A finished reply that waits for earlier ones.
     Answered(Vec<u8>, Then),
 }
 
-/// Requests of one group that are not answered.
+/// Counts the requests in flight to one group.
 #[derive(Debug, Default)]
 struct UnderWay {
     group: u32,
     reads: usize,
-    /// In the log, or on their way there.
+    /// Requests that go through the log.
     logged: usize,
-    /// Those whose replies are values.
+    /// Logged requests that return values.
     values: usize,
 }
 
 impl RedisClient {
-    /// Whether it gets no more to do before some of its replies have left. Of one that waits for members more is read, or nobody
-    /// would notice that it is gone, and members would be taken for it.
+    /// Whether the client is under back-pressure until some replies are sent. A blocked client is still read: otherwise
+    /// its disconnect would go unnoticed, and members would be popped for it.
     pub(crate) fn is_full(&self) -> bool {
         if self.blocked.is_some() {
             return self.unread_bytes >= UNREAD_BYTES_MAX;
@@ -146,7 +146,7 @@ impl RedisClient {
         self.places.is_empty()
     }
 
-    /// How a request may go to a group now; `None`: replies to earlier ones come first.
+    /// The path that a request to `group` may take now; `None` if it must wait for earlier replies.
     pub(crate) fn path(&self, group: u32, class: Class) -> Option<Path> {
         let others = self.under_way.iter().any(|other| other.group != group);
         let own = self.under_way.iter().find(|own| own.group == group);
@@ -158,7 +158,7 @@ impl RedisClient {
         }
     }
 
-    /// A place for the reply to a request of so many bytes. Its number is that of the request.
+    /// Reserves the reply slot for a request of `bytes` bytes. Returns the request's number.
     pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
         let number = self.first.wrapping_add(self.places.len() as u32);
         self.under_way_bytes += request.bytes;
@@ -183,7 +183,7 @@ impl RedisClient {
         }
     }
 
-    /// A request has its outcome: appends the reply if it is its turn, and those behind it that waited for this one.
+    /// Records a request's result. If it is first in line, appends its reply and the finished replies after it.
     fn answer(&mut self, number: u32, outcome: &OutcomeRef<'_>, out: &mut Vec<u8>) {
         let place = number.wrapping_sub(self.first) as usize;
         let Some(PendingReply::Waits(OpenRequest { group, class, path, bytes, slot, answer, then })) =
@@ -231,7 +231,7 @@ impl RedisClient {
         }
     }
 
-    /// The answer to a command that waits until there is one.
+    /// Handles the result of a blocking command: replies, or parks the command if it found nothing.
     fn unblock(&mut self, text: &[u8], out: &mut Vec<u8>) {
         match &mut self.blocked {
             Some(blocked) if Value::parse(text) == Some(Value::Null) => blocked.is_parked = true,
@@ -242,7 +242,7 @@ impl RedisClient {
         }
     }
 
-    /// The answer to what a script wants to change.
+    /// Handles the result of a script's writes.
     fn end_script(&mut self, text: &[u8], out: &mut Vec<u8>) {
         match Value::parse(text) {
             Some(Value::Null) => self.is_outrun = true,
@@ -261,7 +261,7 @@ impl RedisClient {
         }
     }
 
-    /// The versions of the keys that were watched last.
+    /// Stores the versions of the keys of the latest `WATCH`.
     fn note_versions(&mut self, text: &[u8], out: &mut Vec<u8>) {
         let Some(Value::List(versions)) = Value::parse(text) else {
             self.watched.retain(|(_, version)| version.is_some());
@@ -293,7 +293,7 @@ impl Clients {
         self.slots.get(id.slot as usize).is_some_and(|client| client.redis.is_some())
     }
 
-    /// What is kept of such a connection.
+    /// The Redis state of a connection.
     pub(crate) fn redis(&mut self, id: ConnectionId) -> Option<&mut RedisClient> {
         self.find(id)?.redis.as_deref_mut()
     }
@@ -307,13 +307,13 @@ impl Clients {
         found.map(|(slot, client)| ConnectionId { slot, generation: client.generation }).collect()
     }
 
-    /// Whether earlier reads of a connection wait for room, and it gets its replies in order.
+    /// Whether this is a Redis connection with held reads, which later replies must not overtake.
     pub(crate) fn holds_earlier(&self, id: ConnectionId) -> bool {
         let client = self.slots.get(id.slot as usize);
         client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
     }
 
-    /// Bytes of replies that have not left.
+    /// Bytes of unsent replies, including those that wait for earlier replies.
     pub(crate) fn unsent_redis_bytes(&self, id: ConnectionId) -> usize {
         let redis = self.slots.get(id.slot as usize).and_then(|client| client.redis.as_ref());
         self.unsent_bytes(id) + redis.map_or(0, |redis| redis.parked_bytes)
@@ -331,7 +331,7 @@ impl Clients {
         });
     }
 
-    /// Answers a request if its client speaks the Redis protocol; whether it does.
+    /// Answers a request if its client speaks the Redis protocol. Returns whether it does.
     #[inline]
     pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
         self.speaks_redis(requester.connection)
@@ -352,12 +352,12 @@ impl Clients {
         }
     }
 
-    /// Gives what is kept of a connection, and where its replies go; whether it speaks Redis.
+    /// Calls `change` with the connection's Redis state and reply buffer. Returns `false` if there is no such state.
     fn with_redis(&mut self, id: ConnectionId, change: impl FnOnce(&mut RedisClient, &mut Vec<u8>)) -> bool {
         let Some(client) = self.find(id) else { return false };
         let has_late = !client.late.is_empty();
         let Some(mut redis) = client.redis.take() else { return false };
-        // What waits for the next tick comes before it.
+        // Keep the order: replies that are delayed until the next tick come first.
         change(&mut redis, if has_late { self.late(id) } else { self.outgoing(id) });
         if std::mem::take(&mut redis.is_outrun) {
             self.outrun.push(id);

@@ -1,25 +1,25 @@
-//! What each client connection may do, and how much.
+//! The rights and usage limits of client connections.
 //!
-//! Data path: one comparison for whoever may do everything.
-//! Invariant: a connection has the rights that its user has now, not those of when it was made.
+//! Data path: one comparison for an unrestricted client.
+//! Invariant: a connection has its user's current rights, not those from when it was opened.
 
 use ringraft_access::{Access, Caller};
 use ringraft_net::wire::{OperationRef, Outcome};
 
 use super::{ClientState, Clients, ConnectionId};
 
-/// A single user may have such a part of all watches.
+/// One user may hold at most `1 / WATCHES_PART` of all watches.
 const WATCHES_PART: usize = 4;
 
 impl Clients {
-    /// What a connection may do.
+    /// The rights of a connection.
     #[inline]
     pub(crate) fn caller(&self, id: ConnectionId) -> &Caller {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
         client.map_or(&self.nobody, |client| &client.caller)
     }
 
-    /// Whether a connection may do this; else what it is answered.
+    /// Checks that a connection may run these operations. The error is the reply to send.
     #[inline]
     pub(crate) fn check<'a>(
         &self,
@@ -28,7 +28,7 @@ impl Clients {
     ) -> Result<(), Outcome> {
         let caller = self.caller(id);
         caller.check(operations).map_err(|denied| match caller.is_nobody() {
-            // It is about to be closed, perhaps only until this node knows the users again.
+            // The connection is about to be closed, perhaps only because this node does not know the users right now.
             true => Outcome::Unavailable { message: String::from("this node closes the connection: connect again") },
             false if denied.is_temporary() => Outcome::Unavailable { message: denied.to_string() },
             false => Outcome::BadRequest { message: denied.to_string() },
@@ -41,7 +41,7 @@ impl Clients {
         client.map_or(&[], |client| &client.names)
     }
 
-    /// Looks up again what each connection may do; those that may do nothing any more, and why.
+    /// Refreshes the rights of all connections. Returns those that have lost all rights, with the reason.
     pub(crate) fn look_up(&mut self, access: &Access) -> Vec<(ConnectionId, String)> {
         let mut dismissed = Vec::new();
         for (slot, client) in (0..).zip(&mut self.slots).filter(|(_, client)| client.open) {
@@ -53,41 +53,41 @@ impl Clients {
         dismissed
     }
 
-    /// A connection wants to use so many operations and bytes.
+    /// Charges a number of operations and bytes to the connection's user.
     ///
     /// # Errors
-    /// Its user has used what he may, and has to wait so many microseconds.
+    /// The user has reached a rate limit. The error is the time to wait, in microseconds.
     #[inline]
     pub(crate) fn take(&mut self, id: ConnectionId, operations: usize, bytes: usize, now_us: u64) -> Result<(), u64> {
         let client = self.slots.get(id.slot as usize);
         client.map_or(Ok(()), |client| self.usages.take(&client.caller, operations, bytes, now_us))
     }
 
-    /// Whether the user of a connection has used more than he may.
+    /// Whether the connection's user has exceeded a rate limit.
     pub(crate) fn has_to_wait(&self, id: ConnectionId, now_us: u64) -> bool {
         self.slots.get(id.slot as usize).is_some_and(|client| self.usages.has_to_wait(&client.caller, now_us))
     }
 
-    /// The user of a connection got so many bytes.
+    /// Charges reply bytes to the connection's user.
     pub(crate) fn note_bytes(&mut self, id: ConnectionId, bytes: usize, now_us: u64) {
         if let Some(client) = self.slots.get(id.slot as usize) {
             self.usages.add(&client.caller, bytes, now_us);
         }
     }
 
-    /// Whether a user has so many watches that others would find no place.
+    /// Whether the connection's user has reached the per-user share of watches.
     pub(super) fn has_many_watches(&self, id: ConnectionId) -> bool {
         let Some(user) = self.caller(id).name() else { return false };
         let own = self.slots.iter().filter(|client| client.open && client.caller.name() == Some(user));
         own.map(|client| client.watches).sum::<usize>() >= self.watches_max.div_ceil(WATCHES_PART)
     }
 
-    /// Forgets what was used long ago.
+    /// Discards old usage records.
     pub(crate) fn forget_usages(&mut self, now_us: u64) {
         self.usages.forget(now_us);
     }
 
-    /// How many connections a user has; `None`: as he may have more.
+    /// The user's number of connections if it has reached the limit, otherwise `None`.
     #[must_use]
     pub fn too_many_of(&self, caller: &Caller) -> Option<usize> {
         let (user, limits) = caller.limits()?;

@@ -1,4 +1,4 @@
-//! How answers are bounded, and whom they reach.
+//! Tests the bounds on replies, and that replies reach the right connection.
 
 use super::*;
 

@@ -1,20 +1,20 @@
-//! Finds out whether large commit rounds end sooner if only a quorum gets their entries at once.
+//! Measures whether large commit rounds end sooner if their entries first go to only a quorum.
 //!
-//! They do where the nodes share processors, a disk or the leader's network link: the other followers are not in the way.
-//! They do not where each node has its own, since the faster follower then decides. So a shard tries both ways, again and
-//! again, each time with another quorum.
+//! They do if the nodes share processors, a disk or the leader's network link, because the other followers then do not
+//! compete. They do not if each node has its own, because the faster follower then completes the commit. So a shard
+//! periodically tries both ways, each time with a different quorum.
 //!
 //! ```text
 //!   | 32 rounds to all | 32 rounds to a quorum | 960 rounds the faster way | 32 rounds to all | ...
 //! ```
-//! Invariants: the other followers get their entries with every 16th round at the latest; a quorum is kept only if its
-//! mean round was clearly shorter.
+//! Invariants: the other followers receive their entries at least every 16th round. A quorum is kept only if its mean
+//! round was clearly shorter.
 
 /// Rounds that are timed each way.
 const TRIED: usize = 32;
 /// Rounds from one trial to the next.
 const PERIOD: usize = 1_024;
-/// One of so many rounds goes to all in any case.
+/// One in this many rounds always goes to all followers.
 const TO_ALL_EVERY: usize = 16;
 /// A quorum wins if it needs less than this share of the time.
 const WINNING_PERCENT: u64 = 95;
@@ -28,11 +28,11 @@ pub(super) struct Trial {
     to_quorum: Times,
     /// The latest round of the shard is a large one.
     is_in_round: bool,
-    /// A round that was to try the quorum had to go to all.
+    /// A round of the quorum trial had to go to all followers, which invalidates the trial.
     is_spoiled: bool,
 }
 
-/// How long some entries took.
+/// The sum and count of commit latencies.
 #[derive(Clone, Copy, Debug, Default)]
 struct Times {
     sum_us: u64,
@@ -46,7 +46,7 @@ impl Times {
 }
 
 impl Trial {
-    /// A large round begins. Returns which quorum gets it; `None`: all do.
+    /// Starts a large round. Returns the quorum to send it to, or `None` to send it to all.
     pub(super) fn begin(&mut self, must_go_to_all: bool) -> Option<usize> {
         let (period, round) = (self.rounds / PERIOD, self.rounds % PERIOD);
         if round == 0 {
@@ -57,7 +57,7 @@ impl Trial {
         let is_tried = round / TRIED == 1;
         self.is_spoiled |= is_tried && must_go_to_all;
         let wants_quorum = !self.is_spoiled && (is_tried || self.quorum_wins());
-        // In the middle of each 16, so that a trial sees what the other followers cost when they catch up.
+        // Use the middle of each 16 rounds, so that a trial includes the cost of the other followers catching up.
         let goes_to_all = must_go_to_all || round % TO_ALL_EVERY == TO_ALL_EVERY / 2;
         (wants_quorum && !goes_to_all).then_some(period)
     }
@@ -72,7 +72,7 @@ impl Trial {
         self.is_in_round = false;
     }
 
-    /// An entry was applied so long after it was proposed. The caller cuts stalls short.
+    /// Records the time from an entry's proposal until it was applied. The caller caps outliers.
     pub(super) fn applied(&mut self, took_us: u64) {
         let times = match self.is_in_round.then(|| (self.rounds - 1) % PERIOD / TRIED) {
             Some(0) => &mut self.to_all,

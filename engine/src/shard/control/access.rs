@@ -1,14 +1,15 @@
-//! Who may do what in this shard: the users that group 0 keeps, and an operator's change of them.
+//! Access control in a shard: follows the users stored in group 0, and handles an operator's changes to them.
 //!
-//! After the tick.
+//! It runs after each tick.
 //!
 //! ```text
 //!   group 0: key \0ringraft/access ──> shard 0 ──> NodeBoard ──> every shard: looks up its clients again
-//!   access.json, while nothing is heard of group 0 ──────┘
+//!   access.json, while group 0 is unreachable ───────────┘
 //!   operator ── SetAccess ──> leader of group 0 ── compare-and-set of the key ──> applied ──> the operator is answered
 //! ```
-//! Invariants: shards of one node go by one document; a client that may do nothing any more is dismissed, a watch that is not
-//! allowed any more ends; a change replaces exactly the document that its author has seen, since its epoch is one higher.
+//! Invariants: all shards of a node use the same document. A client that loses all rights is disconnected, and a watch
+//! that is no longer allowed ends. A change replaces exactly the document that its author saw, because its epoch must
+//! be one higher.
 //! The rules themselves are in `engine/access`.
 
 use std::sync::Arc;
@@ -27,34 +28,34 @@ use crate::ports::clients::{ConnectionId, Requester};
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
 
-/// So many ticks after its start a node that hears nothing of group 0 goes by what it kept.
+/// If group 0 is still unreachable this many ticks after the start, the node uses its stored rights.
 const KEPT_COUNTS_TICKS: u64 = 40;
 
-/// Reports for which an operator waits.
+/// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u32 = 10;
 
 const OVERTAKEN: &str = "the users were changed meanwhile: look at them and try again";
 
-/// A shard's part in it.
+/// A shard's access control state.
 #[derive(Debug, Default)]
 pub(super) struct ShardAccess {
-    /// What this shard goes by.
+    /// The rights that this shard enforces.
     access: Arc<Access>,
-    /// The text that group 0 holds, as far as applied here, and up to where it was looked at; `None`: not yet.
+    /// The document in the local replica of group 0. `read_at` is the applied index at the last read, if any.
     stored: Option<Vec<u8>>,
     read_at: Option<u64>,
-    /// So many nodes were removed then.
+    /// The number of removed nodes at the last read.
     removed: usize,
     change: Option<PendingChange>,
-    /// What the other shards are to hear.
+    /// New rights to publish to the other shards.
     news: Option<Arc<Access>>,
-    /// This node hears nothing of group 0, so that it goes by what it kept.
+    /// Group 0 is unreachable, so the stored rights apply.
     is_cut_off: bool,
-    /// Clients that may do nothing any more, and why.
+    /// Clients that have lost all rights, with the reason.
     dismissed: Vec<(ConnectionId, String)>,
 }
 
-/// An operator waits for another document.
+/// An operator's change of the document that waits to be applied.
 #[derive(Debug)]
 struct PendingChange {
     requester: Requester,
@@ -64,18 +65,18 @@ struct PendingChange {
 }
 
 impl<D: Disk> Shard<D> {
-    /// What this shard goes by.
+    /// The rights that this shard enforces.
     #[must_use]
     pub fn access(&self) -> &Access {
         &self.control.users.access
     }
 
-    /// Clients that may do nothing any more, and why: the host closes their connections.
+    /// Takes the clients that have lost all rights, with the reason. The host closes their connections.
     pub fn take_dismissed(&mut self) -> Vec<(ConnectionId, String)> {
         std::mem::take(&mut self.control.users.dismissed)
     }
 
-    /// A tick of shard 0: reads the users from group 0, once that has what was committed before this node started.
+    /// On shard 0's tick, reads the users from group 0, once it has applied all entries committed before this start.
     pub(in crate::shard) fn read_access(&mut self) {
         let Some(replica) = self.groups.get(CONTROL_GROUP) else { return };
         let (users, read_at) = (&mut self.control.users, Some(replica.state.last_applied()));
@@ -96,7 +97,7 @@ impl<D: Disk> Shard<D> {
         (users.news, users.removed) = (Some(Arc::new(access.without(cluster, removed))), removed.len());
     }
 
-    /// Shard 0 tells the others.
+    /// Publishes shard 0's rights to the other shards.
     pub(super) fn tell_access(&mut self, board: &mut NodeBoard) {
         match self.control.users.news.take() {
             Some(access) => board.set_access(access),
@@ -104,7 +105,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Goes by what the board says from now on.
+    /// Adopts the board's rights, and rechecks clients and watches.
     pub(super) fn take_access(&mut self, board: &NodeBoard) {
         if Arc::ptr_eq(&self.control.users.access, board.access()) {
             return;
@@ -121,7 +122,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Whether a client may ask for this.
+    /// Checks that the client has the right for this admin request.
     pub(in crate::shard) fn check_admin(&self, requester: Requester, request: &AdminRequest) -> Result<(), Denied> {
         let right = match request {
             AdminRequest::Topology | AdminRequest::Times => ClusterRight::Status,
@@ -137,7 +138,7 @@ impl<D: Disk> Shard<D> {
         self.io.clients.caller(requester.connection).check_cluster(right)
     }
 
-    /// An operator wants to see the users, or has others in their place.
+    /// Handles an operator's request to read the users, or to replace them with `next`.
     pub(in crate::shard) fn administrate_access(&mut self, next: Option<String>, requester: Requester) {
         let group = CONTROL_GROUP.0;
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over) && !self.stopping;
@@ -197,7 +198,7 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// Nobody locks himself out.
+    /// Refuses a change that would lock out its author.
     fn check_author(&self, text: &str, requester: Requester) -> Result<(), String> {
         let next = Access::read(text.as_bytes(), self.settings.security.cluster);
         let caller = next.caller(self.io.clients.names(requester.connection));
@@ -222,7 +223,7 @@ impl<D: Disk> Shard<D> {
         } else if *stored != change.before {
             refused(AdminRefusal::Pending, OVERTAKEN)
         } else if !leads || change.ticks_left == 0 {
-            // It is in the log: who leads next may commit it.
+            // The change is in the log, so the next leader may still commit it.
             refused(AdminRefusal::TimedOut, "the change was not committed in time; it may still be")
         } else {
             return;

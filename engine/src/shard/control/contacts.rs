@@ -1,17 +1,17 @@
-//! Whom a shard links to, and where: the nodes of the topology, and those that other nodes tell of.
+//! The nodes that a shard links to, and their addresses: those in the topology, and those that other nodes report.
 //!
-//! It is worked out again when the topology changes, or what is told.
+//! The list is recomputed when the topology or the reports change.
 //!
 //! ```text
 //!   topology (committed in group 0) ─┐
 //!                                    ├─> contacts: whom to dial, whom to admit
-//!   what others told of a newer one ─┘
+//!   newer topologies from reports ───┘
 //! ```
-//! A node that was away may not know the leader of group 0, and could neither be reached by it nor answer it. So it takes
-//! the word of any other node for it that there is a node at an address, and nothing more: one that is wrong, or not who it
-//! says it is, could else make it give its place up.
-//! Invariants: what is told takes nothing away: a node of the topology stays a contact, at the address that it has there;
-//! contacts, their addresses and what is kept of each teller are bounded.
+//! A node that was offline may not know the current leader of group 0, and could then neither admit nor answer it. So
+//! it trusts any peer's report that a node exists at an address. It trusts nothing more: otherwise a faulty peer or an
+//! impostor could make it give up its membership.
+//! Invariants: reports only add contacts: a node of the topology stays a contact, with its address from the topology.
+//! The contacts, their addresses and the state per reporting node are bounded.
 
 use std::collections::BTreeMap;
 
@@ -30,27 +30,27 @@ const ADDRESSES_MAX: usize = 4;
 pub struct Contact {
     /// The node.
     pub node: NodeId,
-    /// Where its shard is: by the topology first, if that has the node, then as others told. At least one.
+    /// At least one address of its shard: first the topology's, if there is one, then those that others reported.
     pub addresses: Vec<String>,
 }
 
-/// Newer topologies that other nodes told, by who told it, and the tick.
+/// Newer topologies that other nodes reported, by reporting node, with the tick of receipt.
 #[derive(Debug)]
 pub(super) struct PeerTopologies {
     topologies: BTreeMap<NodeId, (u64, Topology)>,
-    /// Something changed since it was last asked.
+    /// Whether anything changed since the last call of `is_news`.
     changed: bool,
 }
 
 impl Default for PeerTopologies {
-    /// Nothing, which is news to who has not asked yet.
+    /// Starts empty but marked as changed, so that the first check computes the contacts.
     fn default() -> Self {
         Self { topologies: BTreeMap::new(), changed: true }
     }
 }
 
 impl PeerTopologies {
-    /// A node told a topology. What one tells replaces only what itself told before.
+    /// Records a reported topology. It replaces only the same node's earlier report.
     pub(super) fn record(&mut self, from: NodeId, tick: u64, topology: Topology) {
         let count = self.topologies.len();
         match self.topologies.get_mut(&from) {
@@ -63,12 +63,12 @@ impl PeerTopologies {
         }
     }
 
-    /// Forgets what was not said again since `tick`.
+    /// Forgets the reports that were last repeated before the tick `before`.
     pub(super) fn forget(&mut self, before: u64) {
         self.retain(|tick, _| tick >= before);
     }
 
-    /// Whether there is something new, beside a topology of `epoch`.
+    /// Drops the topologies that are not newer than `epoch`. Returns whether anything changed since the last call.
     pub(super) fn is_news(&mut self, epoch: u64) -> bool {
         self.retain(|_, topology| topology.epoch() > epoch);
         std::mem::take(&mut self.changed)
@@ -80,7 +80,7 @@ impl PeerTopologies {
         self.changed |= self.topologies.len() < before;
     }
 
-    /// Whom shard `shard` of node `me` links to.
+    /// The contacts of shard `shard` of node `me`.
     pub(super) fn contacts(&self, topology: &Topology, me: NodeId, shard: u16) -> Vec<Contact> {
         let mut contacts: BTreeMap<NodeId, Vec<String>> = BTreeMap::new();
         let topologies = self.topologies.values().flat_map(|(_, topology)| topology.nodes());
@@ -131,7 +131,7 @@ mod tests {
         assert!(topologies.is_news(own.epoch()) && !topologies.is_news(own.epoch()));
         let all = [(2, "b:1"), (3, "c:1 moved:1"), (4, "d:1"), (7, "evil:1"), (90, "new0:1")];
         assert_eq!(found(&topologies, &own), expected(&all));
-        // Who tells something else replaces what itself told.
+        // A node's new report replaces only its own earlier one.
         topologies.record(NodeId(2), 12, topology(&[(2, "b:1")], 1));
         assert_eq!(found(&topologies, &own), expected(&[(2, "b:1"), (3, "c:1"), (4, "d:1"), (90, "new0:1")]));
     }

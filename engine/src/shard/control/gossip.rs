@@ -1,11 +1,14 @@
-//! Soft state: what nodes tell each other about the groups they lead, once a second, between their shards 0.
+//! Soft state: once a second, shard 0 of each node reports the groups that the node leads to all other nodes.
 //!
-//! Invariants: of two reports of a group the one of the later term counts, of one term the later one; what is older than
-//! five reports is forgotten, a node that was not heard for three is not alive; bounded by the nodes and groups there are;
-//! of a topology that is told only the nodes and their addresses are taken (`contacts.rs`).
-//! Every node tells every other one: that is one short frame a second to at most 63 nodes, on links that exist anyway.
-//! An epidemic protocol would add delay and save nothing at this size.
-//! It never decides what is safe: a replica checks a proof against its own log before it goes.
+//! Invariants:
+//! - Of two reports on a group, the one with the higher term wins. Within a term, the later one wins.
+//! - A report expires after five intervals. A node that is silent for three does not count as alive.
+//! - The state is bounded by the numbers of nodes and groups.
+//! - From a reported topology, only the nodes and their addresses are used (`contacts.rs`).
+//!
+//! The cost is one short frame a second to at most 63 nodes, on existing links. An epidemic protocol would add delay
+//! and save nothing at this size.
+//! Safety never depends on reports: a replica checks a proof against its own log before it is dropped.
 
 use std::collections::BTreeMap;
 
@@ -22,26 +25,26 @@ use crate::ports::views::MembershipView;
 use crate::snapshot::MEMBERS_MAX;
 use crate::topology::LiveNode;
 
-/// Reports after which a node that says nothing is not alive.
+/// Report intervals after which a silent node no longer counts as alive.
 const ALIVE_REPORTS: u64 = 3;
 
-/// Reports after which what is not said again is forgotten.
+/// Report intervals after which information that was not repeated expires.
 const KEPT_REPORTS: u64 = 5;
 
-/// Wishes of others that may wait for the next tick.
+/// Limit on received transfer requests that wait for the next tick.
 const TRANSFER_REQUESTS_MAX: usize = 64;
 
-/// What shard 0 heard of other nodes.
+/// The reports that shard 0 received from other nodes.
 #[derive(Debug, Default)]
 pub(super) struct Gossip {
     reports: BTreeMap<NodeId, PeerReport>,
     groups: BTreeMap<u32, (u64, LedGroup)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
-    /// Topologies that other nodes told.
+    /// Topologies that other nodes reported.
     topologies: PeerTopologies,
 }
 
-/// What another node said of itself.
+/// Another node's latest report about itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct PeerReport {
     tick: u64,
@@ -52,12 +55,12 @@ struct PeerReport {
     services: Services,
 }
 
-/// What is known of another node, for status.
+/// The status of another node.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct NodeStatus {
     /// The node.
     pub node: u64,
-    /// Whether it was heard of lately.
+    /// Whether it has reported recently.
     pub alive: bool,
     /// Epoch of the topology it knows.
     pub epoch: u64,
@@ -65,15 +68,15 @@ pub struct NodeStatus {
     pub release: String,
     /// Requests per second.
     pub requests_per_second: u64,
-    /// Of those that could lead a group the ones with the highest number do.
+    /// Among the nodes that could lead a group, those with the highest priority are preferred.
     pub leader_priority: u32,
-    /// Where its HTTP is; empty: nowhere.
+    /// Its HTTP address; empty if it has none.
     pub http_address: String,
-    /// Where its gRPC is; empty: nowhere.
+    /// Its gRPC address; empty if it has none.
     pub grpc_address: String,
 }
 
-/// What is known of a group without a replica here, for status.
+/// The status of a group that has no replica here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct ElsewhereStatus {
     /// The group.
@@ -106,7 +109,7 @@ impl Gossip {
         Ok(())
     }
 
-    /// What a node said it knows counts until its link breaks: it may have come back with less.
+    /// Forgets a node's reported epoch after a reconnect: the node may have restarted with an older topology.
     fn relinked(&mut self, node: NodeId) {
         if let Some(peer) = self.reports.get_mut(&node) {
             peer.epoch = 0;
@@ -120,7 +123,7 @@ impl Gossip {
     }
 }
 
-/// A leader's words about a group, checked.
+/// Validates and converts a leader's report on a group.
 fn led_group(leader: NodeId, group: ReportedGroup) -> Result<LedGroup, String> {
     let lists = [&group.voters, &group.outgoing, &group.learners, &group.behind];
     if group.voters.is_empty() || lists.iter().any(|list| list.len() > MEMBERS_MAX) {
@@ -156,7 +159,7 @@ fn reported(led: &LedGroup) -> ReportedGroup {
 }
 
 impl<D: Disk> Shard<D> {
-    /// Writes what this shard leads on the board.
+    /// Publishes the groups that this shard leads on the board.
     pub(super) fn publish(&mut self, board: &mut NodeBoard) {
         let leader = self.settings.node;
         let leaders = self.groups.iter().filter(|group| group.is_leader());
@@ -170,7 +173,7 @@ impl<D: Disk> Shard<D> {
         board.publish(self.settings.shard, led, since);
     }
 
-    /// Shard 0 tells the others, forgets what is old, and passes on what it heard.
+    /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
     pub(super) fn tell_and_forget(&mut self, board: &mut NodeBoard) {
         for (group, to) in std::mem::take(&mut self.control.gossip.transfer_requests) {
             board.request_transfer(group, to);
@@ -192,8 +195,8 @@ impl<D: Disk> Shard<D> {
         self.report(board);
     }
 
-    /// Tells every peer what this node leads, and the topology to those who do not know it: whoever leads group 0 now may be
-    /// somebody they have never heard of, and cannot link to.
+    /// Reports the groups that this node leads to every peer. Peers that may lack the current topology get it too: they
+    /// may not know the current leader of group 0, and could not link to it.
     fn report(&mut self, board: &NodeBoard) {
         let groups: Vec<ReportedGroup> = board.led().map(reported).collect();
         let mut pages: Vec<Vec<ReportedGroup>> = groups.chunks(REPORT_GROUPS_MAX).map(<[_]>::to_vec).collect();
@@ -224,23 +227,23 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// A link stands, perhaps again.
+    /// Handles a new or re-established link.
     pub(in crate::shard) fn forget_epoch_of(&mut self, node: NodeId) {
         self.control.gossip.relinked(node);
     }
 
-    /// Whether others told something new of the nodes there are.
+    /// Whether the topologies reported by other nodes have changed.
     pub(super) fn has_new_contacts(&mut self) -> bool {
         self.control.gossip.topologies.is_news(self.settings.topology.epoch())
     }
 
-    /// Whom this shard links to, by its topology and by what others told.
+    /// This shard's contacts, from its topology and from the reports of other nodes.
     pub(super) fn find_contacts(&self) -> Vec<Contact> {
         let Self { settings, control, .. } = self;
         control.gossip.topologies.contacts(&settings.topology, settings.node, settings.shard)
     }
 
-    /// Another node's report.
+    /// Handles another node's report.
     pub(in crate::shard) fn on_report(&mut self, from: NodeId, head: &[u8]) -> Result<(), String> {
         let report = wire::view_report(head).map_err(|error| error.to_string())?;
         if self.settings.shard != 0 || report.node != from.0 {
@@ -258,7 +261,7 @@ impl<D: Disk> Shard<D> {
         self.control.gossip.record(self.ticks, report)
     }
 
-    /// Another node's wish that a group led here be led elsewhere.
+    /// Handles another node's request to transfer the leadership of a group that this node leads.
     pub(in crate::shard) fn on_transfer_request(&mut self, head: &[u8]) -> Result<(), String> {
         let TransferWish { group, to } = wire::view_transfer_wish(head).map_err(|error| error.to_string())?;
         let transfer_requests = &mut self.control.gossip.transfer_requests;
@@ -268,7 +271,7 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// The nodes that were heard of lately, and this one.
+    /// The nodes that have reported recently, and this node.
     pub(super) fn alive(&self) -> Vec<LiveNode> {
         let live = |node, leader_priority| LiveNode { node, leader_priority };
         let fresh = self.control.gossip.reports.iter().filter(|(_, peer)| self.is_fresh(peer));
@@ -280,7 +283,7 @@ impl<D: Disk> Shard<D> {
         peer.tick + ALIVE_REPORTS * u64::from(self.settings.report_ticks.max(1)) >= self.ticks
     }
 
-    /// What is known of the other nodes; of use in shard 0 only.
+    /// The status of the other nodes. Only shard 0 has this information.
     pub(in crate::shard) fn node_statuses(&self) -> Vec<NodeStatus> {
         let status = |(node, peer): (&NodeId, &PeerReport)| NodeStatus {
             node: node.0,
@@ -295,7 +298,7 @@ impl<D: Disk> Shard<D> {
         self.control.gossip.reports.iter().map(status).collect()
     }
 
-    /// The groups of this shard that have no replica here and of which another node told that it leads them.
+    /// The groups of this shard that have no replica here, but a reported leader.
     pub(in crate::shard) fn elsewhere(&self) -> Vec<ElsewhereStatus> {
         let here = |group: u32| slots::shard_of_group(group, self.settings.shards) == self.settings.shard;
         let absent = |group: u32| self.groups.get(GroupId(group)).is_none();
@@ -303,7 +306,7 @@ impl<D: Disk> Shard<D> {
         known.map(|(group, led)| ElsewhereStatus { group: *group, leader: led.leader.0, term: led.view.term }).collect()
     }
 
-    /// Where else this node can be reached.
+    /// The addresses of this node's gateway.
     pub(in crate::shard) fn services(&self) -> &Services {
         &self.control.services
     }

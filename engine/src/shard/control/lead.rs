@@ -1,14 +1,17 @@
-//! What the leader of group 0 decides for the cluster: it writes the topology, plans moves, answers operators.
+//! The duties of the leader of group 0: it writes the topology, plans moves, and answers operators.
 //!
 //! ```text
 //!   operator's change, or plan(topology, reports, alive) -> next topology
 //!      -> compare-and-set of the key in group 0's log -> applied -> adopted -> the operator is answered
 //! ```
-//! Invariants: one write is under way at a time; a write changes exactly the topology it was made from, since the value it
-//! replaces is compared when it is applied; an operator is answered when the change is in force, or told why it is not, by
-//! what is committed after the question came (a ReadIndex: who leads no more and has not heard of it refuses nothing); who
-//! stops leading answers that it does not lead.
-//! It keeps nothing that the next leader would need.
+//! Invariants:
+//! - At most one write is in flight.
+//! - A write replaces exactly the topology that it was derived from, because it is a compare-and-set.
+//! - An operator's change is confirmed or refused based on the state committed after the request arrived. A ReadIndex
+//!   ensures that a deposed leader never refuses from stale state.
+//! - A node that loses leadership tells the waiting operators so.
+//!
+//! The next leader needs none of this state.
 
 use std::collections::VecDeque;
 
@@ -24,19 +27,19 @@ use crate::ports::clients::Requester;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan};
 
-/// Groups on the move and transfers in one plan.
+/// Limits on concurrent group moves, and on leadership transfers per plan.
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
 
-/// Reports between two looks at what became of a write.
+/// Report intervals between two checks of a pending write.
 const WRITE_REPORTS: u32 = 4;
 
-/// Reports for which an operator waits.
+/// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u32 = 10;
 
-/// Operators that may wait.
+/// Limit on pending operator changes.
 const CHANGES_MAX: usize = 16;
 
-/// What an operator wants changed.
+/// A change of the nodes that an operator requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::shard) enum TopologyChange {
     Add { node: NodeId, addresses: Vec<String>, instance: u64 },
@@ -45,7 +48,7 @@ pub(in crate::shard) enum TopologyChange {
 }
 
 impl TopologyChange {
-    /// The topology with it; `None`: it is in force.
+    /// The topology after this change; `None` if the change is already in effect.
     fn apply(&self, topology: &Topology) -> Result<Option<Topology>, ChangeError> {
         match self {
             Self::Add { node, addresses, instance } => topology.add(*node, addresses, *instance),
@@ -59,30 +62,30 @@ impl TopologyChange {
 struct PendingChange {
     requester: Requester,
     change: TopologyChange,
-    /// From when on this leader is to know that it leads.
+    /// The ReadIndex that confirms leadership after the request arrived.
     since: Option<ReadContext>,
     ticks_left: u32,
-    /// It was proposed.
+    /// Whether the change has been proposed.
     is_written: bool,
 }
 
-/// What a leader of group 0 has under way.
+/// The pending work of the leader of group 0.
 #[derive(Debug, Default)]
 pub(super) struct Lead {
     changes: VecDeque<PendingChange>,
     write: Option<TopologyWrite>,
 }
 
-/// A topology on its way into the log.
+/// A topology write in flight.
 #[derive(Debug)]
 struct TopologyWrite {
-    /// What it replaces.
+    /// The stored value that it replaces.
     before: Option<Vec<u8>>,
     ticks_left: u32,
 }
 
 impl<D: Disk> Shard<D> {
-    /// An operator wants the nodes changed.
+    /// Handles an operator's request to change the nodes.
     pub(in crate::shard) fn change_nodes(&mut self, change: TopologyChange, requester: Requester) {
         let group = CONTROL_GROUP.0;
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader()) && !self.stopping;
@@ -108,7 +111,7 @@ impl<D: Disk> Shard<D> {
         self.io.reply_admin(requester, &reply);
     }
 
-    /// Why a member is not taken over with another data directory than it was met with.
+    /// The refusal for an `Add` whose instance differs from the one that the member introduced itself with.
     fn contradiction(&self, change: &TopologyChange) -> Option<String> {
         let TopologyChange::Add { node, instance: instance @ 1.., .. } = change else { return None };
         let known = self.founding.introductions().contradicts(node.0, *instance)?;
@@ -118,13 +121,13 @@ impl<D: Disk> Shard<D> {
         ))
     }
 
-    /// The topology, for whoever asks.
+    /// The reply to a topology request.
     pub(in crate::shard) fn topology_reply(&self) -> AdminReply {
         let text = String::from_utf8_lossy(&self.settings.topology.encode()).into_owned();
         AdminReply::Topology { text, shared: self.settings.shared.as_ref().clone() }
     }
 
-    /// A tick of shard 0: whatever the leader of group 0 has to do.
+    /// Does the work of the leader of group 0. Shard 0 calls it on each tick.
     pub(super) fn lead_cluster(&mut self, board: &mut NodeBoard) {
         let leads = self.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || self.stopping {
@@ -153,8 +156,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// A write that is applied, or replaced by another, or given up: another one may be made. One that is in the log without
-    /// being committed stays the only one.
+    /// Allows the next write once the pending one is applied, superseded or lost. A write that is in the log but not
+    /// committed keeps blocking further ones.
     fn settle_write(&mut self) {
         let Some(write) = &mut self.control.lead.write else { return };
         write.ticks_left = write.ticks_left.saturating_sub(1);
@@ -170,7 +173,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Operators whose change is in force, is refused, or took too long.
+    /// Answers the operators whose change is in effect, was refused, or timed out.
     fn settle_changes(&mut self) {
         let topology = self.settings.topology.clone();
         let seen = self.control.read_at;
@@ -208,7 +211,7 @@ impl<D: Disk> Shard<D> {
         first.change.apply(&self.settings.topology).ok().flatten()
     }
 
-    /// What is in the log may still be committed by who leads next.
+    /// Fails all pending changes. The next leader may still commit those that are in the log.
     fn give_changes_up(&mut self) {
         let leader = self.leader_hint(CONTROL_GROUP);
         for pending in std::mem::take(&mut self.control.lead.changes) {
@@ -222,7 +225,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The next step toward what the ring wants.
+    /// Plans and starts the next step toward the placement given by the ring.
     fn plan_step(&mut self, board: &mut NodeBoard) {
         let elsewhere = board.known().values().filter(|led| led.leader != self.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
@@ -240,8 +243,8 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Proposes a topology in the place of the one that group 0 holds. Nobody waits for the answer: it is read off the
-    /// state when it is applied.
+    /// Proposes a topology to replace the one in group 0. There is no reply: the result is read from the state machine
+    /// after the entry is applied.
     fn write_topology(&mut self, next: &Topology) {
         let value = next.encode();
         if value.len() > self.settings.limits.value_bytes_max as usize {
@@ -253,7 +256,7 @@ impl<D: Disk> Shard<D> {
         self.control.lead.write = Some(TopologyWrite { before, ticks_left });
     }
 
-    /// Proposes the value of a key of the cluster's own, in the place of the one that it has. Nobody waits for the answer.
+    /// Proposes a compare-and-set of a reserved key. The reply is discarded.
     pub(super) fn write_control_key(&mut self, requester: Requester, key: &[u8], before: Option<&[u8]>, value: &[u8]) {
         let operation = OperationRef::CompareAndSet { key, expected: before, value };
         if let Some(replica) = self.groups.get_mut(CONTROL_GROUP) {

@@ -1,15 +1,18 @@
-//! A shard's part in the cluster: it follows the topology, and shard 0 reads it from group 0.
+//! The control plane of a shard. Every shard follows the topology, which shard 0 reads from group 0.
 //!
-//! After the tick.
+//! It runs after each tick.
 //!
 //! ```text
 //!   group 0's state machine ── key \0ringraft/topology ──> shard 0 ──> NodeBoard ──> every shard: adopt
-//!   adopt: links, addresses, targets of the groups here, replicas that are missing; those not wanted go with a proof
+//!   adopt: update links, addresses and group targets; create missing replicas; drop unwanted ones, given a proof
 //! ```
-//! Invariants: only a topology that group 0's log brought here, or that this node began with, is ever adopted, and never an
-//! older one: what a peer tells of a newer one only adds nodes to link to (`contacts.rs`); a replica is given up only if its
-//! group's leader proved that nothing of it is needed; without an exchange a shard does what it was told before.
-//! What nodes tell each other is in `gossip.rs`, what the leader of group 0 decides in `lead.rs`.
+//! Invariants:
+//! - A shard adopts only the node's initial topology or one from group 0's log, and never an older one. A newer
+//!   topology reported by a peer only adds contacts (`contacts.rs`).
+//! - A replica is dropped only if its group's leader has proved that it is no longer needed.
+//! - Between exchanges, a shard keeps acting on its previous information.
+//!
+//! Reports between nodes are in `gossip.rs`, and the decisions of group 0's leader in `lead.rs`.
 
 mod access;
 mod contacts;
@@ -39,31 +42,31 @@ pub use self::contacts::Contact;
 pub use self::gossip::{ElsewhereStatus, NodeStatus};
 pub(super) use self::lead::TopologyChange;
 
-/// What a shard knows of the cluster besides the topology.
+/// A shard's knowledge of the cluster, apart from the topology.
 #[derive(Debug, Default)]
 pub(super) struct Control {
-    /// What other nodes said of the groups they lead.
+    /// The latest reports of the groups' leaders.
     known: Arc<KnownGroups>,
-    /// Where else this node can be reached.
+    /// The addresses of this node's gateway.
     services: Arc<Services>,
     protection: Protection,
     gossip: Gossip,
     lead: Lead,
     users: ShardAccess,
-    /// The text that group 0 holds, as far as applied here.
+    /// The topology text in the local replica of group 0.
     stored: Option<Vec<u8>>,
     /// `last_applied` of group 0 when it was read.
     read_at: u64,
-    /// Whom this shard links to.
+    /// The nodes that this shard links to.
     contacts: Arc<Vec<Contact>>,
-    /// Nodes that refused this one as removed when it dialed them last.
+    /// Nodes that refused this node's latest link because it was removed.
     refused_by: BTreeSet<NodeId>,
-    /// Requests counted when they were last told.
+    /// The request count at the last report.
     requests_reported: u64,
 }
 
 impl<D: Disk> Shard<D> {
-    /// Meets the other shards of this node. The host calls it after each tick.
+    /// Exchanges state with the node's other shards. The host calls it after each tick.
     pub fn exchange(&mut self, board: &mut NodeBoard) {
         let is_source = self.settings.shard == 0;
         self.control.known = Arc::clone(board.known());
@@ -102,7 +105,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// How well the connections of this node are protected.
+    /// The node's TLS statistics.
     pub(super) fn protection(&self) -> Protection {
         self.control.protection
     }
@@ -113,15 +116,15 @@ impl<D: Disk> Shard<D> {
         &self.settings.topology
     }
 
-    /// Whom this shard links to. It is another value only if something changed.
+    /// The nodes that this shard links to. The `Arc` is replaced only when the list changes.
     #[must_use]
     pub fn contacts(&self) -> &Arc<Vec<Contact>> {
         &self.control.contacts
     }
 
-    /// Whether this node was removed from the cluster, for good: group 0's log says so, or most of the other nodes that it
-    /// knew last. Fewer may be wrong, or not who they say they are; then it idles and keeps its data. Others that were removed
-    /// too may still talk to it.
+    /// Whether this node was permanently removed, according to group 0's log or to a majority of the other nodes that
+    /// it last knew. A minority may be wrong or impostors, so the node then idles and keeps its data. Other removed
+    /// nodes may still talk to it.
     #[must_use]
     pub fn is_removed(&self) -> bool {
         let (topology, me) = (&self.settings.topology, self.settings.node);
@@ -133,20 +136,20 @@ impl<D: Disk> Shard<D> {
         !self.control.refused_by.is_empty() && 2 * others.clone().filter(refused).count() > others.count()
     }
 
-    /// A node that this one dialed at its address of the topology refused the link, since this node was removed.
+    /// Records that a peer, dialed at its topology address, refused the link because this node was removed.
     pub fn refused_as_removed(&mut self, by: NodeId) {
         if self.settings.topology.node(by).is_some() {
             self.control.refused_by.insert(by);
         }
     }
 
-    /// A node took the link.
+    /// Records that a peer accepted the link.
     pub(super) fn taken_by(&mut self, node: NodeId) {
         self.control.refused_by.remove(&node);
     }
 
-    /// The nodes that may link to this one; none: it reaches none of those of its topology, and does not lead group 0. They
-    /// may all be gone, and whoever dials it know more.
+    /// The nodes that may link to this one. Empty, meaning any node, if it reaches no node of its topology and does not
+    /// lead group 0: those nodes may all be gone, and a node that dials in may know more.
     #[must_use]
     pub fn admitted(&self) -> Vec<u64> {
         let topology = &self.settings.topology;
@@ -185,7 +188,7 @@ impl<D: Disk> Shard<D> {
         self.ticks.is_multiple_of(u64::from(self.settings.report_ticks.max(1)))
     }
 
-    /// Reads the topology from group 0, when something was applied.
+    /// Reads the topology from group 0 if new entries were applied.
     fn read_topology(&mut self) {
         let Some(replica) = self.groups.get(CONTROL_GROUP) else { return };
         let read_at = replica.state.last_applied();
@@ -207,7 +210,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Acts on another topology from now on.
+    /// Switches to a new topology.
     fn adopt(&mut self, topology: Arc<Topology>) {
         if topology == self.settings.topology {
             return;
@@ -217,7 +220,7 @@ impl<D: Disk> Shard<D> {
         self.follow_topology();
     }
 
-    /// Links to whom the topology has, and to whom others tell of.
+    /// Updates the links to match the topology and the reported nodes.
     fn meet_contacts(&mut self) {
         let contacts = self.find_contacts();
         if contacts != *self.control.contacts {
@@ -227,7 +230,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Targets and replicas as the topology says; what cannot be done now is done with a later report.
+    /// Updates targets and replicas to match the topology. Steps that fail now are retried in a later report interval.
     fn follow_topology(&mut self) {
         if self.is_removed() {
             return;
@@ -249,22 +252,22 @@ impl<D: Disk> Shard<D> {
     }
 
     fn drop_if_proved(&mut self, group: GroupId) {
-        // Another node's word: what this one said of itself when it led may be old.
+        // Trust only another node's report: this node's own, from when it led, may be stale.
         let known = self.control.known.get(&group.0).filter(|known| known.leader != self.settings.node);
         if let Some(proof) = rules::proof_of_removal(known.map(|known| &known.view), self.settings.node) {
-            // Refused while its leader speaks to it, or when it holds more than was proved.
+            // This fails while the replica is in contact with a leader, or if its log extends beyond the proof.
             let _ = self.drop_replica(group.0, proof);
         }
     }
 
-    /// Whom to ask about a group that nobody here leads: who leads it as far as known, or somebody who is to hold it.
+    /// A redirect for a group that is not led here: its known leader, or else another node that should hold it.
     pub(super) fn leader_hint(&self, group: GroupId) -> Option<u64> {
         let me = self.settings.node;
         let others = || self.settings.topology.replicas(group).iter().copied().find(|node| *node != me);
         self.known_leader(group).filter(|node| *node != me).or_else(others).map(|node| node.0)
     }
 
-    /// Who leads a group, as far as known.
+    /// The group's leader, if known.
     pub(super) fn known_leader(&self, group: GroupId) -> Option<NodeId> {
         let here = self.groups.get(group).and_then(|replica| replica.core().leader());
         let known = || self.control.known.get(&group.0).map(|known| known.leader);
@@ -273,7 +276,7 @@ impl<D: Disk> Shard<D> {
 }
 
 impl ShardSettings {
-    /// The topology of a text, which must be one of this cluster.
+    /// Decodes a topology, and checks that its numbers of groups and shards match this cluster.
     fn decode(&self, text: &[u8]) -> Result<Topology, String> {
         let topology = Topology::decode(text).map_err(|error| error.to_string())?;
         let (groups, shards) = (topology.groups(), topology.shards());

@@ -4,9 +4,9 @@
 //!   command ──▶ log ──▶ it popped: the reply
 //!                └────▶ nothing there: the client waits ──▶ a list of the group was written ──▶ log ──▶ ...
 //! ```
-//! Invariants: who waits has no other command under way; of those that wait for the same key the first one asks first, and not
-//! more ask at once than there are members; nothing is popped for a client whose time is over; a shard that no longer leads
-//! the keys lets its clients go.
+//! Invariants: a blocked client has no other command in flight. Clients that wait for the same key retry in order of
+//! arrival, and no more retry at once than the key has members. Nothing is popped for a client whose timeout has
+//! expired. A shard that no longer leads the keys unblocks their clients.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +24,10 @@ use crate::group::Group;
 use crate::ports::clients::{Blocked, ConnectionId, Then};
 use crate::shard::Shard;
 
-/// Clients that ask at once for the members of one key.
+/// Limit on blocked clients that retry at once for one key.
 const ASKED_MAX: usize = 64;
 
-/// The keys that a command takes members from, and what they have to be.
+/// The required value type, and the keys that a command pops from.
 fn sources(text: &[u8]) -> (Kind, impl Iterator<Item = &[u8]>) {
     let verb = commands::parse(text).map(|(command, _)| command.verb);
     let is_sorted = matches!(verb, Some(Verb::BZMPop | Verb::BZPopMin | Verb::BZPopMax));
@@ -69,8 +69,8 @@ impl<D: Disk> Shard<D> {
         next
     }
 
-    /// A turn ends, or a tick comes: whoever waits for members that are there now asks for them. With a tick also for those that
-    /// no command wrote.
+    /// Retries the blocked commands whose keys now have members. After a turn it checks only groups that a command has
+    /// added members to. On a tick it checks all groups.
     pub(in crate::shard) fn wake_blocked(&mut self, is_tick: bool) {
         if self.io.clients.blocked.is_empty() {
             return;
@@ -118,7 +118,7 @@ impl<D: Disk> Shard<D> {
         self.request_all(connection, batch);
     }
 
-    /// A tick: those whose time is over, and those whose keys are led elsewhere now, are let go.
+    /// On each tick, unblocks the clients whose timeout has expired or whose keys are no longer led here.
     pub(in crate::shard) fn tick_blocked(&mut self) {
         self.wake_blocked(true);
         let mut waiting = std::mem::take(&mut self.io.clients.blocked);

@@ -1,12 +1,12 @@
-//! `CLUSTER`: the topology in the words of Redis Cluster.
+//! `CLUSTER`: the topology in the terms of Redis Cluster.
 //!
 //! ```text
 //!   Redis Cluster          here
 //!   node                   one shard of one node: an address
-//!   master                 a shard that leads a group, of the slots of all that it leads
-//!   replica of a master    a shard that leads none, of the leader of the first group that it could hold
+//!   master                 a shard that leads a group; it owns the slots of all groups that it leads
+//!   replica of a master    a shard that leads no group; its master leads the first group that it could hold
 //! ```
-//! A shard leads some groups and follows others. Clients do not expect that, so each has one role.
+//! A shard can lead some groups and follow in others. Clients do not expect that, so each shard is shown with one role.
 
 use ringraft_net::redis::{Version, Words, reply};
 use ringraft_net::slots::{self, SLOTS};
@@ -14,10 +14,10 @@ use ringraft_net::wire::Topology;
 
 use super::table::refuse_part;
 
-/// The cluster as far as it can be reached.
+/// The reachable part of the cluster.
 pub(super) struct Reachable {
     pub(super) topology: Topology,
-    /// Who is shown as the leader of each group.
+    /// The node shown as the leader of each group.
     pub(super) shown: Vec<Option<u64>>,
 }
 
@@ -28,11 +28,11 @@ struct Endpoint {
     shard: u16,
     host: String,
     port: u16,
-    /// First and last slots, in their order.
+    /// Inclusive slot ranges, in ascending order.
     slots: Vec<(u16, u16)>,
     /// Groups that it leads.
     groups: usize,
-    /// Place of its master among the endpoints, if it leads nothing.
+    /// The index of its master among the endpoints, if it leads no group.
     master: Option<usize>,
 }
 
@@ -105,7 +105,7 @@ pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, ve
     }
 }
 
-/// Ranges of slots with the place of their master, in their order.
+/// The slot ranges in ascending order, each with the index of its master.
 fn ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize)> {
     let all = endpoints.iter().enumerate();
     let mut ranges: Vec<_> =
@@ -118,11 +118,11 @@ fn replicas(endpoints: &[Endpoint], master: usize) -> impl Iterator<Item = &Endp
     endpoints.iter().filter(move |endpoint| endpoint.master == Some(master))
 }
 
-/// The ranges, and whether the replicas of their master are told with them.
+/// The slot ranges, and whether each one lists its master's replicas.
 ///
-/// When a replica takes a slot over, clients make its old master a replica, and do not ask it for its keys any more. That is
-/// wrong if the master still leads another group. So such a master tells its replicas for its last slot only: clients know
-/// them, and hardly ever see them take over just that one.
+/// When a replica takes over a slot, clients demote the old master to a replica and stop sending it requests. That is
+/// wrong if the master still leads another group. So a master of several groups lists its replicas only for its last
+/// slot. Clients still learn of them, but rarely see them take over exactly that slot.
 fn advertised_ranges(endpoints: &[Endpoint]) -> Vec<((u16, u16), usize, bool)> {
     let mut advertised = Vec::new();
     for ((first, last), master) in ranges(endpoints) {

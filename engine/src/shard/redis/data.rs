@@ -1,14 +1,14 @@
-//! Commands about keys: which operations each of them is.
+//! Translates Redis commands on keys into operations.
 //!
-//! The most frequent ones are operations that every client has. All others stand in the log as they came.
-//! Invariant: a command is one request, so it is done as a whole or not at all.
+//! The most frequent commands map to native operations. All others go into the log verbatim.
+//! Invariant: a command is one request, so it is atomic.
 
 use ringraft_net::redis::commands::{self, Class, Command, Verb};
 use ringraft_net::redis::{Answer, Words};
 use ringraft_net::slots;
 use ringraft_net::wire::OperationRef;
 
-/// What a command asks for.
+/// The request that a command translates to.
 pub(super) struct DataRequest<'a> {
     pub(super) operations: Vec<OperationRef<'a>>,
     pub(super) class: Class,
@@ -16,10 +16,10 @@ pub(super) struct DataRequest<'a> {
 }
 
 impl DataRequest<'_> {
-    /// The slot of its keys.
+    /// The slot of the command's keys.
     ///
     /// # Errors
-    /// They have several, or there are none.
+    /// The keys are in different slots, or there is no key.
     pub(super) fn slot(&self) -> Result<u16, String> {
         if let Some(keyless) = self.operations.iter().find(|operation| operation.keys().next().is_none()) {
             let OperationRef::Command { text, .. } = keyless else { return Err(String::from("ERR there is no key")) };
@@ -32,7 +32,7 @@ impl DataRequest<'_> {
     }
 }
 
-/// The operations of a command whose words are as many as it may have.
+/// Translates a command whose arity has been checked.
 pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> DataRequest<'a> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
     let (operations, answer) = match (command.verb, words.len()) {

@@ -1,16 +1,16 @@
-//! Commands about all keys of this address: `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL`.
+//! Commands on all keys of this address: `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL`.
 //!
-//! Clients ask each master that they know of, and may not have heard yet that another address leads some keys now. They get no
-//! `MOVED` for these commands. So an address tells of more keys than those that it leads:
+//! Clients send these to each master that they know. Their list may be outdated after a leader change, and these
+//! commands get no `MOVED`. So an address reports more keys than it leads:
 //!
 //! | this address | `SCAN`, `KEYS`, `RANDOMKEY` | `DBSIZE` |
 //! |---|---|---|
 //! | leads nothing | all groups that it has a replica of | the same |
-//! | leads some groups | those, and others that have no leader or got another one lately | those that it leads |
+//! | leads some groups | those, and others with no leader or a recent leader change | those that it leads |
 //!
-//! While a group here has no leader, all of them wait for one or answer `TRYAGAIN`.
-//! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that is there all the time. It may
-//! find some twice, as with Redis.
+//! While a group here has no leader, all these commands wait for one or answer `TRYAGAIN`.
+//! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that exists throughout the
+//! scan. It may find some twice, as with Redis.
 
 use ringraft_net::redis::commands::{Class, Command, Verb};
 use ringraft_net::redis::{Answer, Words, reply};
@@ -24,9 +24,9 @@ use crate::group::Group;
 use crate::ports::clients::{ConnectionId, ScanCursor, Then, Whole};
 use crate::shard::Shard;
 
-/// For so long after a change of its leader all replicas of a group tell its keys.
+/// For this long after a leader change, all replicas of a group report its keys.
 const RECENT_US: u64 = 300_000_000;
-/// Keys of all groups that `KEYS` looks at.
+/// Limit on the keys that `KEYS` examines, over all groups.
 const KEYS_MAX: usize = 100_000;
 
 /// A command that is addressed to a whole group, not to a key.
@@ -81,7 +81,7 @@ impl<D: Disk> Shard<D> {
         Next::Taken
     }
 
-    /// The groups that a command is about, in their order.
+    /// The groups that a command covers, in ascending order.
     fn groups_of(&self, verb: Verb) -> Vec<GroupId> {
         let leads_any = self.groups.iter().any(Group::is_leader);
         let is_included = |group: &&Group| match verb {
@@ -94,7 +94,7 @@ impl<D: Disk> Shard<D> {
         self.groups.iter().filter(is_included).map(Group::id).collect()
     }
 
-    /// Clients take another replica for its master then, see `cluster.rs`.
+    /// Whether the group has no reachable leader. Clients then see another replica as its master; see `cluster.rs`.
     fn has_no_leader(&self, group: &Group) -> bool {
         self.reachable_leader(group.id()).is_none()
     }
@@ -131,7 +131,7 @@ impl<D: Disk> Shard<D> {
         Next::Taken
     }
 
-    /// Asks one group for any of its keys; the more it has, the likelier it is asked.
+    /// Requests a random key from one group, chosen in proportion to its number of keys.
     fn choose(
         &mut self,
         connection: ConnectionId,

@@ -1,11 +1,11 @@
-//! Clients that speak the Redis protocol: their commands become requests like those of any client.
+//! Serves the Redis protocol: commands become requests like those of any other client.
 //!
 //! ```text
-//!   command ──▶ table ──▶ about keys ──▶ operations ──▶ Shard::request ──▶ its group ──▶ reply, in its turn
+//!   command ──▶ table ──▶ about keys ──▶ operations ──▶ Shard::request ──▶ its group ──▶ reply, in order
 //!                    └──▶ about the server or the cluster ──▶ reply
 //! ```
-//! Invariants: a command is taken whole or stays where it is; a client hears `MOVED` only when another address is known to
-//! lead the keys, and never his own.
+//! Invariants: a command is consumed whole or left in the buffer. A client receives `MOVED` only if another address is
+//! known to lead the keys, and never with the address that it is connected to.
 
 mod blocking;
 mod cluster;
@@ -36,27 +36,27 @@ use crate::group::Group;
 use crate::group::writes::COSTLY_BYTES;
 use crate::ports::clients::{ConnectionId, OpenRequest, Path, RedisClient, Then};
 
-/// What becomes of a command.
+/// The result of trying to process a command.
 enum Next {
     /// It is answered, or will be.
     Taken,
-    /// The rest of it has not come.
+    /// It has not arrived completely.
     Incomplete,
-    /// It comes again when replies have left.
+    /// It is retried after some replies have been sent.
     Waits,
-    /// It comes again with the next tick.
+    /// It is retried at the next tick.
     WaitsForTick,
-    /// It was the last one: why.
+    /// The connection ends after it, for this reason.
     Ends(String),
 }
 
-/// Requests made of the commands of one read, one behind the other.
+/// The requests built from the commands of one read, stored back to back.
 #[derive(Default)]
 struct RequestBatch {
     bytes: Vec<u8>,
-    /// Where each ends, the number of its reply, and how it goes.
+    /// Each request's end offset, reply number and path.
     requests: Vec<(usize, u32, Path)>,
-    /// Bytes of values that their commands look through.
+    /// Bytes of values that these commands scan.
     cost_bytes: u64,
 }
 
@@ -67,20 +67,20 @@ struct Destination {
     slot: u16,
 }
 
-/// Who is to answer.
+/// Where a group's requests are served.
 enum Responder {
     Here,
     At(String),
     Unknown,
 }
 
-/// Commands of one connection that are taken before others have their turn. Long replies of the shard itself count as many.
+/// Commands processed for one connection before it yields to others. A long local reply counts as several commands.
 const WORK_MAX: usize = 1_024;
-/// So many bytes of a reply count as one command.
+/// This many bytes of a reply count as one command.
 const WORK_BYTES: usize = 64;
 
 impl<D: Disk> Shard<D> {
-    /// Takes the commands that a client sent. What is incomplete, or has to wait, stays in `received`.
+    /// Processes a client's commands. Incomplete and deferred commands stay in `received`.
     pub(super) fn redis_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), String> {
         let Some(client) = self.io.clients.redis(connection) else { return Ok(()) };
         (client.waits, client.waits_for_tick) = (false, false);
@@ -141,7 +141,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// The next command is looked at again when replies have left; with the next tick if there are none.
+    /// Defers the next command until replies have been sent, or until the next tick if none are pending.
     fn put_off(&mut self, connection: ConnectionId) {
         let is_sent_nothing = self.io.clients.unsent_redis_bytes(connection) == 0;
         if let Some(client) = self.io.clients.redis(connection) {
@@ -150,7 +150,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What came is no command: the client is told when all before it is answered.
+    /// Handles a protocol error. The client receives it after the replies to all earlier commands.
     fn end_commands(&mut self, connection: ConnectionId, error: ProtocolError) -> Next {
         if !self.io.clients.redis(connection).is_some_and(|client| client.is_idle()) {
             return Next::Waits;
@@ -204,7 +204,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Answers with an error. Within a transaction none of its commands is done then.
+    /// Replies with an error. If a transaction is open, none of its commands will be executed.
     fn refuse_command(&mut self, connection: ConnectionId, text: &str) {
         let client = self.io.clients.redis(connection);
         if let Some(transaction) = client.and_then(|client| client.transaction.as_mut()) {
@@ -219,7 +219,7 @@ impl<D: Disk> Shard<D> {
         self.io.clients.reply_redis(connection, out);
     }
 
-    /// Makes a request of a command, if it may go now.
+    /// Turns a command into a request, if it may run now.
     fn ask(&mut self, connection: ConnectionId, asked: &DataRequest<'_>, then: Then, batch: &mut RequestBatch) -> Next {
         let slot = match asked.slot() {
             Ok(slot) => slot,
@@ -247,7 +247,7 @@ impl<D: Disk> Shard<D> {
         Next::Taken
     }
 
-    /// Makes a request of a command to a group that may get it now.
+    /// Adds the request for a command to the batch. The caller has checked that it may run now.
     fn begin(
         &mut self,
         connection: ConnectionId,
@@ -274,7 +274,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What becomes of a command for a group that is led elsewhere, or by nobody; `None`: this shard answers it.
+    /// Handles a command for a group that is led elsewhere or has no leader. `None` if this shard serves it.
     fn find_leader(&mut self, connection: ConnectionId, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
         let leader = self.leader_for(group, reads_here);
         let (ticks, patience) = (self.ticks, 2 * u64::from(self.settings.consensus.election_ticks_max));
@@ -302,7 +302,7 @@ impl<D: Disk> Shard<D> {
         Some(Next::Taken)
     }
 
-    /// Who answers requests for a group.
+    /// Where the requests for a group are served.
     fn leader_for(&self, group: GroupId, reads_here: bool) -> Responder {
         let replica = self.groups.get(group);
         if replica.is_some_and(|replica| replica.is_leader() || reads_here) {
@@ -318,7 +318,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Who leads a group, if it can be reached. A replica here knows that better than any report.
+    /// The group's leader, if it is reachable. A local replica takes precedence over reports.
     fn reachable_leader(&self, group: GroupId) -> Option<NodeId> {
         let leader = match self.groups.get(group) {
             Some(replica) => replica.core().leader(),
@@ -331,7 +331,7 @@ impl<D: Disk> Shard<D> {
         node == self.settings.node || self.io.peers.is_connected(node)
     }
 
-    /// Hands the requests over. Their bytes are shared until they are in the log.
+    /// Submits the batch's requests. They share one buffer until they are in the log.
     fn request_all(&mut self, connection: ConnectionId, batch: RequestBatch) {
         if batch.requests.is_empty() {
             return;
@@ -350,7 +350,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// What Redis says of a command that it does not know.
+/// The error text that Redis uses for an unknown command.
 fn unknown(name: &[u8], words: &Words<'_>) -> String {
     const SHOWN_BYTES_MAX: usize = 128;
     let shown = |word: &[u8]| String::from_utf8_lossy(&word[..word.len().min(SHOWN_BYTES_MAX)]).into_owned();

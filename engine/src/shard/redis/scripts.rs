@@ -5,8 +5,9 @@
 //!             ▲                                                                  └──▶ a key has changed meanwhile
 //!             └──────────────────────────────────────────────────────────────────────────────┘
 //! ```
-//! Only the leader runs a script, so replicas need not agree on what Lua does, and a script that fails has done nothing.
-//! Invariants: a script takes effect as a whole or not at all, on keys that are as it saw them; it may do what its client may.
+//! Only the leader runs a script, so Lua need not be deterministic, and a failed script has no effect.
+//! Invariants: a script takes effect atomically, and only if the keys that it read are unchanged. It has the rights of
+//! its client.
 
 use std::collections::BTreeMap;
 
@@ -27,16 +28,16 @@ use crate::ports::clients::{ConnectionId, Running, Then};
 use crate::ports::io::Io;
 use crate::shard::Shard;
 
-/// Scripts that this address knows by their names.
+/// Limit on the number of cached scripts.
 const KNOWN_MAX: usize = 1_024;
-/// Bytes of them.
+/// Limit on the total bytes of cached scripts.
 const KNOWN_BYTES_MAX: usize = 4 << 20;
-/// Scripts run for so long between two ticks, and longer ones are made up for later: heartbeats and other clients have their turn.
+/// Time budget for scripts per tick, so that heartbeats and other clients get to run. Overruns are paid off later.
 const TICK_US: u64 = 4_000;
-/// A script that finds other keys changed so often is given up.
+/// A script fails after this many attempts whose keys were changed concurrently.
 const ATTEMPTS_MAX: u32 = 1_000;
 
-/// The scripts that clients have sent to this address. They send them again if it has forgotten them.
+/// The cache of scripts that clients have sent to this address. Clients resend a script that was evicted.
 #[derive(Debug, Default)]
 pub(in crate::shard) struct Known {
     scripts: BTreeMap<String, Vec<u8>>,
@@ -133,7 +134,7 @@ impl<D: Disk> Shard<D> {
         Next::Taken
     }
 
-    /// Runs a script, and asks for what it did.
+    /// Runs a script, and submits its effects as a request.
     fn attempt(&mut self, connection: ConnectionId, mut running: Running, batch: &mut RequestBatch) {
         let Some(replica) = self.groups.get(running.group).filter(|replica| replica.has_taken_over()) else {
             return self.end_script(connection, &error("TRYAGAIN not done: another node leads the keys now"));
@@ -161,7 +162,7 @@ impl<D: Disk> Shard<D> {
         let finished = trial.finish();
         self.scripts_us += time.as_micros() as u64;
         let failed = matches!(Value::parse(&reply), Some(Value::Error(_)));
-        // What a script says of keys counts only if they still are so, also if it is an error: this node may lead no more.
+        // Even an error result is valid only if the keys read are unchanged: this node may no longer be the leader.
         let counts = |operation: &Operation| !failed || matches!(operation, Operation::Check { .. });
         let operations: Vec<Operation> = match finished {
             Ok(operations) => operations.into_iter().filter(counts).collect(),
@@ -186,7 +187,7 @@ impl<D: Disk> Shard<D> {
         self.io.clients.reply_redis(connection, out);
     }
 
-    /// A turn ends: scripts whose keys had changed run again.
+    /// At the end of a turn, reruns the scripts whose keys had changed.
     pub(in crate::shard) fn repeat_scripts(&mut self) {
         for connection in std::mem::take(&mut self.io.clients.outrun) {
             if self.scripts_us > TICK_US {
@@ -208,7 +209,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// A tick: scripts may run again.
+    /// Adds one tick's time budget for scripts.
     pub(in crate::shard) fn tick_scripts(&mut self) {
         self.scripts_us = self.scripts_us.saturating_sub(TICK_US);
     }
@@ -216,7 +217,7 @@ impl<D: Disk> Shard<D> {
     /// `SCRIPT LOAD script`, `SCRIPT EXISTS name ...`, `SCRIPT FLUSH`
     pub(super) fn tell_scripts(&mut self, words: &Words<'_>, out: &mut Vec<u8>) {
         match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
-            // What is wrong with it is told when it is run: compiling takes long.
+            // Compiling is slow, so errors are reported only when the script is run.
             (b"LOAD", 3) => reply::bulk(out, self.scripts.add(words.get(2).unwrap_or_default()).as_bytes()),
             (b"EXISTS", 3..) => {
                 reply::array(out, words.len() - 2);
@@ -234,7 +235,7 @@ impl<D: Disk> Shard<D> {
 
 const NO_KEYS: &str = "ERR Script attempted to access a non local key in a cluster node: name its keys";
 
-/// Answers a command of a script that needs no keys, or is none; whether it did.
+/// Answers a script's call that is invalid or needs no keys. Returns whether it answered.
 fn answer_here<D: Disk>(io: &Io<D>, words: &[&[u8]], out: &mut Vec<u8>) -> bool {
     let command = words.first().and_then(|name| find(name));
     match command.map(|command| (command.action, command.takes(words.len()))) {

@@ -1,5 +1,5 @@
-//! Commands about the server and the connection. What they tell of a Redis server is true of this one, as far as clients
-//! decide by it.
+//! Commands about the server and the connection. The replies imitate a Redis server, and are accurate wherever clients
+//! base decisions on them.
 
 use ringraft_net::redis::{Arguments, Version, Words, commands, reply, token_in};
 use ringraft_net::tls::name_of_token;
@@ -19,7 +19,7 @@ use crate::shard::Shard;
 const REDIS_VERSION: &str = "7.2.4";
 /// Longest name that a client may give itself.
 const NAME_BYTES_MAX: usize = 256;
-/// What `CONFIG GET` tells.
+/// The settings that `CONFIG GET` reports.
 const SETTINGS: &[(&str, &str)] = &[
     ("appendonly", "yes"),
     ("appendfsync", "always"),
@@ -79,7 +79,7 @@ impl<D: Disk> Shard<D> {
             Here::Time => tell_time(&self.io, &mut out),
             Here::Role => self.tell_role(&mut out),
             Here::Script => self.tell_scripts(words, &mut out),
-            // What was answered is on the disks of a majority.
+            // Every acknowledged write is already on the disks of a majority.
             Here::Wait => reply::integer(&mut out, (self.settings.topology.nodes().len() / 2) as i64),
             Here::Info => {
                 let text = sections(&self.info(), words);
@@ -90,8 +90,8 @@ impl<D: Disk> Shard<D> {
         if action == Here::Quit { Next::Ends(String::from("the client said goodbye")) } else { Next::Taken }
     }
 
-    /// The nodes that can be reached, and who leads. For a group without a leader one of its members is shown, which names the
-    /// next one, or waits for it.
+    /// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
+    /// to the next leader or waits for it.
     fn reachable_topology(&self) -> Reachable {
         let mut topology = self.client_topology();
         topology.nodes.retain(|node| self.is_reachable(NodeId(node.node)));
@@ -146,7 +146,7 @@ impl<D: Disk> Shard<D> {
         reply::array(out, 0);
     }
 
-    /// Whether the client has shown this token: that happens with the first command of a connection, before anything else.
+    /// Checks that this is the token that the client presented. Authentication itself happens on the first command.
     fn authenticate(&self, connection: ConnectionId, words: &Words<'_>) -> Result<(), &'static str> {
         let names = self.io.clients.names(connection);
         if names.is_empty() {
@@ -178,7 +178,7 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// What a Redis server without replicas, or a replica without a master says.
+    /// Answers `ROLE` like a Redis master without replicas, or a replica without a master.
     fn tell_role(&self, out: &mut Vec<u8>) {
         let leads = self.groups.iter().any(Group::is_leader);
         reply::array(out, if leads { 3 } else { 5 });
@@ -211,7 +211,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-/// What `INFO section ...` wants of the text; all of it without a section that is there.
+/// The sections that `INFO section ...` requests, or the whole text if none matches.
 fn sections(text: &str, words: &Words<'_>) -> String {
     let is_wanted = |part: &&str| {
         let title = part.lines().next().unwrap_or_default().trim_start_matches("# ");
@@ -230,7 +230,7 @@ pub(super) fn tell_time<D: Disk>(io: &Io<D>, out: &mut Vec<u8>) {
     }
 }
 
-/// The number that a client is known by, never 0.
+/// The Redis client id, never 0.
 fn id_of(connection: ConnectionId) -> i64 {
     (i64::from(connection.generation) << 20) + i64::from(connection.slot) + 1
 }
@@ -264,7 +264,7 @@ fn tell_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     }
 }
 
-/// `COMMAND GETKEYS command [argument ...]`: clients ask if the place of the keys depends on the arguments.
+/// `COMMAND GETKEYS command [argument ...]`. Clients use it when the key positions depend on the arguments.
 fn tell_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     let text = reply::command(&words.from(2).collect::<Vec<_>>());
     if let Some(CommandAction::Script(_)) = find(words.get(2).unwrap_or_default()).map(|command| command.action) {

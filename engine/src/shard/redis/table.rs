@@ -1,28 +1,28 @@
-//! The commands of the Redis protocol that ringraft knows. `COMMAND` tells clients what stands here.
+//! The table of Redis commands that ringraft supports. `COMMAND` reports it to clients.
 
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::redis::reply;
 
 use super::transaction::TransactionCommand;
 
-/// Bytes of a name that errors repeat.
+/// Limit on the bytes of a name that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 128;
 
 /// A command.
 #[derive(Clone, Copy)]
 pub(super) struct CommandSpec {
     pub(super) name: &'static str,
-    /// How many words it has, its name included; negative: at least so many.
+    /// The number of words, including the name. A negative value -n means at least n.
     pub(super) arity: i32,
     pub(super) action: CommandAction,
 }
 
-/// What a command is about.
+/// The category of a command.
 #[derive(Clone, Copy)]
 pub(super) enum CommandAction {
-    /// Keys: their group answers.
+    /// A command on keys, answered by their group.
     Keys(&'static commands::Command),
-    /// Several commands as one.
+    /// A command that controls a transaction.
     Transaction(TransactionCommand),
     /// A script.
     Script(Eval),
@@ -30,12 +30,12 @@ pub(super) enum CommandAction {
     Here(Here),
 }
 
-/// A command about scripts.
+/// How a command specifies its script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Eval {
-    /// With the text of a script.
+    /// By its source text.
     Text,
-    /// With its name.
+    /// By its hash.
     Name,
 }
 
@@ -64,20 +64,20 @@ pub(super) enum Here {
 }
 
 impl Here {
-    /// Whether it is taken although a transaction has begun, which is forgotten.
+    /// Whether the command runs at once inside a transaction, and discards the transaction.
     pub(super) fn ends_transaction(self) -> bool {
         matches!(self, Self::Reset | Self::Quit)
     }
 }
 
 impl CommandSpec {
-    /// Whether it may have so many words.
+    /// Whether the command accepts this number of words.
     pub(super) fn takes(&self, words: usize) -> bool {
         let least = self.arity.unsigned_abs() as usize;
         if self.arity < 0 { words >= least } else { words == least }
     }
 
-    /// Place of the first key, of the last (-1: the last word), and how far apart they are.
+    /// The positions of the first and last key (-1: the last word), and the step between keys.
     pub(super) fn keys(&self) -> (i32, i32, i32) {
         match self.action {
             CommandAction::Keys(command) => command.keys,
@@ -86,7 +86,7 @@ impl CommandSpec {
         }
     }
 
-    /// What clients go by.
+    /// The flags that `COMMAND` reports to clients.
     pub(super) fn flags(&self) -> &'static [&'static str] {
         match self.action {
             CommandAction::Keys(command) if command.counted > 0 && command.reads() => &["readonly", "movablekeys"],
@@ -99,7 +99,7 @@ impl CommandSpec {
         }
     }
 
-    /// How clients of a cluster send it to several shards, and what they make of the replies: the tips of Redis.
+    /// The Redis command tips: how cluster clients send the command to several shards and merge the replies.
     pub(super) fn tips(&self) -> &'static [&'static str] {
         match self.action {
             CommandAction::Keys(command) => match command.verb {
@@ -120,7 +120,7 @@ impl CommandSpec {
     }
 }
 
-/// The command of this name, in any case.
+/// Finds a command by name, ignoring case.
 pub(super) fn find(name: &[u8]) -> Option<CommandSpec> {
     if let Some(command) = commands::find(name) {
         return Some(of_keys(command));
@@ -135,7 +135,7 @@ fn of_keys(command: &'static commands::Command) -> CommandSpec {
     CommandSpec { name: command.name, arity: command.arity, action }
 }
 
-/// All that there are.
+/// All supported commands.
 pub(super) fn all() -> impl ExactSizeIterator<Item = CommandSpec> {
     let count = commands::COMMANDS.len() + OTHERS.len();
     (0..count).map(|place| match commands::COMMANDS.get(place) {
@@ -144,7 +144,7 @@ pub(super) fn all() -> impl ExactSizeIterator<Item = CommandSpec> {
     })
 }
 
-/// A part of a command that is not known.
+/// Writes the error for an unknown subcommand.
 pub(super) fn refuse_part(command: &str, part: &[u8], out: &mut Vec<u8>) {
     let part = String::from_utf8_lossy(&part[..part.len().min(SHOWN_BYTES_MAX)]);
     reply::error(out, &format!("ERR unknown subcommand or wrong number of arguments for '{part}' of {command}"));
@@ -162,7 +162,7 @@ const fn eval(name: &'static str, eval: Eval) -> CommandSpec {
     CommandSpec { name, arity: -3, action: CommandAction::Script(eval) }
 }
 
-/// Those that are about no keys.
+/// The commands that do not operate on keys directly.
 static OTHERS: &[CommandSpec] = &[
     here("ping", -1, Here::Ping),
     step("multi", TransactionCommand::Begin),

@@ -1,10 +1,10 @@
 //! `MULTI`, `EXEC`, `DISCARD`, `WATCH`, `UNWATCH`: several commands as one request.
 //!
 //! ```text
-//!   WATCH a ──▶ the version of a        MULTI ──▶ commands are kept        EXEC ──▶ check a, command, command ...
+//!   WATCH a ──▶ the version of a        MULTI ──▶ commands are queued      EXEC ──▶ check a, command, command ...
 //! ```
-//! Invariant: what is kept is done as a whole, or not at all: a watched key changed, or one of the commands was refused when
-//! it came. A command that fails only when it is carried out keeps its error, and the others are done, as in Redis.
+//! Invariant: the queued commands run atomically. None runs if a watched key has changed, or if a command was refused
+//! on arrival. A command that fails during execution returns its error, and the others still run, as in Redis.
 
 use ringraft_net::redis::commands::{Class, Command};
 use ringraft_net::redis::{Answer, Words, reply};
@@ -18,7 +18,7 @@ use super::{Next, RequestBatch, Responder};
 use crate::ports::clients::{ConnectionId, Then, Transaction};
 use crate::shard::Shard;
 
-/// A command that is about a transaction.
+/// A command that controls a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TransactionCommand {
     Begin,
@@ -71,7 +71,7 @@ impl<D: Disk> Shard<D> {
         self.io.clients.reply_redis(connection, out);
     }
 
-    /// Keeps a command until `EXEC`.
+    /// Queues a command until `EXEC`.
     pub(super) fn keep_command(&mut self, connection: ConnectionId, command: &Command, words: &Words<'_>) -> Next {
         let operation = OperationRef::Command { group: None, text: words.text() };
         let asked = DataRequest { operations: vec![operation], class: Class::Exchange, answer: Answer::Transaction };
@@ -102,7 +102,7 @@ impl<D: Disk> Shard<D> {
         Next::Taken
     }
 
-    /// Makes one request of what is kept.
+    /// Submits the queued commands as one request.
     fn execute(&mut self, connection: ConnectionId, batch: &mut RequestBatch) -> Next {
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
         if !client.is_idle() {

@@ -1,6 +1,6 @@
-//! When keys expire: set, told and taken back.
+//! Commands that set, query and clear a key's expiry time.
 //!
-//! A wait is counted from the time of the log, which the leader tells right before a command.
+//! A TTL counts from the time of the log, which the leader advances right before a command.
 
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::{Command, Verb};
@@ -11,16 +11,16 @@ use super::{Failed, Keyspace, KeyspaceView, SHOWN_BYTES_MAX, bulk_or_null, integ
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Expiry {
     Never,
-    /// When it would have expired before.
+    /// Keep the key's current expiry time.
     AsBefore,
-    /// So many milliseconds from now.
+    /// This many milliseconds from now.
     After(i64),
     /// At this time, in milliseconds since 1970.
     At(i64),
 }
 
 impl Expiry {
-    /// What an option of a command of this name says; `None`: it says nothing about that.
+    /// Parses an expiry option of the command `name`; `None` if the option is not about expiry.
     pub(super) fn read<'a>(
         option: &[u8],
         rest: &mut impl Iterator<Item = &'a [u8]>,
@@ -40,7 +40,7 @@ impl Expiry {
         Ok(Some(if is_time { Self::At(time) } else { Self::After(time) }))
     }
 
-    /// The time that this is for a key, in milliseconds since 1970.
+    /// The resulting expiry time for `key`, in milliseconds since 1970.
     pub(super) fn time(self, keys: &Keyspace<'_>, key: &[u8], name: &str) -> Result<Option<u64>, Failed> {
         let now_ms = keys.store.now_ms().cast_signed();
         let time = match self {
@@ -95,7 +95,7 @@ pub(super) fn expire(
     integer(i64::from(is_done), out)
 }
 
-/// When `EXPIRE` is to change something.
+/// The conditions under which `EXPIRE` takes effect.
 #[derive(Default)]
 struct ExpireOptions {
     is_new: bool,
@@ -128,7 +128,7 @@ impl ExpireOptions {
         Ok(options)
     }
 
-    /// A key that never expires does so later than any other.
+    /// Whether the options allow the change. A key without an expiry time counts as expiring later than any other.
     fn allow(&self, before: Option<u64>, after: u64) -> bool {
         !(self.is_new && before.is_some()
             || self.is_known && before.is_none()

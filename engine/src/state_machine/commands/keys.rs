@@ -6,19 +6,21 @@ use super::super::store::POSITION_BITS;
 use super::pattern::matches;
 use super::{Failed, Keyspace, KeyspaceView, numbers, ok};
 
-/// Keys that one call of a scan looks at, unless it asks for more.
+/// The default number of keys that one call of `SCAN` examines.
 const COUNT: usize = 10;
 const COUNT_MAX: usize = 1_000;
-/// Keys that `KEYS` looks at: the shard does nothing else meanwhile.
+/// Maximum number of keys that `KEYS` examines. It blocks the shard while it runs.
 const KEYS_MAX: usize = 100_000;
-/// Bytes of the keys that `KEYS` looks at.
+/// Maximum bytes of keys that `KEYS` examines.
 const PASSED_BYTES_MAX: usize = 8 << 20;
-/// `RANDOMKEY` chooses from so many neighbours, or from all keys if they are few: one behind a gap would come too often.
+/// `RANDOMKEY` chooses among this many neighbours, or among all keys if there are few. Taking the nearest key would
+/// favour keys that follow a gap.
 const NEAR_KEYS: usize = 64;
 /// Longest pattern.
 const PATTERN_BYTES_MAX: usize = 256;
 
-/// `SCAN position [MATCH pattern] [COUNT count] [TYPE type]`: the next position, 0 for none, and keys.
+/// `SCAN position [MATCH pattern] [COUNT count] [TYPE type]`: replies with the next position (0 at the end) and the
+/// keys.
 pub(super) fn scan(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let position = position(words.get(1).unwrap_or_default())?;
     let (mut pattern, mut count, mut kind) = (None, COUNT, None);
@@ -82,7 +84,7 @@ pub(super) fn matching(view: KeyspaceView<'_>, pattern: &[u8], out: &mut Vec<u8>
     Ok(())
 }
 
-/// `RANDOMKEY number`: which key it is follows from the number.
+/// `RANDOMKEY number`: the number determines the key.
 pub(super) fn any(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let number = words.get(1).and_then(|word| std::str::from_utf8(word).ok()?.parse::<u64>().ok()).unwrap_or(0);
     let is_small = view.store.len() <= COUNT_MAX;
@@ -102,7 +104,7 @@ pub(super) fn any(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) 
     Ok(())
 }
 
-/// `FLUSHALL [ASYNC | SYNC]`: the keys are gone at once either way, and their memory a little later.
+/// `FLUSHALL [ASYNC | SYNC]`: the keys are gone at once either way, and their memory is freed a little later.
 pub(super) fn clear(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let is_known = |option: &[u8]| [&b"ASYNC"[..], b"SYNC"].iter().any(|known| option.eq_ignore_ascii_case(known));
     if words.len() > 2 || !words.from(1).all(is_known) {

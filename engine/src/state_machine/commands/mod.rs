@@ -1,12 +1,12 @@
-//! Commands of the Redis protocol about keys, carried out on the state of a group.
+//! Executes Redis commands on the keys of a group.
 //!
 //! ```text
 //!   text of the log ──▶ words ──▶ read(View)        changes nothing
-//!                             └─▶ write(Keyspace)   changes keys, and tells those who watch
+//!                             └─▶ write(Keyspace)   changes keys, and notifies watchers
 //! ```
-//! Invariants: what a command does follows from the state, the time of the log and its words alone; one that fails changes
-//! nothing; the reply is RESP3, whatever its client speaks.
-//! What a command does is part of the log's format, see [`ringraft_net::redis::commands`].
+//! Invariants: a command's effect depends only on the state, the time of the log and its arguments; a command that
+//! fails changes nothing; the reply is RESP3, whatever its client speaks. A command's behaviour is part of the log's
+//! format, see [`ringraft_net::redis::commands`].
 
 mod collections;
 mod expiry;
@@ -26,11 +26,11 @@ pub(super) use self::once::Once;
 use super::recent::Recent;
 use super::store::{Content, Store};
 
-/// Why a command is not done, in the words of Redis.
+/// Why a command failed, as a Redis error message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Failed(String);
 
-/// Bytes of a word that an error repeats.
+/// Maximum bytes of an argument that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 64;
 
 impl Failed {
@@ -51,27 +51,27 @@ impl Failed {
     }
 }
 
-/// The keys as a command reads them.
+/// Read-only access to the keys for a command.
 #[derive(Clone, Copy)]
 pub(super) struct KeyspaceView<'a> {
     pub(super) store: &'a Store,
-    /// What the clock shows where the command is carried out: the log's time, or a later one for what is only read.
+    /// The current time for this command: the time of the log, or possibly a later time for a read.
     pub(super) now_ms: u64,
-    /// Most bytes of a reply.
+    /// Maximum size of a reply.
     pub(super) reply_bytes_max: usize,
-    /// The command stands in the log.
+    /// The command is being applied from the log.
     pub(super) is_logged: bool,
 }
 
-/// The keys as a command changes them.
+/// Write access to the keys for a command.
 pub(super) struct Keyspace<'a> {
     pub(super) store: &'a mut Store,
     pub(super) recent: &'a mut Option<Box<Recent>>,
-    /// Of all that the request changes.
+    /// The version given to every key that the request changes.
     pub(super) version: u64,
     pub(super) value_bytes_max: usize,
     pub(super) reply_bytes_max: usize,
-    /// Bytes of values that the request may still write: a few words can change much.
+    /// Bytes of values that the request may still write. A short command can write a large value.
     pub(super) write_bytes_left: usize,
     /// Bytes of values that were written.
     pub(super) written_bytes: &'a mut usize,
@@ -87,7 +87,7 @@ impl Keyspace<'_> {
         }
     }
 
-    /// Sets a key. One whose time has passed already is removed.
+    /// Sets a key, or removes it if its expiry time has already passed.
     fn set(&mut self, key: &[u8], content: Content<'_>) -> Result<(), Failed> {
         if content.value.len() > self.value_bytes_max {
             return Err(Failed::too_long());
@@ -105,7 +105,7 @@ impl Keyspace<'_> {
         Ok(())
     }
 
-    /// Changes when a key expires, and nothing else; whether it has a value.
+    /// Changes only a key's expiry time. Returns whether the key existed.
     fn set_expiry(&mut self, key: &[u8], expires_ms: Option<u64>) -> Result<bool, Failed> {
         let Some(value_bytes) = self.store.get(key).map(<[u8]>::len) else { return Ok(false) };
         if expires_ms.is_some_and(|expires_ms| expires_ms <= self.store.now_ms()) {
@@ -119,7 +119,7 @@ impl Keyspace<'_> {
         Ok(true)
     }
 
-    /// Whether the request may still write so many bytes of values.
+    /// Checks that the request may write another `bytes` of values.
     fn can_spend(&self, bytes: usize) -> Result<(), Failed> {
         let text = "ERR not done: the commands before it in this request have written too many bytes";
         if bytes <= self.write_bytes_left { Ok(()) } else { Err(Failed::new(text)) }
@@ -133,7 +133,7 @@ impl Keyspace<'_> {
         Ok(())
     }
 
-    /// Removes a key; whether it had a value.
+    /// Removes a key and returns whether it existed.
     fn delete(&mut self, key: &[u8]) -> bool {
         let existed = self.store.delete(key);
         if existed {
@@ -149,7 +149,7 @@ impl Keyspace<'_> {
     }
 }
 
-/// About how many bytes of values a command is going to write: it may read and write again all that its keys have.
+/// Estimates the bytes of values that a command will write. It may rewrite the whole value of each of its keys.
 pub(super) fn cost(store: &Store, operation: &OperationRef<'_>) -> usize {
     let OperationRef::Command { text, .. } = *operation else { return 0 };
     let Some((command, mut words)) = commands::parse(text).filter(|(command, _)| !command.reads()) else { return 0 };
@@ -169,7 +169,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, text: &[u8], out: &mut Vec<u8>) {
     fail(done, start, out);
 }
 
-/// Holds a reply to its bound: what a command in the log answered is kept, and must fit in a snapshot.
+/// Checks the size of a reply. The reply to a logged command is stored and must fit in a snapshot.
 fn check_length(view: KeyspaceView<'_>, start: usize, out: &[u8]) -> Result<(), Failed> {
     let fits = out.len() - start <= view.reply_bytes_max;
     fits.then_some(()).ok_or_else(|| Failed::new("ERR the reply is too long: ask for fewer keys at once"))
@@ -181,7 +181,7 @@ pub(super) fn read(view: KeyspaceView<'_>, text: &[u8], out: &mut Vec<u8>) {
     fail(with_command(text, |command, words| read_words(view, command, words, out)), start, out);
 }
 
-/// Puts an error in the place of what was written of a reply.
+/// On failure, replaces the partial reply with the error.
 fn fail(done: Result<(), Failed>, start: usize, out: &mut Vec<u8>) {
     if let Err(Failed(text)) = done {
         out.truncate(start);

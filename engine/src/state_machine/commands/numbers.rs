@@ -1,6 +1,6 @@
 //! Values that are numbers.
 //!
-//! Decimals are added as people do, so 0.1 and 0.2 make 0.3, and every replica gets the same digits.
+//! Fractions use decimal arithmetic, so 0.1 and 0.2 make 0.3, and every replica gets the same digits.
 
 use std::str::FromStr;
 
@@ -9,13 +9,13 @@ use rust_decimal::Decimal;
 
 use super::{Content, Failed, Keyspace, integer as reply_integer};
 
-/// The number that this text is, written as Redis writes it: no sign `+`, no spaces, no zeros before it.
+/// Parses an integer in the canonical form of Redis: no `+` sign, spaces or leading zeros.
 pub(super) fn integer(text: &[u8]) -> Result<i64, Failed> {
     let number = std::str::from_utf8(text).ok().and_then(|text| text.parse::<i64>().ok());
     number.filter(|number| number.to_string().as_bytes() == text).ok_or_else(Failed::not_integer)
 }
 
-/// Adds to the number that a key has; an absent one has 0. When it expires does not change.
+/// Adds to a key's integer value; an absent key counts as 0. The expiry time is kept.
 pub(super) fn add(keys: &mut Keyspace<'_>, key: &[u8], by: i64, out: &mut Vec<u8>) -> Result<(), Failed> {
     let current = keys.view().content(key)?;
     let number = current.map_or(Ok(0), |content| integer(content.value))?;

@@ -1,29 +1,30 @@
-//! Requests that are done once, however often they come: their last command, `ONCE key name mark ms`, names them.
+//! Idempotent requests. A final command `ONCE key name mark ms` names a request, so that it takes effect once however
+//! often it is sent.
 //!
 //! ```text
-//!   INCR a, ONCE a name mark ms     the first time   ──▶ 7, nothing     the answer is kept under the name for so many ms
+//!   INCR a, ONCE a name mark ms     the first time   ──▶ 7, nothing     the answer is kept under the name for `ms`
 //!                                   again            ──▶ -, [version, mark, 7]     nothing is done
 //! ```
-//! Invariants: a request that changed something is not done again while its answer is kept; a kept answer expires by the time of
-//! the log, and is a value within the bounds of any other. If nothing has changed there is nothing to keep, and the same request may
-//! succeed later.
-//! All of this is part of the log's format. What `mark` means is the client's business: ours tells different requests apart by it.
+//! Invariants: a request that changed something is not done again while its answer is kept; a kept answer expires by
+//! the time of the log and has the same size limit as any value. If nothing has changed there is nothing to keep, and
+//! the same request may succeed later. All of this is part of the log's format. The client defines the meaning of
+//! `mark`; ours uses it to distinguish requests.
 
 use ringraft_net::redis::{reply, strings};
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult};
 
 use super::{Content, Keyspace, numbers};
 
-/// Of a longer answer only its version and mark are kept.
+/// If an answer is longer than this, only its version and mark are kept.
 const KEPT_BYTES_MAX: usize = 64 << 10;
 
-/// How the command begins, as the client of a gateway writes it.
+/// The encoded prefix of the command, as the gateway's client writes it.
 const BEGINNING: &[u8] = b"*5\r\n$4\r\nONCE\r\n";
 
-/// Where the answers are kept.
+/// The key prefix under which answers are stored.
 const FOLDER: &[u8] = b"\0ringraft/once/";
 
-/// What the command says.
+/// A parsed `ONCE` command.
 pub(in super::super) struct Once<'a> {
     key: Vec<u8>,
     mark: &'a [u8],
@@ -47,7 +48,7 @@ impl<'a> Once<'a> {
         Some(Self { key: [FOLDER, name].concat(), mark, wait_ms })
     }
 
-    /// What the request was answered before.
+    /// The stored answer, if the request was executed before.
     pub(in super::super) fn first_answer(&self, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
         keys.store.get(&self.key).map(<[u8]>::to_vec)
     }
@@ -85,7 +86,7 @@ mod tests {
     use super::super::tests::Group;
     use super::*;
 
-    /// Sends the words of each line, the last command being `ONCE`; what the others gave, and what was kept.
+    /// Sends each line as a command, followed by `ONCE`. Returns the commands' results and the reply to `ONCE`.
     fn send(group: &mut Group, name: &str, lines: &[&str]) -> (Vec<OperationResult>, Value) {
         let command = |line: &str| Operation::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>());
         let last = format!("ONCE a {name} 7 1000");

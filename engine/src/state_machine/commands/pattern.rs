@@ -9,7 +9,7 @@
 //!
 //! Only the last `*` is ever tried again, so the work is at most the length of the pattern times that of the key.
 
-/// Whether a key is as the pattern says.
+/// Whether `key` matches `pattern`.
 pub(super) fn matches(pattern: &[u8], key: &[u8]) -> bool {
     let (mut rest, mut left) = (pattern, key);
     let mut again = None;
@@ -35,7 +35,7 @@ pub(super) fn matches(pattern: &[u8], key: &[u8]) -> bool {
     }
 }
 
-/// What is left of a pattern behind its first part, if that takes this byte.
+/// If the pattern's first element matches `byte`, returns the rest of the pattern.
 fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     match pattern {
         [b'?', rest @ ..] => Some(rest),
@@ -46,7 +46,7 @@ fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     }
 }
 
-/// The same for a set, without its first bracket. One that is not closed ends with the pattern.
+/// Like `one` for a set, given without its opening bracket. An unclosed set extends to the end of the pattern.
 fn of_set(set: &[u8], byte: u8) -> Option<&[u8]> {
     let (is_negated, mut set) = set.strip_prefix(b"^").map_or((false, set), |set| (true, set));
     let mut is_in = false;

@@ -101,7 +101,7 @@ pub(super) fn set_all(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<
     ok(out)
 }
 
-/// All or none. Values are within the bound of one: each is a word, and words are.
+/// Sets all keys or none. No value can be too long: each is one argument, and arguments have the same limit.
 fn set_each<'a>(
     keys: &mut Keyspace<'_>,
     mut pairs: impl Iterator<Item = (&'a [u8], &'a [u8])> + Clone,
@@ -135,7 +135,7 @@ pub(super) fn append(keys: &mut Keyspace<'_>, key: &[u8], more: &[u8], out: &mut
     integer(value.len() as i64, out)
 }
 
-/// `SETRANGE key offset value`: what is missing before the offset is filled with zeros.
+/// `SETRANGE key offset value`: any gap before the offset is filled with zeros.
 pub(super) fn overwrite(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, part) = (words.get(1).unwrap_or_default(), words.get(3).unwrap_or_default());
     let offset = numbers::integer(words.get(2).unwrap_or_default())?;
@@ -153,13 +153,13 @@ pub(super) fn overwrite(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Ve
     integer(value.len() as i64, out)
 }
 
-/// `GETRANGE key start end`: both are part of it, and negative ones count from the end.
+/// `GETRANGE key start end`: both bounds are inclusive, and negative ones count from the end.
 pub(super) fn range(value: &[u8], words: &Words<'_>, view: KeyspaceView<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let length = value.len() as i64;
     let number = |word: usize| numbers::integer(words.get(word).unwrap_or_default());
     let (start, end) = (number(2)?, number(3)?);
     let place = |number: i64| if number < 0 { number.saturating_add(length) } else { number };
-    // In the log the places are compared, as by releases with protocol 5: all replicas must answer the same.
+    // A logged command compares the resolved indexes, as releases with protocol 5 do: all replicas must agree.
     let compared = if view.is_logged { (place(start), place(end)) } else { (start, end) };
     if compared.0 < 0 && compared.1 < 0 && compared.0 > compared.1 {
         return bulk_or_null(Some(&[]), view, out);

@@ -51,7 +51,7 @@ impl Group {
         self.apply(vec![Operation::Put { key: key.to_vec(), value }]);
     }
 
-    /// Time passes, and the log tells it.
+    /// Advances the time of the log.
     pub(super) fn pass(&mut self, milliseconds: u64) {
         self.now_ms += milliseconds;
         self.apply(vec![Operation::Clock { unix_ms: self.now_ms }]);
@@ -399,7 +399,7 @@ fn with_long_value() -> StateMachine {
     machine
 }
 
-/// Applies one entry with a request for each line; how many were done.
+/// Applies one entry with a request for each line. Returns how many were executed.
 fn apply_all(machine: &mut StateMachine, lines: &[&str]) -> usize {
     let (mut payload, mut done) = (Vec::new(), 0);
     for line in lines {

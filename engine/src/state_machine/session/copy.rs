@@ -1,9 +1,9 @@
-//! The sessions' part of a snapshot: copied in slices while sessions are used, opened and forgotten, and loaded again.
+//! Copies the sessions into a snapshot in slices, while sessions are used, opened and evicted. Also loads them again.
 //!
-//! Invariants: every session that was there at the beginning is copied exactly once, as it was then, its answers behind
-//! it; none that was opened later is. What is loaded has the same hash, the same bytes and the same order by last use.
-//! A session stays in its slot as long as it lives, so one walk over the slots sees every one.
-//! A session is written as a whole; what does not fit in a slice waits for the next one.
+//! Invariants: every session that existed when the snapshot began is copied exactly once, as it was then, followed by
+//! its answers; later sessions are not copied. The loaded sessions have the same hash, bytes and LRU order. A session
+//! stays in its slot as long as it lives, so one walk over the slots sees every one. A session is written as a whole;
+//! bytes that do not fit in a slice wait for the next one.
 
 use std::collections::VecDeque;
 
@@ -18,7 +18,7 @@ use ringraft_net::wire::{OperationResult, OperationResultRef};
 /// Slots that one slice visits at most.
 const SLOTS_MAX: usize = 8_192;
 
-/// Keeps what a session is before it changes or goes, unless the snapshot has it already.
+/// Saves a session's pre-image before it changes or is evicted, unless the snapshot has it already.
 #[cold]
 pub(super) fn keep(copying: &mut Copying, session: &mut SessionState) {
     if session.copied_in != copying.epoch {
@@ -58,13 +58,13 @@ impl Sessions {
         self.copying.as_ref().map_or(0, |copying| copying.pending.len())
     }
 
-    /// Gives up a snapshot.
+    /// Aborts the snapshot.
     pub(in super::super) fn abort_copy(&mut self) {
         self.copying = None;
     }
 
-    /// Appends records until `out` has `end` bytes, the work of one slice is done or nothing is left; answers whether
-    /// more is to come.
+    /// Appends records until `out` has `end` bytes, the work of one slice is done or nothing is left. Returns whether
+    /// more remains.
     pub(in super::super) fn copy_slice(&mut self, out: &mut Vec<u8>, end: usize) -> bool {
         let Self { slots, copying: Some(copying), .. } = self else { return false };
         copying.drain(out, end);
@@ -90,7 +90,7 @@ impl Sessions {
 #[derive(Debug)]
 pub(in super::super) struct SessionsLoader {
     sessions: Sessions,
-    /// Slot of the session whose answers come, and how many.
+    /// The slot of the session whose answers are being loaded.
     current: usize,
     answers_left: u32,
     operations_max: usize,
@@ -101,7 +101,7 @@ pub(in super::super) struct SessionsLoader {
 impl SessionsLoader {
     pub(in super::super) fn new(limits: &Limits, last_index: u64) -> Self {
         let operations_max = limits.operations_max.max(1) as usize;
-        // All sessions are within their bound but for what the last request of one of them added.
+        // The sessions may exceed their bound by what one last request added.
         let values_bytes = u64::from(limits.answer_bytes_max) + u64::from(limits.value_bytes_max);
         let answer_bytes = size_of::<Large>() as u64 + (operations_max * size_of::<OperationResult>()) as u64;
         let window_bytes = u64::from(limits.session_window_max) * ANSWER_BYTES;
@@ -110,7 +110,7 @@ impl SessionsLoader {
         Self { sessions: Sessions::new(limits), current: 0, answers_left: 0, operations_max, bytes_max, last_index }
     }
 
-    /// Answers are missing before another record may come.
+    /// The number of answers that must come before any other record.
     pub(in super::super) fn answers_left(&self) -> u32 {
         self.answers_left
     }

@@ -1,6 +1,6 @@
-//! Removing all keys at once: the tables are put aside in one step, and their memory is given back in slices.
+//! Removes all keys at once: the tables are set aside in one step, and their memory is freed in slices.
 //!
-//! Invariants: the cluster's own keys stay; a snapshot that runs goes on with the keys as they were.
+//! Invariants: the cluster's topology and access keys stay; a running snapshot continues with the old keys.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,10 @@ use super::table::Table;
 use super::{Due, Item, Store};
 use crate::state_machine::{ACCESS_KEY, TOPOLOGY_KEY};
 
-/// Keys of a list that one slice gives back.
+/// Keys that one slice frees from each sorted index.
 const SLICE_KEYS: usize = 1_024;
 
-/// Tables that nobody looks at any more.
+/// Discarded tables that are still to be freed.
 #[derive(Debug, Default)]
 pub(super) struct Leftovers {
     tables: Vec<Table>,
@@ -27,12 +27,12 @@ impl Leftovers {
 }
 
 impl Store {
-    /// Removes all keys but the cluster's own.
+    /// Removes all keys except the cluster's topology and access keys.
     pub(in super::super) fn clear(&mut self) {
         let own: Vec<Item> = [TOPOLOGY_KEY, ACCESS_KEY].into_iter().filter_map(|key| self.take(key)).collect();
         let table = std::mem::replace(&mut self.table, Table::new());
         match &self.copying {
-            // All that came since the snapshot began is in the table that replaced the first one.
+            // The snapshot needs only the first table: later tables hold only keys written after it began.
             Some(_) if self.copied_from.is_none() => self.copied_from = Some(table),
             _ => self.leftovers.add(table),
         }
@@ -45,14 +45,14 @@ impl Store {
         own.into_iter().for_each(|item| self.insert(item));
     }
 
-    /// Whether memory of what was cleared is not given back yet.
+    /// Whether some memory of cleared keys is not freed yet.
     #[inline]
     pub(in super::super) fn has_leftovers(&self) -> bool {
         let Leftovers { tables, orders, dues } = &self.leftovers;
         !(tables.is_empty() && orders.is_empty() && dues.is_empty())
     }
 
-    /// Gives some of it back; answers whether there is more.
+    /// Frees one slice of that memory. Returns whether more remains.
     pub(in super::super) fn give_back(&mut self) -> bool {
         let Leftovers { tables, orders, dues } = &mut self.leftovers;
         tables.pop_if(|table| !table.give_back());

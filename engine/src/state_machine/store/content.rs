@@ -1,6 +1,6 @@
-//! What a key has.
+//! The content of a key: its value and expiry time.
 
-/// Bytes of that time.
+/// The size of a stored expiry time.
 pub(super) const TIME_BYTES: usize = size_of::<u64>();
 
 /// A value, and when its key expires, in milliseconds since 1970.
@@ -16,7 +16,7 @@ impl<'a> Content<'a> {
         self.value.len() + if self.expires_ms.is_some() { TIME_BYTES } else { 0 }
     }
 
-    /// A value that stays.
+    /// A value that never expires.
     #[inline]
     pub(in super::super) fn lasting(value: &'a [u8]) -> Self {
         Self { value, expires_ms: None }

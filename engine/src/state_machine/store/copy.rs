@@ -1,11 +1,10 @@
-//! The keys' part of a snapshot: copied in slices as of its beginning, while keys are put and deleted.
+//! Copies the keys into a snapshot in slices, while puts and deletes continue.
 //!
-//! Invariants: every item that was there at the beginning is copied exactly once, as it was then; none that came later is.
-//! An item is marked with the snapshot's epoch when it is copied, when it is kept aside because it changes, and when it
-//! is made while the snapshot runs.
-//! The table may be rearranged between two slices, so that items move behind the cursor: the walk begins anew at the end
-//! of the table until nothing is left, and marked items are passed over.
-//! A slice visits a bounded number of places.
+//! Invariants: every item that existed when the snapshot began is copied exactly once, as it was then; later items are
+//! not copied. An item is marked with the snapshot's epoch when it is copied, when it is kept aside because it changes,
+//! and when it is made while the snapshot runs. The table may be rearranged between two slices, which can move items to
+//! buckets that were already visited. So the walk wraps around until nothing is left, and skips marked items. A slice
+//! visits a bounded number of buckets.
 
 use super::{Content, Item, Store, rules};
 use crate::state_machine::copying::Copying;
@@ -14,7 +13,7 @@ use crate::state_machine::records;
 /// Buckets that one slice visits at most, so that a sparse table does not hold up the shard.
 const BUCKETS_MAX: usize = 8_192;
 
-/// Keeps what an item is before it changes or goes, unless the snapshot has it already.
+/// Saves an item's pre-image before it changes or is removed, unless the snapshot has it already.
 #[cold]
 pub(super) fn keep(copying: &mut Copying, item: &mut Item) {
     if item.copied_in != copying.epoch {
@@ -33,7 +32,7 @@ impl Store {
         self.copying = Some(copying);
     }
 
-    /// A snapshot of the keys runs.
+    /// Whether a snapshot of the keys is running.
     pub(in super::super) fn is_copying(&self) -> bool {
         self.copying.is_some()
     }
@@ -43,14 +42,14 @@ impl Store {
         self.copying.as_ref().map_or(0, |copying| copying.pending.len())
     }
 
-    /// Gives up a snapshot.
+    /// Aborts the snapshot.
     pub(in super::super) fn abort_copy(&mut self) {
         self.copying = None;
         self.copied_from.take().into_iter().for_each(|table| self.leftovers.add(table));
     }
 
-    /// Appends records until `out` has `end` bytes or a bit more, the work of one slice is done or nothing is left;
-    /// answers whether more is to come.
+    /// Appends records until `out` has `end` bytes or a bit more, the work of one slice is done or nothing is left.
+    /// Returns whether more remains.
     pub(in super::super) fn copy_slice(&mut self, out: &mut Vec<u8>, end: usize) -> bool {
         let Self { table, copied_from, copying: Some(copying), .. } = self else { return false };
         let table = copied_from.as_mut().unwrap_or(table);
@@ -144,7 +143,7 @@ mod tests {
         for round in 0..2_000_u32 {
             let end = out.len() + 100;
             store.copy_slice(&mut out, end);
-            // New keys make the table grow; deletions leave graves that make it rehash in place.
+            // New keys make the table grow; deletions leave tombstones that make it rehash in place.
             for number in 0..10 {
                 store.put(&key(10_000 + round * 10 + number), b"new", 1 << 40);
             }

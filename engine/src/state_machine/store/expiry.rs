@@ -1,7 +1,7 @@
-//! Keys that expire: by the time that the log tells, and by no other clock.
+//! Key expiry, driven only by the time of the log.
 //!
-//! Invariants: the time never goes back; a key whose time has come is absent for everybody at once; the items of such keys
-//! are removed in the order of their times and keys, so many with each told time, so all replicas have removed the same.
+//! Invariants: the time never goes back; an expired key is absent for all readers at once; expired items are removed in
+//! order of (time, key), a bounded number per time update, so all replicas remove the same ones.
 //!
 //! ```text
 //!   now_ms of the log ──▶|
@@ -12,9 +12,9 @@ use std::collections::BTreeSet;
 
 use super::Store;
 
-/// Items that one told time removes at most.
+/// Maximum number of items that one time update removes.
 pub(in super::super) const REMOVED_MAX: usize = 1_024;
-/// It removes no more when their bytes are that many: a snapshot that runs copies each of them first.
+/// A time update also stops after removing this many bytes, because a running snapshot copies each item first.
 pub(in super::super) const REMOVED_BYTES_MAX: u64 = 4 << 20;
 
 /// The keys that expire, in the order of their times.
@@ -24,7 +24,7 @@ pub(super) struct Due {
 }
 
 impl Due {
-    /// A key expires at another time than before, or does not any more.
+    /// Updates the index when a key's expiry time is set, changed or cleared.
     #[inline]
     pub(super) fn replace(&mut self, key: &[u8], before: Option<u64>, after: Option<u64>) {
         if before == after {
@@ -40,18 +40,18 @@ impl Due {
 }
 
 impl Store {
-    /// The time of the log, in milliseconds since 1970; 0: it was never told one.
+    /// The time of the log, in milliseconds since 1970; 0 if none was set.
     #[inline]
     pub(in super::super) fn now_ms(&self) -> u64 {
         self.now_ms
     }
 
-    /// The log tells the time. One that is behind changes nothing.
+    /// Advances the time of the log. An earlier time is ignored.
     pub(in super::super) fn tell_time(&mut self, unix_ms: u64) {
         self.now_ms = self.now_ms.max(unix_ms);
     }
 
-    /// When the next item is to be removed, or should have been.
+    /// The earliest expiry time of any item. It may be in the past.
     #[inline]
     pub(in super::super) fn next_due_ms(&self) -> Option<u64> {
         self.due.keys.first().map(|(expires_ms, _)| *expires_ms)
@@ -62,7 +62,7 @@ impl Store {
         self.due.keys.len()
     }
 
-    /// Removes the next item whose time has come; answers its key.
+    /// Removes the next expired item and returns its key.
     pub(in super::super) fn remove_due(&mut self) -> Option<Box<[u8]>> {
         let (_, key) = self.due.keys.first().filter(|(expires_ms, _)| *expires_ms <= self.now_ms)?;
         let key = key.clone();
@@ -70,7 +70,7 @@ impl Store {
         Some(key)
     }
 
-    /// Whether a key has a value that it will not have at `unix_ms`.
+    /// Whether a key is live now but will have expired at `unix_ms`.
     pub(in super::super) fn is_due_by(&self, key: &[u8], unix_ms: u64) -> bool {
         self.find(key).is_some_and(|item| item.is_due(unix_ms))
     }

@@ -1,9 +1,10 @@
-//! The keys of a store in their order, for ranges: there from the first range on, kept with every key that comes or goes.
+//! The sorted key index for ranges. It is built for the first range request, then updated on every insert and removal.
 //!
-//! A store that nobody lists has no order, and a put of a key that exists never touches one.
-//! Invariants: the order holds no key that the table does not; it is whole when both have as many, and then it stays so.
-//! It is built in slices of bounded work: what is walked past while the table is rearranged is found by walking again.
-//! It is no part of the state: neither hash nor snapshot know of it, and no result depends on when it was built.
+//! A store that is never listed has no index, and overwriting a key never touches it.
+//! Invariants: the index holds only keys of the table; it is complete when both have the same count, and then stays
+//! complete. It is built in slices of bounded work. Keys that the walk misses while the table is rearranged are found
+//! by walking again. The index is not part of the state: hash and snapshot ignore it, and no result depends on when it
+//! was built.
 //!
 //! ```text
 //!   table  | a | . | k | c | . | b |      order   a b c        (k is not there yet: not whole)
@@ -25,11 +26,11 @@ const SLICE_KEYS: usize = 2_048;
 /// Buckets that one slice visits at most.
 const SLICE_BUCKETS: usize = 16_384;
 
-/// The keys in their order, or some of them.
+/// The sorted keys; incomplete while the index is being built.
 #[derive(Debug, Default)]
 pub(super) struct KeyOrder {
     pub(super) keys: BTreeSet<Box<[u8]>>,
-    /// Where the walk goes on.
+    /// Where the walk resumes.
     cursor: usize,
 }
 
@@ -47,7 +48,7 @@ impl KeyOrder {
 #[derive(Clone, Copy, Debug)]
 pub(in super::super) struct Listing<'a> {
     pub(in super::super) start: &'a [u8],
-    /// Exclusive; empty: none.
+    /// Exclusive; empty means no upper bound.
     pub(in super::super) end: &'a [u8],
     /// 0: as many as an answer may have.
     pub(in super::super) limit: u32,
@@ -55,19 +56,19 @@ pub(in super::super) struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    /// It is about one key at most, and needs no order.
+    /// Whether the range covers at most one key, and so needs no sorted index.
     pub(in super::super) fn is_of_one_key(&self) -> bool {
         !self.start.is_empty() && self.end.strip_prefix(self.start) == Some(&[0])
     }
 }
 
 impl Store {
-    /// Every key is in order.
+    /// Whether the sorted index is complete.
     pub(in super::super) fn is_ordered(&self) -> bool {
         self.order.as_ref().is_some_and(|order| order.keys.len() == self.table.len())
     }
 
-    /// Goes on with putting the keys in order; answers whether they all are.
+    /// Builds one slice of the sorted index. Returns whether it is complete.
     pub(in super::super) fn build_order(&mut self) -> bool {
         let Self { table, order, .. } = self;
         let order = order.get_or_insert_with(Box::default);
@@ -88,10 +89,10 @@ impl Store {
         self.is_ordered()
     }
 
-    /// Appends what is listed to `out`; answers whether more follows. Keys of the cluster itself are not listed.
+    /// Appends the keys in the range to `out` and returns whether more follow. Skips the cluster's internal keys.
     ///
     /// # Panics
-    /// When the keys are not in order and it is about more than one.
+    /// When the range covers more than one key and the sorted index is incomplete.
     pub(in super::super) fn list(&self, listing: &Listing<'_>, out: &mut Vec<u8>) -> bool {
         let Listing { start, end, limit, keys_only } = *listing;
         if listing.is_of_one_key() {
@@ -165,7 +166,7 @@ mod tests {
         assert!(!store.is_ordered());
         let mut slices = 0_u32;
         while !store.build_order() {
-            // New keys make the table grow, so that buckets move behind the walk.
+            // New keys make the table grow, so that items move to buckets that were already visited.
             for number in 0..100 {
                 store.put(&(100_000 + slices * 100 + number).to_be_bytes(), b"new", 2);
                 store.delete(&(slices * 100 + number * 2).to_be_bytes());

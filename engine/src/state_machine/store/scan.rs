@@ -1,10 +1,10 @@
-//! Keys in an order that stays the same while the table grows, for scans that go on from a number.
+//! Keys in an order that stays the same while the table grows, for scans that resume from a numeric cursor.
 //!
 //! ```text
 //!   position   the bits by which the directory finds an item, the lowest first
 //!   part of depth 2 |00........|01........|10........|11........|   its items are neighbours, and stay so when it is split
 //! ```
-//! Invariant: a key that is there from the first call to the last is found, whatever comes and goes meanwhile.
+//! Invariant: a key that exists from the first call to the last is found, whatever is inserted or removed meanwhile.
 
 use super::table::{POSITION_BITS, entry_of};
 use super::{Item, Store};
@@ -19,12 +19,12 @@ const PARTS_MAX: usize = 16;
 #[derive(Debug)]
 pub(in super::super) struct Scanned<'a> {
     pub(in super::super) keys: Vec<&'a [u8]>,
-    /// Where to go on; `None`: that was all.
+    /// Where to resume; `None` at the end.
     pub(in super::super) next: Option<u64>,
 }
 
 impl Store {
-    /// The keys from a position on: about `count`, and as many more as share the last one's position.
+    /// About `count` keys from `position` on, plus any that share the last key's position.
     pub(in super::super) fn scan(&self, mut position: u64, count: usize) -> Scanned<'_> {
         let (mut keys, mut bytes, mut last) = (Vec::new(), 0, None);
         for _ in 0..PARTS_MAX {
@@ -51,7 +51,7 @@ impl Store {
     }
 }
 
-/// Where a key of this hash stands in a scan.
+/// The scan position of a key with this hash.
 #[inline]
 pub(super) fn position_of(hash: u64) -> u64 {
     entry_of(hash).reverse_bits() as u64 >> (u64::BITS - POSITION_BITS)

@@ -1,10 +1,10 @@
 //! The table of a store: extendible hashing (Fagin and others, ACM TODS 4(3), 1979) over small hash tables.
 //!
 //! Data path 8/9.
-//! Invariants: an item is in the part that the low bits of its directory hash name; a part of depth `d` is named by each
-//! `2^(global - d)`-th entry of the directory; parts are numbered in the order they were made and never go.
-//! A key that is added moves the items of one part at most, whatever the table holds: one big table that doubles
-//! stands still for as long as it takes to move all of them.
+//! Invariants: an item is in the part that the low bits of its directory hash name; a part of depth `d` is named by
+//! each `2^(global - d)`-th entry of the directory; parts are numbered in the order they were made and are never
+//! removed. An insert moves the items of at most one part, however large the table is. One big table would stall while
+//! it doubles and moves all items.
 //!
 //! ```text
 //!   hash  | tag 7 | ...... directory bits ...... | place in the part 10 |
@@ -14,7 +14,7 @@
 //!              10 ─▶ part 2, depth 2        second half begins as a copy of the first
 //!              11 ─▶ part 1, depth 1
 //! ```
-//! It knows no keys: who looks something up says what is equal.
+//! The table does not compare keys: the caller supplies the equality test.
 
 use hashbrown::HashTable;
 
@@ -23,13 +23,13 @@ use super::Item;
 /// Bits of the position of a key in a scan.
 pub(in super::super) const POSITION_BITS: u32 = 28;
 
-/// Items of a part before it is split: what a hash table of [`PART_BUCKETS`] takes.
+/// A part is split at this many items: the capacity of a hash table with [`PART_BUCKETS`] buckets.
 const PART_ITEMS: usize = PART_BUCKETS / 8 * 7;
 /// Buckets of a full part. A split moves them all: some 10 us.
 const PART_BUCKETS: usize = 1 << PART_BITS;
 const PART_BITS: u32 = 10;
-/// A directory has at most so many entries for a part. Beyond it the hashes are not what a hash should be, and a part
-/// grows instead, as a plain table does.
+/// Maximum directory entries per part. More would mean badly distributed hashes; a full part then grows like a plain
+/// table instead of splitting.
 const ENTRIES_PER_PART: usize = 64;
 /// Highest depth: the bits above are the tag's.
 const DEPTH_MAX: u32 = u64::BITS - 7 - PART_BITS;
@@ -45,7 +45,7 @@ struct Subtable {
 /// Items by the hash of their key.
 #[derive(Debug)]
 pub(super) struct Table {
-    /// Part of each value of the low bits; its length is a power of two.
+    /// The part for each value of the low bits. The length is a power of two.
     directory: Vec<u32>,
     parts: Vec<Subtable>,
     count: usize,
@@ -120,7 +120,7 @@ impl Table {
         true
     }
 
-    /// All items, in no order that means anything.
+    /// All items, in arbitrary order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Item> {
         self.parts.iter().flat_map(|part| part.items.iter())
     }
@@ -133,19 +133,19 @@ impl Table {
         (part.items.iter(), ((position >> width_bits) + 1) << width_bits)
     }
 
-    /// Gives the memory of one part back, if nobody looks at the table any more; answers whether there is more.
+    /// Frees one part of a discarded table. Returns whether more remain.
     pub(super) fn give_back(&mut self) -> bool {
         self.parts.pop();
         !self.parts.is_empty()
     }
 
-    /// Where a walk ends: places are below it. Items move to places behind a walk when others come or go, and some change
-    /// places without need.
+    /// The exclusive end of the positions in a walk. Inserts and removals can move other items, also to positions that
+    /// a walk has already passed.
     pub(super) fn places(&self) -> usize {
         self.parts.len() << PLACE_BITS
     }
 
-    /// What is at `place`, which must be below [`Table::places`], and the place to look at next.
+    /// The item at `place`, which must be below [`Table::places`], and the place to look at next.
     pub(super) fn at(&self, place: usize) -> (Option<&Item>, usize) {
         let (part, bucket) = (&self.parts[place >> PLACE_BITS].items, place & PLACE_MASK);
         match bucket < part.num_buckets() {
@@ -154,7 +154,7 @@ impl Table {
         }
     }
 
-    /// The same, to be changed in place.
+    /// Like `at`, but mutable.
     pub(super) fn at_mut(&mut self, place: usize) -> (Option<&mut Item>, usize) {
         let (part, bucket) = (&mut self.parts[place >> PLACE_BITS].items, place & PLACE_MASK);
         match bucket < part.num_buckets() {
@@ -164,11 +164,11 @@ impl Table {
     }
 }
 
-/// Low bits of a place: the bucket in its part. More than a part needs that is not grown beyond measure.
+/// The low bits of a position select the bucket within its part. This is far more than a part normally needs.
 const PLACE_BITS: u32 = 32;
 const PLACE_MASK: usize = (1 << PLACE_BITS) - 1;
 
-/// What the directory goes by: the bits that a part's table does not use, lowest first.
+/// The hash bits that index the directory: those that a part's table does not use, lowest first.
 #[inline]
 pub(super) fn entry_of(hash: u64) -> usize {
     (hash >> PART_BITS) as usize

@@ -1,6 +1,6 @@
-//! What reading costs: a command may look through a long value and tell little of it.
+//! Accounts for the work of commands, which may scan a long value and return little of it.
 //!
-//! Invariant: nothing of this is part of the state.
+//! Invariant: none of this is part of the state.
 
 use std::cell::Cell;
 
@@ -14,33 +14,33 @@ pub(super) struct WorkMeter {
 }
 
 impl Store {
-    /// Counts bytes of values that were looked through or written anew; how many there are since [`Store::take_work`].
+    /// Counts bytes of values that were scanned or rewritten. Returns the total since [`Store::take_work`].
     pub(in super::super) fn count_work(&self, bytes: usize) -> usize {
         self.work.bytes.update(|before| before.saturating_add(bytes));
         self.work.bytes.get()
     }
 
-    /// Bytes counted since this was asked last.
+    /// Returns and resets the count of bytes.
     pub(in super::super) fn take_work(&self) -> usize {
         self.work.bytes.take()
     }
 
-    /// A request of the log begins: what it chooses at random follows from its place alone.
+    /// Seeds the random choices of a logged request, so that they depend only on its log position.
     pub(in super::super) fn seed_choices(&self, seed: u64) {
         self.work.choices.set(seed);
     }
 
-    /// How often a read has chosen at random.
+    /// Returns and increments the counter that seeds the random choices of reads.
     pub(in super::super) fn count_choice(&self) -> u64 {
         self.work.choices.replace(self.work.choices.get().wrapping_add(1))
     }
 
-    /// A collection was written, and may have members that somebody waits for.
+    /// Notes that a collection was written. A blocked client may be waiting for its members.
     pub(in super::super) fn note_filled(&self) {
         self.work.is_filled.set(true);
     }
 
-    /// Whether one was since this was asked last.
+    /// Whether a collection was written since the last call.
     pub(in super::super) fn take_filled(&self) -> bool {
         self.work.is_filled.take()
     }

@@ -3,7 +3,7 @@
 use super::super::store::Content;
 use super::*;
 
-/// Limits that make sessions go, windows fill and answers be too large.
+/// Limits that cause evicted sessions, full windows and oversized answers.
 fn small_limits() -> Limits {
     Limits {
         sessions_max: 2,
@@ -86,7 +86,7 @@ fn event() -> impl Strategy<Value = Event> {
     prop_oneof![3 => entry().prop_map(Event::Entry), 2 => (0..1_000_usize).prop_map(Event::Slice)]
 }
 
-/// Applies an entry of what `steps` send, the clients learning their ids.
+/// Applies the requests of `steps` as one entry, and gives the clients their session ids.
 fn send(machine: &mut StateMachine, histories: &mut Histories, steps: &[Step]) -> (Vec<Request>, Vec<Reply>) {
     let sent: Vec<_> = steps.iter().filter_map(|step| histories.request(step).map(|request| (step, request))).collect();
     let requests: Vec<Request> = sent.iter().map(|(_, request)| request.clone()).collect();
@@ -135,7 +135,7 @@ proptest! {
         prop_assert_eq!((loaded.digest(), loaded.last_applied_id()), (twin.digest(), twin.last_applied_id()));
         prop_assert_eq!((loaded.recompute_digest(), loaded.bytes()), (twin.digest(), twin.bytes()));
         prop_assert_eq!(content(&mut loaded), content(&mut twin));
-        // It goes on like the one the snapshot is of: the same answers, the same sessions forgotten.
+        // The loaded machine continues like the original: it gives the same answers and evicts the same sessions.
         for (requests, replies) in &later {
             prop_assert_eq!(&apply(&mut loaded, requests), replies);
         }
@@ -231,7 +231,7 @@ fn sessions_forgotten_before_the_beginning_are_not_in_it() {
     assert_eq!(loaded.digest(), machine.digest());
 }
 
-/// Answers come back at their first place, and so does the gap between them.
+/// Loading restores the answers with their original log positions, and the gap between them.
 #[test]
 fn a_loaded_session_answers_retries() {
     let mut machine = example();

@@ -1,4 +1,4 @@
-//! Adding, removing and replacing: what is granted, what is refused and in which words, and that asking again is harmless.
+//! Tests adding, removing and replacing nodes: accepted changes, refusals and their messages, and idempotence.
 
 use super::{addresses, cluster, ids};
 use crate::topology::{ChangeError, NODE_ID_MAX, NodeState, Topology, TopologyError};
@@ -10,7 +10,7 @@ fn at(id: u64) -> Vec<String> {
     addresses(id, 1)
 }
 
-/// The next topology, which must be another one, valid and one epoch on.
+/// Unwraps the next topology, and checks that it is valid and one epoch newer.
 #[track_caller]
 fn granted(before: &Topology, result: Result<Option<Topology>, ChangeError>) -> Topology {
     let next = result.expect("granted").expect("a change");

@@ -1,4 +1,4 @@
-//! The controller rule by rule: what it does with which reports, and what it leaves alone.
+//! Tests the controller's rules one by one.
 
 use super::{addresses, cluster, ids};
 use crate::topology::{
@@ -9,7 +9,7 @@ use ringraft_raft::{GroupId, Membership, NodeId};
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 2, transfers_max: 2 };
 const NEW: NodeId = NodeId(9);
 
-/// Reports of groups that are where they are to be, each led by one of its voters in turn.
+/// Reports in which every group matches its target. The voters take turns as leaders.
 fn settled(topology: &Topology) -> Vec<GroupReport> {
     (0..topology.groups()).map(|group| report(topology, group, topology.replicas(GroupId(group)))).collect()
 }
@@ -33,7 +33,7 @@ fn planned(topology: &Topology, reports: &[GroupReport]) -> ControllerPlan {
     plan(topology, reports, &everybody(topology), BOUNDS)
 }
 
-/// Groups with another target than before.
+/// The groups whose target changed.
 fn moved(before: &Topology, after: &Topology) -> Vec<GroupId> {
     let differs = |group: &GroupId| before.replicas(*group) != after.replicas(*group);
     (0..before.groups()).map(GroupId).filter(differs).collect()
@@ -173,7 +173,7 @@ fn a_node_is_active_when_it_has_all_it_is_to_have() {
     }
 }
 
-/// Three nodes of which the first leaves, after all groups got other targets.
+/// Three nodes, the first of them leaving, after all groups have received new targets.
 fn with_a_leaving_node() -> Topology {
     let before = cluster(&[1, 2, 3], 3, 3);
     let leaving = before.remove(NodeId(1)).expect("granted").expect("a change");

@@ -1,12 +1,12 @@
-//! The controller against a model of a cluster: from any start through any changes it comes to rest, within its bounds.
+//! Tests the controller against a model cluster. After any start and any changes it must converge, within its bounds.
 //!
 //! ```text
 //!   changes of an operator, nodes that die and return ──> Topology <── plan ── reports <── groups of the model, which
 //!                                                            └── targets, learned late ──────> change step by step
 //! ```
 //!
-//! The model's groups do what a group's leader does: learners, catching up, joint, plain; they stand still without a
-//! quorum, learn of a topology some turns late and are led by whoever is left.
+//! The model's groups take the steps of a real leader: add learners, catch up, enter and leave joint consensus. They
+//! stall without a quorum, receive a topology some turns late, and elect any surviving voter.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ use ringraft_raft::{GroupId, Membership, NodeId};
 
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 3, transfers_max: 2 };
 const NODES_MAX: usize = 12;
-/// Turns without a change after which there will be none: each has even odds to let everybody learn everything.
+/// Turns without a change that count as convergence. Each turn has even odds of spreading all information.
 const QUIET_TURNS: usize = 25;
 
 /// What happens between two turns.
@@ -51,7 +51,7 @@ struct Group {
     membership: Membership,
     leader: NodeId,
     term: u64,
-    /// What its leader knows.
+    /// The topology that the group's leader knows.
     topology: Topology,
     behind: BTreeSet<NodeId>,
 }
@@ -111,7 +111,8 @@ impl World {
             }
             Event::Kill(index) => {
                 let node = self.some_node(index);
-                // Lost majorities are for operators to mend: one node at a time, and never a group's only copy.
+                // The controller cannot repair a lost majority. So kill one node at a time, and none that a quorum
+                // needs.
                 let is_needed = |group: &Group| !group.membership.has_quorum(|other| other != node);
                 if self.dead.is_empty() && !self.groups.iter().any(is_needed) {
                     self.dead.insert(node);
@@ -165,7 +166,7 @@ impl World {
         plan
     }
 
-    /// What must hold of every step.
+    /// Checks the invariants of a step.
     fn check(&mut self, next: &Topology) {
         assert_eq!(Topology::decode(&next.encode()).as_ref(), Ok(next));
         assert_eq!(next.epoch(), self.topology.epoch() + 1);
@@ -251,7 +252,7 @@ impl World {
         }
     }
 
-    /// A leader that died or is no voter any more is followed by a voter that is alive.
+    /// Replaces a leader that is dead or no longer a voter with a live voter.
     fn elect(&mut self, place: usize) {
         let dead = &self.dead;
         let group = &mut self.groups[place];
@@ -262,7 +263,7 @@ impl World {
         }
     }
 
-    /// Turns until nothing has changed for a while.
+    /// Runs turns until nothing has changed for a while.
     fn come_to_rest(&mut self) -> usize {
         let turns_max = 200 * (self.groups.len() + NODES_MAX);
         let mut quiet = 0;
@@ -300,7 +301,7 @@ impl World {
     }
 }
 
-/// More in a longer run: `PROPTEST_CASES=2000 cargo test ...`.
+/// The number of cases. For a longer run, use `PROPTEST_CASES=2000 cargo test ...`.
 fn cases() -> u32 {
     std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(40)
 }
@@ -322,7 +323,7 @@ proptest! {
         world.check_rest();
     }
 
-    /// A node that died for good is removed: no turn of its own is needed.
+    /// A permanently dead node is removed without its cooperation.
     #[test]
     fn a_dead_node_is_replaced_or_drained(
         nodes in 3_u64..8, groups in 1_u32..24, seed in any::<u64>(), which in any::<prop::sample::Index>(), drains in any::<bool>(),

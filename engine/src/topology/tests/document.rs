@@ -1,4 +1,4 @@
-//! The text of a topology: golden, canonical, and every way to be wrong has its own words.
+//! Tests the topology's encoding: golden bytes, canonical form, and a specific message for each error.
 
 use proptest::prelude::*;
 
@@ -18,7 +18,7 @@ fn problem(text: &str) -> String {
     Topology::decode(text.as_bytes()).expect_err(text).to_string()
 }
 
-/// What is said of the golden text with one part changed.
+/// The error message for the golden text with one part replaced.
 #[track_caller]
 fn changed(from: &str, to: &str) -> String {
     assert_eq!(GOLDEN.matches(from).count(), 1, "{from} is there once");
@@ -169,7 +169,7 @@ proptest! {
         let _ = Topology::decode(&bytes);
     }
 
-    /// One byte of a good text is another: it is refused, or it is another good text that says what it said.
+    /// A valid text with one byte changed is either refused, or is another valid text that decodes faithfully.
     #[test]
     fn no_damage_panics_or_passes_for_something_else(place in 0..GOLDEN.len(), byte in any::<u8>()) {
         let mut bytes = GOLDEN.as_bytes().to_vec();

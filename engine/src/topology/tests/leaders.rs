@@ -1,4 +1,4 @@
-//! Evening out leaders: chains over third nodes, bounds, and that it ends as even as can be.
+//! Tests leader balancing: chains through third nodes, bounds, and optimality.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +49,7 @@ fn what_is_not_known_may_be_what_makes_it_even() {
     }
 }
 
-/// The least possible most: a cap is possible if every group finds a leader below it (augmenting paths, one by one).
+/// Whether leaders can be assigned so that no node leads more than `cap` groups (by augmenting paths).
 fn fits(groups: &[Vec<NodeId>], cap: usize) -> bool {
     fn assign(
         group: usize,

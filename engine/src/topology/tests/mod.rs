@@ -1,4 +1,4 @@
-//! Tests of the topology and what several of them share.
+//! Tests of the topology, and their shared helpers.
 
 mod changes;
 mod controller;
@@ -13,7 +13,7 @@ pub(super) fn ids(numbers: &[u64]) -> Vec<NodeId> {
     numbers.iter().copied().map(NodeId).collect()
 }
 
-/// Addresses nobody else has.
+/// Unique addresses for a node.
 pub(super) fn addresses(id: u64, shards: u16) -> Vec<String> {
     (0..shards).map(|shard| format!("n{id}:{}", 7_000 + shard)).collect()
 }

@@ -46,7 +46,7 @@ proptest! {
         }
     }
 
-    /// What a new node holds comes from the others; capacities, which shrink for all, move as much again at most.
+    /// A new node takes its replicas from the others. The smaller capacities move at most as many replicas again.
     #[test]
     fn a_node_more_or_less_moves_little(seats in distinct(4..=24), groups in 128_u32..600, which in any::<prop::sample::Index>()) {
         let factor = 3;
@@ -110,7 +110,7 @@ fn group_0_has_five_voters_and_the_rest_learn() {
     }
 }
 
-/// Every release must compute the same, or a mixed cluster would move groups to and fro.
+/// Every release must compute the same placement, or a mixed cluster would move groups back and forth.
 #[test]
 fn the_ring_is_golden() {
     let topology = cluster(&[1, 2, 3, 4, 5, 6, 7], 8, 3);

@@ -1,38 +1,38 @@
-//! Replies that are made of what groups answered: of a command to all groups that a shard leads.
+//! Merges the results of several groups into one reply, for commands that go to all groups that a shard leads.
 
 use ringraft_net::redis::{Value, Version, reply};
 
-/// What becomes of an answer when its turn comes.
+/// How to handle a result when it reaches the front of the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Then {
-    /// It is the reply.
+    /// Send it as the reply.
     Reply,
-    /// It is the reply, or the client waits for one if there is nothing yet.
+    /// Send it as the reply, or keep the client blocked if it is null.
     Block,
     /// It says whether a script took effect.
     Script,
-    /// It tells the versions of keys that are watched.
+    /// It holds the versions of watched keys.
     Watch,
-    /// It is the next part of a scan, of the group at `cursor`; the group behind it begins at `next`.
+    /// It is a page of a scan of the group at `cursor`. The following group starts at `next`.
     Scan { cursor: ScanCursor, next: Option<ScanCursor> },
-    /// Others belong to it.
+    /// It is one part of a merged reply, and more parts follow.
     Part(Whole),
-    /// It is the last one that belongs to a reply.
+    /// It is the last part of a merged reply.
     Last(Whole),
 }
 
-/// How answers make a reply.
+/// How partial results are merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Whole {
-    /// Their sum.
+    /// Add them up.
     Sum,
-    /// All that they list.
+    /// Concatenate their lists.
     List,
-    /// `OK` if all are.
+    /// Reply `OK` if all are `OK`.
     Ok,
 }
 
-/// Where a scan goes on.
+/// The point where a scan resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ScanCursor {
     pub(crate) group: u32,
@@ -40,11 +40,11 @@ pub(crate) struct ScanCursor {
     pub(crate) position: u64,
 }
 
-/// Bits of a position. With the group before them a cursor is below 2^53: some clients count in floats.
+/// Bits of a position. With the group in the higher bits, a cursor stays below 2^53: some clients store it as a float.
 const POSITION_BITS: u32 = 28;
 
 impl ScanCursor {
-    /// What a client sent back.
+    /// Decodes a cursor that a client sent back.
     pub(crate) fn of(number: u64) -> Self {
         let group = u32::try_from(number >> POSITION_BITS).unwrap_or(u32::MAX);
         Self { group, position: number & ((1 << POSITION_BITS) - 1) }
@@ -55,7 +55,7 @@ impl ScanCursor {
     }
 }
 
-/// Answers that came so far.
+/// The partial results received so far.
 #[derive(Debug, Default)]
 pub(super) struct Gathered {
     sum: i64,
@@ -102,7 +102,7 @@ fn bytes_of(value: &Value) -> Option<&[u8]> {
     if let Value::Bytes(bytes) = value { Some(bytes) } else { None }
 }
 
-/// The reply to a `SCAN` from what the group said: a position of its own, and keys.
+/// Builds the reply to a `SCAN` from the group's result: a position within the group, and keys.
 pub(super) fn scanned(
     answer: &[u8],
     cursor: ScanCursor,

@@ -2,18 +2,18 @@
 
 use ringraft_net::limits::Limits;
 
-/// Commands that are to be done as one, as they came.
+/// Commands to execute atomically, stored as received.
 #[derive(Debug, Default)]
 pub(crate) struct Transaction {
     text: Vec<u8>,
-    /// Where each of them ends.
+    /// The end offset of each command in `text`.
     ends: Vec<usize>,
-    /// One of them was refused: none is done.
+    /// A command was refused, so none will be executed.
     pub(crate) is_broken: bool,
 }
 
 impl Transaction {
-    /// Keeps one more; `false`: there are too many. Half of all operations of a request are left for what is watched.
+    /// Queues a command; `false` if there is no room. Half of a request's operations are reserved for watched keys.
     pub(crate) fn push(&mut self, text: &[u8], limits: &Limits) -> bool {
         let has_room =
             self.ends.len() < limits.operations_max / 2 && self.text.len() + text.len() < limits.frame_bytes_max / 2;
@@ -24,7 +24,7 @@ impl Transaction {
         has_room
     }
 
-    /// Each of them.
+    /// The queued commands, in order.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(0).chain(self.ends.iter().copied());
         starts.zip(&self.ends).map(|(start, end)| &self.text[start..*end])

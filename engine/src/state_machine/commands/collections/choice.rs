@@ -1,16 +1,16 @@
-//! Members chosen at random, the same ones on every replica: by the place of the request in the log.
+//! Random choice of members. A write is seeded with its position in the log, so every replica chooses the same members.
 
 use std::collections::BTreeSet;
 
 use super::{Failed, Keyspace, KeyspaceView, is, numbers};
 
-/// Members that a command with a negative count tells at most: it may tell one many times.
+/// Maximum number of members that a command with a negative count returns. Members may repeat.
 const REPEATED_MAX: u64 = 16_384;
 
-/// The golden ratio: near numbers are far apart then.
+/// The golden ratio constant, which maps nearby numbers far apart.
 const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// Numbers that look random (splitmix64, Steele, Lea and Flood 2014).
+/// A pseudo-random generator (splitmix64, Steele, Lea and Flood 2014).
 pub(super) struct Dice(u64);
 
 impl Dice {
@@ -19,7 +19,7 @@ impl Dice {
         Self(keys.version)
     }
 
-    /// For a command that only reads: others get other members.
+    /// For a read-only command. Each read gets a different seed.
     pub(super) fn of_read(view: KeyspaceView<'_>) -> Self {
         Self(view.now_ms.wrapping_add(view.store.count_choice().wrapping_mul(SPREAD)))
     }
@@ -33,7 +33,7 @@ impl Dice {
         ((mixed ^ mixed >> 31) % end as u64) as usize
     }
 
-    /// `count` different places below `end`, or all if there are no more, in their order (Floyd's algorithm).
+    /// `count` distinct indexes below `end`, sorted; all of them if there are fewer (Floyd's algorithm).
     pub(super) fn some(&mut self, count: usize, end: usize) -> BTreeSet<usize> {
         let mut places = BTreeSet::new();
         for last in end.saturating_sub(count)..end {
@@ -46,9 +46,9 @@ impl Dice {
     }
 }
 
-/// `[count [WITHVALUES | WITHSCORES]]` from the words behind the key.
+/// `[count [WITHVALUES | WITHSCORES]]` from the arguments after the key.
 pub(super) struct RandomChoice {
-    /// `None`: one member, not in a list.
+    /// `None`: the reply is a single member instead of an array.
     pub(super) count: Option<i64>,
     pub(super) has_values: bool,
 }
@@ -66,7 +66,7 @@ impl RandomChoice {
         Ok(Self { count, has_values: has_values.transpose()?.unwrap_or(false) })
     }
 
-    /// The places that are told, of so many. Members may repeat if the count is negative.
+    /// The indexes to return from a collection of `length` members. They may repeat if the count is negative.
     pub(super) fn places(&self, dice: &mut Dice, length: usize) -> Vec<usize> {
         match self.count.unwrap_or(1) {
             _ if length == 0 => Vec::new(),

@@ -107,7 +107,7 @@ fn get<'a>(keys: &'a Keyspace<'_>, key: &[u8], wanted: &[u8]) -> Result<Option<&
     Ok(fields.find(|(field, _)| *field == wanted).map(|(_, value)| value))
 }
 
-/// Sets fields, and answers how many are new. Of a field that stands there twice the last value counts.
+/// Sets fields and returns how many are new. If a field is given twice, the last value wins.
 fn set<'a>(
     keys: &mut Keyspace<'_>,
     key: &[u8],

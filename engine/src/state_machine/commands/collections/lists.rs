@@ -1,4 +1,4 @@
-//! Lists, wherever their members stand. Their ends are in `queues.rs`.
+//! List commands that work at any position. Pushes and pops are in `queues.rs`.
 
 use ringraft_net::redis::collection::{Built, Kind};
 use ringraft_net::redis::commands::Verb;
@@ -26,7 +26,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
     }
 }
 
-/// The place that a number means, counted from the end if it is negative.
+/// Resolves a list index. A negative one counts from the end.
 fn place(number: i64, length: usize) -> Option<usize> {
     let place = if number < 0 { number.saturating_add(length as i64) } else { number };
     usize::try_from(place).ok().filter(|place| *place < length)
@@ -124,7 +124,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
             Some(length as i64 + 1)
         }
     };
-    // One that removes nothing is no change for those who watch the key.
+    // A command that removes nothing must not look like a change to watchers.
     let removes = matches!(verb, Verb::LTrim | Verb::LRem);
     let is_same = removes && keys.store.get(key).is_some_and(|value| value.len() == built.value().len());
     if length > 0 && !is_same {
@@ -137,7 +137,8 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     }
 }
 
-/// Leaves out the first `count` members that are equal to one, the last if the count is negative, and all if it is 0.
+/// Removes up to `count` members equal to `gone`: from the front, from the back if `count` is negative, or all if it is
+/// 0.
 fn remove(mut members: Vec<&[u8]>, count: i64, gone: &[u8], built: &mut Built) -> i64 {
     let before = members.len();
     let mut left = if count == 0 { u64::MAX } else { count.unsigned_abs() };

@@ -1,9 +1,9 @@
-//! Hashes, lists, sets and sorted sets: what their commands share.
+//! Code shared by the commands for hashes, lists, sets and sorted sets.
 //!
-//! A collection is one value, see [`ringraft_net::redis::collection`], and has at most as many bytes as any value.
-//! So a command costs in proportion to the size of its collections, and a change writes them anew.
-//! Invariants: a collection without members is absent; a change keeps when the key expires; a command that fails has changed
-//! none of its keys; what a request reads and writes anew is bounded.
+//! A collection is one value, see [`ringraft_net::redis::collection`], and has the same size limit as any value. So a
+//! command costs in proportion to the size of its collections, and a change rewrites them.
+//! Invariants: a collection without members is absent; a change keeps the key's expiry time; a command that fails has
+//! changed none of its keys; the bytes that a request reads and rewrites are bounded.
 
 mod choice;
 mod hashes;
@@ -18,7 +18,7 @@ use ringraft_net::redis::{WRONG_TYPE, Words, reply};
 
 use super::{Content, Failed, Keyspace, KeyspaceView, numbers};
 
-/// Bytes of collections that one request may read, and write anew: each of its commands may do that with all of a value.
+/// Maximum bytes of collections that one request may read and rewrite. Each of its commands may process a whole value.
 const WORK_BYTES_MAX: usize = 16 << 20;
 
 impl<'a> KeyspaceView<'a> {
@@ -29,13 +29,13 @@ impl<'a> KeyspaceView<'a> {
         if is_text { Ok(value) } else { Err(Failed::new(WRONG_TYPE)) }
     }
 
-    /// The same with the time when the key expires.
+    /// The value of a string key, with its expiry time.
     pub(super) fn content(&self, key: &[u8]) -> Result<Option<Content<'a>>, Failed> {
         self.text(key)?;
         Ok(self.store.item(key).map(|item| item.content()))
     }
 
-    /// What `TYPE` says of a key.
+    /// The type name that `TYPE` returns for a key.
     pub(super) fn kind(&self, key: &[u8]) -> &'static str {
         self.store.get(key).map_or("none", |value| Kind::of(value).map_or("string", Kind::name))
     }
@@ -57,7 +57,7 @@ impl<'a> KeyspaceView<'a> {
 }
 
 impl Keyspace<'_> {
-    /// Whether these may take the places of values: asked before the first change of a command.
+    /// Checks these new collections against the size and work limits. Call it before a command's first change.
     fn admit(&self, all: &[&Built]) -> Result<(), Failed> {
         if all.iter().any(|built| built.value().len() > self.value_bytes_max) {
             let bytes_max = self.value_bytes_max;
@@ -66,7 +66,7 @@ impl Keyspace<'_> {
         self.view().count_work(all.iter().map(|built| built.value().len()).sum())
     }
 
-    /// Puts a collection that was admitted in the place of what the key has. It expires as before.
+    /// Replaces the key's value with an admitted collection and keeps its expiry time.
     fn replace(&mut self, key: &[u8], built: &Built) {
         let expires_ms = self.store.item(key).and_then(|item| item.expires_ms());
         self.put(key, built, expires_ms);
@@ -120,10 +120,11 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     }
 }
 
-/// Bytes that a member takes in a reply beside its own, with a score.
+/// The overhead of one member in a reply, including a score.
 const REPLY_OVERHEAD_BYTES: usize = 48;
 
-/// Whether members fit in one reply. To be asked before they are taken away: the reply is kept, and must fit in a snapshot.
+/// Checks that the members fit in one reply. Call it before removing them: the reply is stored and must fit in a
+/// snapshot.
 fn check_reply<'a>(reply_bytes_max: usize, members: impl Iterator<Item = &'a [u8]>) -> Result<(), Failed> {
     let bytes: usize = members.map(|member| member.len() + REPLY_OVERHEAD_BYTES).sum();
     let text = "ERR the reply is too long: ask for fewer members at once";
@@ -138,7 +139,7 @@ fn is(word: &[u8], name: &str) -> bool {
     word.eq_ignore_ascii_case(name.as_bytes())
 }
 
-/// A number that says how many, at this place if there is a word.
+/// Parses the optional count argument at this position.
 fn count(words: &Words<'_>, place: usize) -> Result<Option<usize>, Failed> {
     let Some(word) = words.get(place) else { return Ok(None) };
     let count = usize::try_from(numbers::integer(word)?);
@@ -155,7 +156,7 @@ fn count_option(words: &Words<'_>, place: usize) -> Result<usize, Failed> {
     if wanted == 0 { Err(Failed::new("ERR count should be greater than 0")) } else { Ok(wanted) }
 }
 
-/// The part of `length` members from `start` to `end`, both included; negative places count from the end.
+/// The part of `length` members from `start` to `end`, both included; negative indexes count from the end.
 fn span(start: i64, end: i64, length: usize) -> std::ops::Range<usize> {
     let length = length as i64;
     let place = |place: i64| if place < 0 { place.saturating_add(length) } else { place };
@@ -163,7 +164,7 @@ fn span(start: i64, end: i64, length: usize) -> std::ops::Range<usize> {
     if start <= end { start as usize..end as usize + 1 } else { 0..0 }
 }
 
-/// `numkeys key [key ...]` from this place on, and the place behind them.
+/// Parses `numkeys key [key ...]` at this position. Also returns the position after the keys.
 fn counted_keys<'a>(
     words: &Words<'a>,
     place: usize,
@@ -176,7 +177,8 @@ fn counted_keys<'a>(
     Ok((words.from(place + 1).take(count), behind))
 }
 
-/// `key cursor [MATCH pattern] [COUNT count] [NOVALUES|NOSCORES]`: a collection is told at once, so the next cursor is always 0.
+/// `key cursor [MATCH pattern] [COUNT count] [NOVALUES|NOSCORES]`: one call returns the whole collection, so the next
+/// cursor is always 0.
 fn scan<'a>(
     parts: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
     words: &Words<'_>,

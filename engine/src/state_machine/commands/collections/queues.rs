@@ -1,4 +1,4 @@
-//! The ends of lists: members are pushed there, and popped.
+//! List commands that push and pop members at either end.
 
 use ringraft_net::redis::collection::{Built, Kind, Parts};
 use ringraft_net::redis::commands::Verb;
@@ -23,7 +23,7 @@ impl ListEnd {
         }
     }
 
-    /// The list without `count` members at this end, and those, the outermost first.
+    /// Removes `count` members from this end. Returns the remaining list and the removed members, outermost first.
     fn take<'a>(self, mut members: Parts<'a>, count: usize) -> (Built, Vec<&'a [u8]>) {
         let mut rest = Built::new(Kind::List);
         if self == Self::Left {
@@ -52,7 +52,7 @@ impl ListEnd {
     }
 }
 
-/// `LPUSH key element [element ...]` and the like. Those that end with X push only onto a list that is there.
+/// `LPUSH key element [element ...]` and the like. Those that end with X push only onto an existing list.
 pub(super) fn push(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, members) = (word(words, 1), keys.view().parts(word(words, 1), Kind::List)?);
     let length = members.count();

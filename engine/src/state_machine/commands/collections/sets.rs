@@ -1,4 +1,4 @@
-//! Sets: members, each of them once, in the order in which they came.
+//! Sets: unique members in insertion order.
 
 use std::collections::BTreeSet;
 
@@ -69,8 +69,7 @@ fn tell<'a>(members: impl Iterator<Item = &'a [u8]> + Clone, out: &mut Vec<u8>) 
     members.for_each(|member| reply::bulk(out, member));
 }
 
-/// The members that the sets have together, that they share, or that only the first one has: in the order in which they
-/// stand there.
+/// The union, intersection or difference of the sets, with the members in their stored order.
 fn combine<'a, 'k>(
     view: KeyspaceView<'a>,
     verb: Verb,

@@ -1,4 +1,4 @@
-//! Members of a sorted set come, go, and get other scores.
+//! Commands that add or remove members of a sorted set, or change their scores.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +16,13 @@ struct AddOptions {
     only_old: bool,
     only_greater: bool,
     only_less: bool,
-    /// Members with another score count too.
+    /// `CH`: the reply also counts members whose score changed.
     counts_changed: bool,
     adds: bool,
 }
 
 impl AddOptions {
-    /// Those of a command, and the place of its first score.
+    /// Parses a command's options. Also returns the position of its first score.
     fn read(words: &Words<'_>) -> Result<(Self, usize), Failed> {
         let (mut options, mut place) = (Self::default(), 2);
         loop {
@@ -110,7 +110,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     Ok(())
 }
 
-/// `ZREM key member [member ...]`, and all members of a range.
+/// `ZREM key member [member ...]`, and the commands that remove a range.
 pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, range) = (word(words, 1), Range::of(verb, words)?);
     let mut entries = entries(keys.view(), key)?;
@@ -129,7 +129,7 @@ pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out
     integer(removed as i64, out)
 }
 
-/// Takes members with the lowest scores, or the highest, and tells them if there are any.
+/// Pops the members with the lowest or highest scores and passes them to the callback. Returns whether there were any.
 fn take(
     keys: &mut Keyspace<'_>,
     key: &[u8],
@@ -173,7 +173,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     Ok(())
 }
 
-/// A member and its score, behind other words of the same list.
+/// Writes one flat array: the words in `before`, then a member and its score.
 fn tell_one(before: &[&[u8]], taken: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, before.len() + 2);
     before.iter().for_each(|word| reply::bulk(out, word));
@@ -227,7 +227,7 @@ pub(super) fn pop_any(
     Ok(())
 }
 
-/// Members with their scores, in lists of two for every client.
+/// Writes each member and its score as a two-element array, whatever protocol version the client uses.
 fn tell_lists(entries: &[ScoredMember<'_>], out: &mut Vec<u8>) {
     reply::array(out, entries.len());
     entries.iter().for_each(|entry| tell_one(&[], std::slice::from_ref(entry), out));

@@ -1,4 +1,4 @@
-//! Several sorted sets, or sets, as one.
+//! Union, intersection and difference of sorted sets or sets.
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -10,7 +10,7 @@ use super::super::super::{Failed, Keyspace, KeyspaceView, integer, numbers};
 use super::super::{counted_keys, word};
 use super::{ScoredMember, build, score, score_of, sort, store, tell};
 
-/// What becomes of the scores that a member has.
+/// How a member's scores from several sets are combined.
 #[derive(Clone, Copy)]
 enum Aggregate {
     Sum,
@@ -22,7 +22,7 @@ impl Aggregate {
     fn of(self, left: f64, right: f64) -> f64 {
         let score = match self {
             Self::Sum => left + right,
-            // Of two zeros with different signs always the same one.
+            // An explicit comparison chooses deterministically between 0.0 and -0.0.
             Self::Least => {
                 if right < left {
                     right
@@ -78,7 +78,7 @@ fn combine<'a>(view: KeyspaceView<'a>, verb: Verb, words: &Words<'_>, place: usi
         }
     }
     let is_union = matches!(verb, Verb::ZUnion | Verb::ZUnionStore);
-    // Of each member the score so far, and in how many of the sets it is. They are sorted later.
+    // For each member: its score so far and the number of sets that contain it. Sorted later.
     let (mut found, count) = (HashMap::<&[u8], (f64, usize), FixedState>::default(), keys.len());
     for (place, (key, weight)) in keys.zip(weights).enumerate() {
         for ScoredMember { member, score } in members(view, key)? {

@@ -1,4 +1,4 @@
-//! Sorted sets: members with scores, in the order of these.
+//! Sorted sets: members ordered by score.
 
 mod change;
 mod combine;
@@ -33,7 +33,7 @@ fn score_of(bytes: &[u8]) -> f64 {
     if score.is_nan() { 0.0 } else { score }
 }
 
-/// Brings members in their order. Scores are numbers, so they can be compared.
+/// Sorts by score, then by member. Scores are never NaN, so they always compare.
 fn sort(entries: &mut [ScoredMember<'_>]) {
     entries.sort_by(|left, right| {
         let by_score = left.score.partial_cmp(&right.score).unwrap_or(std::cmp::Ordering::Equal);
@@ -41,7 +41,7 @@ fn sort(entries: &mut [ScoredMember<'_>]) {
     });
 }
 
-/// The collection of members that stand in their order.
+/// Builds a collection from members that are already sorted.
 fn build<'a>(entries: impl IntoIterator<Item = &'a ScoredMember<'a>>) -> Built {
     let mut built = Built::new(Kind::Sorted);
     for entry in entries {
@@ -54,7 +54,7 @@ fn build<'a>(entries: impl IntoIterator<Item = &'a ScoredMember<'a>>) -> Built {
 /// A score, or `inf` with or without a sign.
 fn score(text: &[u8], error: &str) -> Result<f64, Failed> {
     let text = std::str::from_utf8(text).ok().filter(|text| !text.is_empty());
-    // What is too large for a number is none.
+    // Reject a number that overflows to infinity.
     let is_number =
         |text: &str, number: f64| !number.is_nan() && (number.is_finite() || !text.contains(char::is_numeric));
     let number = text.and_then(|text| text.parse::<f64>().ok().filter(|number| is_number(text, *number)));
@@ -63,7 +63,7 @@ fn score(text: &[u8], error: &str) -> Result<f64, Failed> {
 
 const NO_FLOAT: &str = "ERR value is not a valid float";
 
-/// Tells members, with their scores if they are asked for.
+/// Writes members to the reply, with their scores if requested.
 fn tell<'a>(entries: impl ExactSizeIterator<Item = ScoredMember<'a>>, has_scores: bool, out: &mut Vec<u8>) {
     if has_scores {
         reply::pairs(out, entries.len());
@@ -181,7 +181,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     }
 }
 
-/// Puts members in the place of whatever a key has, and tells how many.
+/// Replaces the key's value, of any type, with these members and replies with their count.
 fn store(keys: &mut Keyspace<'_>, key: &[u8], built: &Built, count: usize, out: &mut Vec<u8>) -> Result<(), Failed> {
     keys.admit(&[built])?;
     keys.put(key, built, None);

@@ -1,4 +1,4 @@
-//! Which members of a sorted set a command is about: by their places, their scores, or in the order of their bytes.
+//! Ranges of a sorted set: by rank, by score or in lexicographic order.
 
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::Verb;
@@ -35,7 +35,7 @@ enum By<'a> {
 pub(super) struct Range<'a> {
     by: By<'a>,
     is_reverse: bool,
-    /// How many of what was found are left out, and how many follow at most.
+    /// `LIMIT`: how many matches to skip, and how many to return at most.
     limit: Option<(usize, usize)>,
     pub(super) has_scores: bool,
 }
@@ -77,7 +77,7 @@ impl<'a> Name<'a> {
     }
 }
 
-/// What a range goes by, before its ends are read.
+/// The ordering of a range, which decides how its bounds are parsed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RangeOrder {
     Rank,
@@ -86,7 +86,7 @@ enum RangeOrder {
 }
 
 impl<'a> Range<'a> {
-    /// The range that a command names; `None`: it names none.
+    /// Parses a command's range; `None` if the command takes no range.
     pub(super) fn of(verb: Verb, words: &Words<'a>) -> Result<Option<Self>, Failed> {
         let (mut order, mut is_reverse) = match verb {
             Verb::ZRange | Verb::ZRangeStore | Verb::ZRemRangeByRank => (RangeOrder::Rank, false),
@@ -110,7 +110,7 @@ impl<'a> Range<'a> {
                     let mut number = || numbers::integer(options.next().ok_or_else(Failed::syntax)?);
                     let (skipped, count) = (number()?, number()?);
                     let count = usize::try_from(count).unwrap_or(usize::MAX);
-                    // Nothing is found behind a negative place.
+                    // A negative offset selects nothing.
                     limit = Some(usize::try_from(skipped).map_or((0, 0), |skipped| (skipped, count)));
                 }
                 _ => return Err(Failed::syntax()),
@@ -145,7 +145,7 @@ impl<'a> Range<'a> {
         }
     }
 
-    /// The members that it has, in its order.
+    /// The members within the range, in the range's direction.
     pub(super) fn select<'e>(&self, entries: &[ScoredMember<'e>]) -> Vec<ScoredMember<'e>> {
         let mut found: Vec<_> = entries.iter().filter(|entry| self.has(entry)).copied().collect();
         if self.is_reverse {

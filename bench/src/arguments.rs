@@ -290,7 +290,7 @@ pub enum ArgumentsError {
 
 const OUTSTANDING_MAX: u64 = 1_000_000;
 const PRELOAD_KEYS_MAX: u64 = 100_000_000;
-/// Operations outstanding during a preload.
+/// Operations in flight during a preload.
 const PRELOAD_OUTSTANDING: usize = 512;
 
 impl BenchArgs {
@@ -326,7 +326,7 @@ impl BenchArgs {
         self.target == TargetName::Ringraft && self.endpoints.is_empty()
     }
 
-    /// Whether there is one client with one request at a time: then latency is what is looked at.
+    /// Whether one client sends one request at a time, so that the run measures latency.
     #[must_use]
     pub fn is_one_at_a_time(&self) -> bool {
         self.closed && self.clients == 1 && self.pipeline == 1
@@ -368,7 +368,7 @@ impl BenchArgs {
         }
     }
 
-    /// The run.
+    /// The load parameters of the measured run.
     #[must_use]
     pub fn load(&self) -> LoadSpec {
         let pace = if self.closed {
@@ -392,7 +392,7 @@ impl BenchArgs {
     /// The preload before the run.
     #[must_use]
     pub fn preload_load(&self) -> LoadSpec {
-        // Large values need fewer outstanding to keep a system busy, and less of its memory.
+        // With large values, fewer operations in flight keep a system busy and save its memory.
         let outstanding = (PRELOAD_OUTSTANDING * 1024 / (self.value_size as usize).max(1024)).max(4);
         LoadSpec { pace: Pacing::Closed { outstanding }, verify_values: false, operations_max: u64::MAX, ..self.load() }
     }

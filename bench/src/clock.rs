@@ -10,14 +10,14 @@ pub trait Clock {
     fn now(&self) -> u64;
 }
 
-/// The real clock: `CLOCK_MONOTONIC` from a common epoch, copied to whoever stamps completions.
+/// The real clock: `CLOCK_MONOTONIC` since an epoch. Targets use copies of it to timestamp completions.
 #[derive(Clone, Copy, Debug)]
 pub struct MonotonicClock {
     epoch: Instant,
 }
 
 impl MonotonicClock {
-    /// A clock that shows zero now.
+    /// A clock that starts at zero now.
     #[must_use]
     pub fn start() -> Self {
         Self { epoch: Instant::now() }

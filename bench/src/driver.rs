@@ -1,4 +1,4 @@
-//! The loop: sends what is due, collects what is done, measures. The same for every target.
+//! The load loop for all targets: sends due operations, collects completions and measures latency.
 //!
 //! ```text
 //! 0          warm-up          window                        end      drain
@@ -10,7 +10,7 @@
 //! - open loop: an operation's intended start comes from the schedule alone; if it cannot be sent (all slots taken, the
 //!   target busy, the loop late) it stays due and its latency grows;
 //! - every operation of the window ends as exactly one success or one error, at the latest after `timeout_ns`;
-//! - a connection that takes nothing holds up no other: slots that are busy make way for those behind them;
+//! - a blocked connection does not delay the others: its slots are skipped;
 //! - no allocation per operation: slots are made once, completions go through one reused vector.
 //!
 //! It does not spin: with nothing due it sleeps in the target's poll, at least `wake_ns_min`, so an open loop sends at
@@ -31,7 +31,7 @@ use crate::steps::AcknowledgedWrite;
 use crate::targets::{Busy, Completion, LoadTarget, Observation, TargetError};
 use crate::workload::{OperationKind, Workload};
 
-/// Looks at a run from outside: takes the servers' figures at the edges of the window, shows progress.
+/// Observes a run: samples the servers at the start and end of the window, and shows progress.
 pub trait Observer {
     /// The window is about to begin.
     fn window_begins(&mut self, completed: u64);
@@ -41,7 +41,7 @@ pub trait Observer {
     fn second(&mut self, view: &ProgressView<'_>);
 }
 
-/// What an observer sees of a run in progress.
+/// A snapshot of a run in progress.
 pub struct ProgressView<'a> {
     /// Time of the run.
     pub now_ns: u64,
@@ -55,7 +55,7 @@ pub struct ProgressView<'a> {
     pub recorder: &'a Recorder,
 }
 
-/// What a run measured.
+/// The measurements of a run.
 #[derive(Debug)]
 pub struct Measurement {
     /// Histograms and errors of the window.
@@ -66,23 +66,23 @@ pub struct Measurement {
     pub achieved: u64,
     /// The operations of the window, in the order in which they ended.
     pub samples: Vec<OperationSample>,
-    /// Its last writes, if the target tells their log entries.
+    /// The window's last writes, if the target reports their log entries.
     pub writes: VecDeque<AcknowledgedWrite>,
-    /// Begin of the window, by the run's clock.
+    /// Start of the window, by the run's clock.
     pub window_start_ns: u64,
-    /// The window; shorter than asked when stopped early, or when the operations were done.
+    /// Actual length of the window. It is shorter if the run was stopped or reached its operation limit.
     pub window_ns: u64,
     /// Stopped from outside before its end.
     pub interrupted: bool,
 }
 
-/// Submissions of one turn: then answers are looked at, however many operations are due.
+/// Maximum submissions per turn. The loop then collects answers, even if more operations are due.
 const BURST: usize = 512;
-/// How early the servers' figures are taken, so that the time it takes falls into the warm-up.
+/// The servers are sampled this long before the window, so that sampling falls into the warm-up.
 const EARLY_NS: u64 = 3_000_000;
-/// Slots whose connections are busy that are passed over in one turn; those behind them are next in the turn after it.
+/// Maximum slots skipped per turn because their connections are busy. The next turn continues after them.
 const PASSED_OVER_MAX: usize = 256;
-/// Looks for operations without an answer are this share of the timeout apart at least.
+/// Timeout scans are at least the timeout divided by this number apart.
 const TIMEOUT_SHARE: u64 = 100;
 /// Wait when nothing can be sent before an answer comes.
 const BLOCKED_WAIT: Duration = Duration::from_millis(1);
@@ -119,7 +119,7 @@ pub struct Driver<'a, T: ?Sized, C> {
     slots: Vec<Slot>,
     /// First in, first out: operations spread over all slots, hence over all connections.
     free: VecDeque<u32>,
-    /// No operation on its way is older than the timeout before this time.
+    /// No operation in flight can time out before this time.
     expiry_ns: u64,
     completions: Vec<Completion>,
     /// The workload's current operation has not been accepted yet.
@@ -134,7 +134,7 @@ pub struct Driver<'a, T: ?Sized, C> {
 }
 
 impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
-    /// A loop that has not begun.
+    /// Creates the loop without starting it.
     pub fn new(target: &'a mut T, clock: &'a C, workload: &'a mut Workload, load: LoadSpec) -> Self {
         let outstanding = match load.pace {
             Pacing::Open { outstanding_max, .. } => outstanding_max,
@@ -224,7 +224,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
         observer.window_ended(self.completed);
         self.drain()?;
-        // What was not to be sent is not missing.
+        // Operations beyond `operations_max` are not overruns.
         if let Some(schedule) = schedule.as_ref().filter(|_| !self.all_are_sent()) {
             self.account_unsent(schedule);
         }
@@ -281,13 +281,13 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Next::Again
     }
 
-    /// No operation of the window may be sent any more.
+    /// Whether the window has reached its operation limit.
     fn all_are_sent(&self) -> bool {
         self.offered >= self.load.operations_max
     }
 
-    /// Sends the next operation in the first free slot whose connection takes it, meant to start when the slot became free
-    /// unless a time is given.
+    /// Sends the next operation in the first free slot whose connection accepts it. Without `intended_ns`, the intended
+    /// start is the time the slot became free.
     fn send(&mut self, intended_ns: Option<u64>, now_ns: u64, passed_over: &mut usize) -> Result<(), Busy> {
         if self.all_are_sent() || self.free.is_empty() {
             return Err(Busy);
@@ -303,7 +303,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Ok(())
     }
 
-    /// Submits the held operation in the first free slot that takes it; when it was meant to start.
+    /// Submits the held operation in the first free slot that accepts it. Returns its intended start.
     fn submit_held(&mut self, intended_ns: Option<u64>, now_ns: u64, passed_over: &mut usize) -> Result<u64, Busy> {
         while let Some(&slot) = self.free.front()
             && *passed_over < self.free.len().min(PASSED_OVER_MAX)
@@ -345,8 +345,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         Ok(())
     }
 
-    /// Ends operations whose answers did not come in time; their connections may still give them, which changes nothing.
-    /// How many there were.
+    /// Fails the operations that timed out, and returns their number. Late answers to them are ignored.
     fn expire(&mut self) -> usize {
         let (now_ns, timeout_ns) = (self.clock.now(), self.load.timeout_ns);
         if now_ns < self.expiry_ns {
@@ -417,14 +416,14 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
-    /// Of an operation that has no answer.
+    /// Records an operation that never got an answer.
     fn unanswered(&mut self, kind: OperationKind, error: ErrorKind, intended_ns: u64, now_ns: u64) {
         let latency_ns = now_ns.saturating_sub(intended_ns);
         self.keep(OperationSample { intended_ns, latency_ns, good: false });
         self.recorder.failure(kind, error, latency_ns);
     }
 
-    /// A success that saw the wrong thing is an error.
+    /// Turns a successful answer with a wrong or missing value into an error.
     fn judge(&self, seen: Observation, expected_mark: u64) -> Result<(), ErrorKind> {
         match seen {
             Observation::Missing if self.load.verify_values => Err(ErrorKind::MissingValue),
@@ -436,7 +435,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
-    /// Waits for the answers of what was sent; what stays unanswered is a timeout.
+    /// Waits for the operations in flight. Those that stay unanswered count as timeouts.
     fn drain(&mut self) -> Result<(), TargetError> {
         let give_up_ns = self.clock.now().saturating_add(self.load.timeout_ns);
         while self.outstanding() > 0 && self.clock.now() < give_up_ns {
@@ -469,8 +468,8 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
-    /// Writes every key once, in a closed loop, before anything is measured. Gives up after some failures, and when nothing
-    /// is written for as long as an answer may take.
+    /// Writes every key once, in a closed loop, before the measurement. Gives up after too many failures, or after
+    /// twice the timeout without progress.
     pub fn preload(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Preload, TargetError> {
         let keys = self.workload.options().keys;
         let mut next_key = 0;
@@ -516,7 +515,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             if written + failures.len() as u64 == keys {
                 break;
             }
-            // Also when the target takes nothing, so that nothing can expire.
+            // This also covers a target that accepts nothing, where no operation can time out.
             if now_ns.saturating_sub(progress_ns) > self.load.timeout_ns.saturating_mul(2) {
                 failures.push(ErrorKind::Timeout);
                 break;
@@ -530,12 +529,12 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
 /// Failed puts after which a preload gives up.
 const PRELOAD_FAILURES_MAX: usize = 100;
 
-/// What a preload did.
+/// The result of a preload.
 #[derive(Debug)]
 pub struct Preload {
     /// Keys written.
     pub written: u64,
-    /// Why others were not.
+    /// The errors of the failed puts.
     pub failures: Vec<ErrorKind>,
 }
 

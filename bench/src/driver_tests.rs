@@ -20,8 +20,8 @@ impl Clock for FakeClock {
     }
 }
 
-/// Answers every operation a fixed time after it was sent; within the stall, it answers nothing and the whole process
-/// stands still, as in a long pause of the server that also blocks the generator's connection.
+/// Answers every operation after a fixed time, except during the stall. With `freeze_generator` the stall also stops
+/// the generator, like a long server pause that blocks its connection.
 struct FakeTarget {
     clock: FakeClock,
     service_ns: u64,
@@ -30,7 +30,7 @@ struct FakeTarget {
     capacity: usize,
     fail: Option<ErrorKind>,
     silent: bool,
-    /// Every slot with this remainder belongs to a link that takes nothing: remainder and number of links.
+    /// (remainder, number of links): slots with this remainder use a link that accepts nothing.
     dead_link: Option<(u64, u64)>,
     queue: VecDeque<(u64, u64, Result<Observation, ErrorKind>)>,
     stored: BTreeMap<Vec<u8>, Vec<u8>>,
@@ -226,7 +226,7 @@ fn a_stall_with_few_slots_still_shows_and_backlog_is_sent_late() {
     let response = outcome.recorder.response();
     let above = response.len() - response.count_between(0, 250 * MILLISECOND);
     assert!(above.abs_diff(250) < 10, "{above}");
-    // The service time of the backlog is short: only the intended start tells the truth.
+    // The backlog has short service times. Only latency from the intended start shows the wait.
     assert!(outcome.recorder.service().value_at_quantile(0.99) < MILLISECOND);
     assert!(target.outstanding_peak <= 4);
 }
@@ -301,7 +301,7 @@ fn a_link_that_takes_nothing_does_not_stop_the_others() {
         target.dead_link = Some((0, 4));
         let (outcome, _) = run(&mut target, LoadSpec { pace, ..open(1, 1) }, 0);
         assert_eq!(outcome.recorder.errors(), 0, "{pace:?}");
-        // 48 of the 64 clients go on, at 1 ms each; the open loop has slots enough.
+        // 48 of the 64 clients continue, at 1 ms each; the open loop has enough slots.
         let expected = if matches!(pace, Pacing::Closed { .. }) { 96_000 } else { 20_000 };
         assert!(outcome.achieved.abs_diff(expected) < expected / 4, "{pace:?}: {}", outcome.achieved);
     }
@@ -314,7 +314,7 @@ fn an_operation_without_an_answer_frees_its_slot_at_the_deadline() {
     target.silent = true;
     let load = LoadSpec { pace: Pacing::Closed { outstanding: 8 }, timeout_ns: 100 * MILLISECOND, ..open(1, 1) };
     let (outcome, _) = run(&mut target, load, 0);
-    // Each of the eight clients waits 100 ms for each of its operations, over 2 s, and a turn or so longer.
+    // For 2 s, each of the eight clients waits 100 ms plus about one turn per operation.
     assert!((8 * 18..=8 * 20).contains(&outcome.recorder.errors()), "{}", outcome.recorder.errors());
     assert_eq!(outcome.recorder.errors_by_kind().into_keys().collect::<Vec<_>>(), ["timeout"]);
     let response = outcome.recorder.response();

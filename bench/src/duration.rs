@@ -9,7 +9,7 @@ use thiserror::Error;
 /// Why a text is not a duration.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum DurationError {
-    /// Nothing there.
+    /// The text is empty.
     #[error("a duration is expected, for example 15s")]
     Empty,
     /// A number is missing or malformed.
@@ -18,7 +18,7 @@ pub enum DurationError {
     /// The unit is missing or unknown.
     #[error("`{0}` is not a unit of time: use us, ms, s, m or h, for example 15s")]
     Unit(String),
-    /// More than a duration may be.
+    /// The duration exceeds the maximum.
     #[error("the duration is too long: at most 24h")]
     TooLong,
 }

@@ -1,4 +1,4 @@
-//! What all figures have in common: the percentiles of a latency, how a number is rounded, and how people read it.
+//! Helpers for reported figures: latency percentiles, rounding and formatting.
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -43,12 +43,12 @@ impl LatencyPercentiles {
     }
 }
 
-/// Three digits behind the point.
+/// Rounds to three decimal places.
 pub(crate) fn rounded(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0
 }
 
-/// Microseconds in the unit that shows three digits.
+/// Formats microseconds as us, ms or s, depending on the magnitude.
 #[must_use]
 pub fn time(microseconds: f64) -> String {
     match microseconds {

@@ -1,4 +1,4 @@
-//! Facts about the machine which figures are worth nothing without: kernel, processors, file system, disk.
+//! Facts about the machine that are needed to interpret figures: kernel, processors, file system, disk.
 //!
 //! They are read once per report.
 
@@ -22,11 +22,11 @@ pub struct HostFacts {
     pub processors: usize,
     /// Main memory.
     pub memory_bytes: u64,
-    /// The disks below the servers' files; empty when servers are remote.
+    /// The disks that hold the servers' files; empty when servers are remote.
     pub disks: Vec<DiskFacts>,
 }
 
-/// A disk below the servers' files.
+/// A disk that holds server files.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct DiskFacts {
     /// Name of the block device.
@@ -35,9 +35,9 @@ pub struct DiskFacts {
     pub filesystem: String,
     /// Where it is mounted.
     pub mount_point: String,
-    /// Model, where the device tells.
+    /// The model, if the device reports one.
     pub model: Option<String>,
-    /// Whether it turns.
+    /// Whether it is a spinning disk.
     pub rotational: Option<bool>,
     /// `write back` (flushes matter) or `write through`.
     pub write_cache: Option<String>,

@@ -1,10 +1,10 @@
-//! What the machine did to a run: processor time that the host took away, and moments in which the disk stood still.
+//! Measures how the machine disturbed a run: CPU steal and disk stalls.
 //!
-//! One thread looks ten times per second: it reads `/proc/stat`, and writes and flushes one block of its own beside
-//! the servers' data.
+//! One thread samples ten times per second. It reads `/proc/stat`, and writes and flushes one block of a probe file
+//! next to the servers' data.
 //!
-//! Invariants: a slow flush counts without the time for which its thread waited for a processor, and without steal
-//! meanwhile: neither is the disk's; a figure that could not be taken is absent.
+//! Invariants: run-queue wait and steal are subtracted from a slow flush, since the disk causes neither; a figure that
+//! could not be measured is absent.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,23 +19,23 @@ use crate::figures::rounded;
 use crate::scratch::Scratch;
 use crate::system::{steal_us, waited_for_processor_us};
 
-/// Between two looks.
+/// The sampling interval.
 const STEP: Duration = Duration::from_millis(100);
-/// A flush of one block that takes longer: the disk stands still.
+/// A one-block flush that takes longer than this counts as a disk stall.
 pub const STALL_US: u64 = 10_000;
-/// Steal counts as felt in a stretch of [`STEP`] from this share of its processor time on.
+/// A [`STEP`] counts as disturbed if at least this share of its CPU time was stolen.
 const FELT_PERCENT: f64 = 10.0;
-/// How long the disk is looked at before the load.
+/// How long the disk is probed before the load.
 const BEFORE: Duration = Duration::from_secs(1);
 /// Blocks of the file that is flushed.
 const BLOCKS: u64 = 256;
 
-/// The bare machine right before the load, with idle nodes: flushes of 4 KiB one after another, for a second.
+/// A baseline taken just before the load, with idle nodes: back-to-back 4 KiB flushes for one second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct BareReport {
-    /// Median of a flush.
+    /// Median flush time.
     pub flush_p50_us: u64,
-    /// 99% of them.
+    /// 99th percentile of the flush time.
     pub flush_p99_us: u64,
     /// The slowest.
     pub flush_max_us: u64,
@@ -45,22 +45,22 @@ pub struct BareReport {
     pub steal_percent: Option<f64>,
 }
 
-/// What was seen beside the load, within the windows.
+/// Machine measurements taken during the windows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct MachineReport {
     /// The machine before the load.
     pub before_load: Option<BareReport>,
     /// Share of the processor time that the host took away in the worst second.
     pub steal_worst_second_percent: Option<f64>,
-    /// Share of the time in which it took a tenth of the processor time and more.
+    /// Share of the time in which at least a tenth of the CPU time was stolen.
     pub steal_felt_percent: Option<f64>,
-    /// Flushes of one block beside the load.
+    /// Number of probe flushes during the load.
     pub disk_flushes: Option<u64>,
-    /// Median of these.
+    /// Median duration of a probe flush.
     pub disk_flush_p50_us: Option<u64>,
-    /// The slowest of these.
+    /// Duration of the slowest probe flush.
     pub disk_flush_max_us: Option<u64>,
-    /// Share of the time in which a flush that began took more than 10 ms.
+    /// Share of the time in which a new flush would have taken more than 10 ms.
     pub disk_stalled_percent: Option<f64>,
     /// Whether the machine explains the tail of the latency, in one sentence; none: there is nothing to explain.
     pub verdict: Option<String>,
@@ -69,12 +69,12 @@ pub struct MachineReport {
 /// Flushes of the logs of all nodes so far, by node; a node that does not answer is absent.
 pub type CountFlushes<'a> = dyn Fn() -> BTreeMap<u64, u64> + Sync + 'a;
 
-/// What one round's thread saw.
+/// The machine samples of one round.
 #[derive(Clone, Debug, Default)]
 pub struct Watched {
     /// Readings of the steal counter, oldest first.
     pub(crate) steal: Vec<StealReading>,
-    /// When in ns, and how long the disk took in µs.
+    /// (timestamp in ns, flush duration in µs)
     pub(crate) flushes: Vec<(u64, u64)>,
     /// Flushes of the nodes' logs at the window's edges.
     pub log_flushes: Vec<BTreeMap<u64, u64>>,
@@ -85,7 +85,7 @@ pub fn scratch(folder: &Path) -> std::io::Result<Scratch> {
     Scratch::create(folder, "beside", OFlags::DIRECT, BLOCKS)
 }
 
-/// Looks at the idle machine for a second.
+/// Probes the idle machine for a second.
 pub fn bare(scratch: &Scratch) -> std::io::Result<BareReport> {
     let (start, stolen_us) = (Instant::now(), steal_us());
     let mut flushes = Vec::new();
@@ -98,7 +98,7 @@ pub fn bare(scratch: &Scratch) -> std::io::Result<BareReport> {
     Ok(bare_report(flushes, elapsed, steal_percent))
 }
 
-/// `flushes`: how long each took in µs, one at least.
+/// `flushes` has the durations in µs and must not be empty.
 fn bare_report(mut flushes: Vec<u64>, elapsed: Duration, steal_percent: Option<f64>) -> BareReport {
     flushes.sort_unstable();
     let stalled_us: u64 = flushes.iter().filter(|us| **us > STALL_US).sum();
@@ -112,19 +112,19 @@ fn bare_report(mut flushes: Vec<u64>, elapsed: Duration, steal_percent: Option<f
     }
 }
 
-/// How long the disk takes to make one block durable: the time in which this thread waited for a processor is not the
-/// disk's, nor is steal, which the kernel tells in steps of 10 ms.
+/// The time the disk takes to make one block durable. Excludes this thread's run-queue wait, and steal, which the
+/// kernel reports in steps of 10 ms.
 fn flush_us(scratch: &Scratch, number: u64) -> std::io::Result<u64> {
     let not_the_disk = || waited_for_processor_us() + steal_us().unwrap_or(0);
     let before_us = not_the_disk();
     let took_us = scratch.flush(number)?.as_micros() as u64;
-    // A short one needs no excuse.
+    // Only slow flushes are corrected.
     let excused_us = if took_us > STALL_US { not_the_disk().saturating_sub(before_us) } else { 0 };
     Ok(took_us.saturating_sub(excused_us))
 }
 
-/// Looks at the machine until `edges` is closed. What comes from there says that the window begins or ends: the nodes are
-/// asked for their flushes then.
+/// Samples the machine until `edges` is closed. A message on it marks the start or end of the window, and triggers a
+/// query of the nodes' flush counts.
 pub fn watch(
     clock: &MonotonicClock,
     scratch: Option<&Scratch>,
@@ -145,12 +145,12 @@ impl Watched {
     fn look(&mut self, clock: &MonotonicClock, scratch: Option<&Scratch>) {
         let at_ns = clock.now();
         self.steal.extend(steal_us().map(|total_us| StealReading { at_ns, total_us }));
-        // A disk that fails ends the nodes, which say why.
+        // Ignore errors: a failing disk also stops the nodes, which report the cause.
         let flushed = scratch.and_then(|scratch| flush_us(scratch, at_ns / STEP.as_nanos() as u64).ok());
         self.flushes.extend(flushed.map(|took_us| (at_ns, took_us)));
     }
 
-    /// Only what was seen from `start_ns` on, for `window_ns`.
+    /// Keeps only the samples within the window.
     #[must_use]
     pub fn within(mut self, start_ns: u64, window_ns: u64) -> Self {
         let window = start_ns..start_ns.saturating_add(window_ns);
@@ -159,7 +159,7 @@ impl Watched {
         self
     }
 
-    /// Steal of each second, one beginning at nearly each look.
+    /// Steal over a sliding one-second window.
     fn seconds(&self) -> impl Iterator<Item = Stretch> {
         self.steal.iter().enumerate().filter_map(|(to, end)| {
             let begin = self.steal[..to].iter().rfind(|begin| end.at_ns - begin.at_ns >= 1_000_000_000)?;
@@ -167,7 +167,7 @@ impl Watched {
         })
     }
 
-    /// Steal from each look to the next.
+    /// Steal between consecutive samples.
     fn steps(&self) -> impl Iterator<Item = Stretch> {
         self.steal.windows(2).map(|looks| Stretch::between(looks[0], looks[1]))
     }
@@ -180,7 +180,7 @@ pub(crate) struct StealReading {
     total_us: u64,
 }
 
-/// Some time, and what was stolen of it.
+/// An interval and the CPU time stolen during it.
 struct Stretch {
     length_us: u64,
     stolen_us: u64,
@@ -210,7 +210,7 @@ fn report_of(rounds: &[&Watched], before_load: Option<BareReport>, processors: f
     let watched_us: u64 = steps.iter().map(|step| step.length_us).sum();
     let mut flushes: Vec<u64> = rounds.iter().flat_map(|seen| &seen.flushes).map(|(_, took_us)| *took_us).collect();
     flushes.sort_unstable();
-    // A flush tells of the time until the next one.
+    // Each probe flush represents the time until the next one.
     let at_least_a_step = |us: &u64| (*us).max(STEP.as_micros() as u64);
     let stalled: u64 = flushes.iter().filter(|us| **us > STALL_US).map(at_least_a_step).sum();
     let all: u64 = flushes.iter().map(at_least_a_step).sum();
@@ -242,7 +242,7 @@ mod tests {
 
     #[test]
     fn steal_is_reported_by_its_worst_second_and_by_how_often_it_was_felt() {
-        // Two processors over 4 s: from 1 s to 1.5 s half of their time is taken, from 3 s on a hundredth.
+        // Two processors over 4 s: 50% is stolen from 1 s to 1.5 s, and 1% from 3 s on.
         let stolen_us = |at_ms: u64| at_ms.clamp(1_000, 1_500) * 1_000 + at_ms.max(3_000) * 20;
         let steal =
             (0..=40).map(|look| StealReading { at_ns: look * 100 * MS, total_us: stolen_us(look * 100) }).collect();
@@ -254,7 +254,7 @@ mod tests {
 
     #[test]
     fn a_flush_tells_of_the_time_until_the_next_one() {
-        // 90 quick ones and one of 20 ms stand for 100 ms each, one of 900 ms for itself.
+        // The 90 fast flushes and the 20 ms flush weigh 100 ms each; the 900 ms flush weighs 900 ms.
         let took_us = std::iter::repeat_n(80, 90).chain([20_000, 900_000]);
         let flushes = took_us.map(|us| (0, us)).collect();
         let report = report_of(&[&Watched { flushes, ..Watched::default() }], None, 2.0);

@@ -1,8 +1,8 @@
-//! Plots as SVG: latency by percentile, the tail as wide as the middle; latency, or anything else, over time.
+//! SVG plots: latency by percentile, and any figure over time.
 //!
-//! By percentile both axes are logarithmic: x is 1/(1-p), so that 99%, 99.9% and 99.99% are equally far apart.
-//! Over time y is logarithmic or begins at zero, and moments (a kill, a restart) are vertical lines with an entry of their
-//! own in the legend, which stands above the chart and hides none of it.
+//! In percentile plots both axes are logarithmic. x is 1/(1-p), so that 99%, 99.9% and 99.99% are equally far apart.
+//! In time plots y is logarithmic or starts at zero. Events such as a kill or a restart are vertical lines with their
+//! own legend entry. The legend is above the chart, so it hides nothing.
 
 use std::ops::Range;
 
@@ -35,7 +35,7 @@ pub struct PlotLine<'a> {
     pub points: Vec<(f64, f64)>,
 }
 
-/// Moments of one kind.
+/// Events of one kind, drawn as vertical lines.
 pub struct Moments<'a> {
     /// Its name in the legend.
     pub name: &'a str,
@@ -45,9 +45,9 @@ pub struct Moments<'a> {
 
 /// A plot over time.
 pub struct OverTime<'a> {
-    /// What stands above it.
+    /// The title.
     pub title: &'a str,
-    /// What y is, with its unit.
+    /// The label of the y axis, with its unit.
     pub y: &'a str,
     /// Whether y is logarithmic.
     pub logarithmic: bool,
@@ -64,10 +64,10 @@ const SIZE: (u32, u32) = (960, 440);
 const HEAD: u32 = 62;
 /// Where the axis begins.
 const LEFT: i32 = 84;
-/// Width of a character of the legend, about.
+/// Approximate width of a legend character.
 const CHARACTER: i32 = 7;
 const FONT: &str = "sans-serif";
-/// Told apart also by those who do not see colours as others do (Okabe and Ito).
+/// A colour-blind-safe palette (Okabe and Ito).
 const COLORS: [RGBColor; 6] = [
     RGBColor(0, 114, 178),
     RGBColor(213, 94, 0),
@@ -76,7 +76,7 @@ const COLORS: [RGBColor; 6] = [
     RGBColor(86, 180, 233),
     RGBColor(110, 110, 110),
 ];
-/// Colours of moments.
+/// Colours of event lines.
 const MOMENTS: [RGBColor; 3] = [RGBColor(190, 20, 20), RGBColor(230, 159, 0), RGBColor(20, 140, 40)];
 /// Least value on a logarithmic axis.
 const LEAST: f64 = 1e-3;
@@ -93,21 +93,21 @@ pub fn svg(title: &str, series: &[Series<'_>]) -> Result<String, PlotError> {
     Ok(text)
 }
 
-/// Draws something over time.
+/// Draws a plot over time.
 pub fn over_time(plot: &OverTime<'_>) -> Result<String, PlotError> {
     let mut text = String::new();
     draw_over_time(&mut text, plot).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
 }
 
-/// Draws something over the operations per second; both axes are logarithmic.
+/// Draws lines against operations per second; both axes are logarithmic.
 pub fn over_rate(title: &str, y: &str, lines: &[PlotLine<'_>]) -> Result<String, PlotError> {
     let mut text = String::new();
     draw_over_rate(&mut text, title, y, lines).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
 }
 
-/// (1/(1-p), milliseconds), up to the last percentile that one sample stands for.
+/// Points (1/(1-p), milliseconds), up to the highest percentile that the sample count supports.
 fn points(histogram: &Histogram<u64>) -> Vec<(f64, f64)> {
     let last = histogram.len() as f64;
     let mut points: Vec<(f64, f64)> = histogram
@@ -177,7 +177,7 @@ type Area<'b> = DrawingArea<SVGBackend<'b>, plotters::coord::Shift>;
 type Chart<'a, 'b, X, Y> = ChartContext<'a, SVGBackend<'b>, Cartesian2d<X, Y>>;
 type Formatter = dyn Fn(&f64) -> String;
 
-/// Title and legend, above the chart so that they hide no line of it; where the chart goes.
+/// Draws title and legend above the chart. Returns the area left for the chart.
 fn headed<'b>(
     area: &Area<'b>,
     title: &str,
@@ -270,21 +270,21 @@ where
     Ok(())
 }
 
-/// The percentile that 1/(1-p) stands for, with as many nines as it has.
+/// Formats 1/(1-p) as a percentile, with enough decimals for all its nines.
 fn percentile(inverse: f64) -> String {
     let percent = 100.0 - 100.0 / inverse;
     let decimals = (inverse.log10().ceil() as usize).saturating_sub(2);
     format!("{percent:.decimals$}%")
 }
 
-/// Of a logarithmic axis: numbers that begin with 1, 2 or 5; the others would overlap.
+/// Labels a logarithmic axis only at numbers that begin with 1, 2 or 5; more labels would overlap.
 fn logarithmic(value: &f64) -> String {
     let leading = value / 10_f64.powf(value.log10().floor());
     let is_named = [1.0, 2.0, 5.0, 10.0].iter().any(|name: &f64| (leading - name).abs() < 0.01);
     if is_named { number(*value) } else { String::new() }
 }
 
-/// A number as short as it can be said: three digits, none for show, thousands apart.
+/// Formats a number with three significant digits and no trailing zeros, or from 1,000 on with separators.
 fn number(value: f64) -> String {
     if value >= 1_000.0 {
         return count(value);

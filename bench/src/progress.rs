@@ -17,18 +17,18 @@ pub struct RunObserver<'a> {
     enabled: bool,
     terminal: bool,
     last: (u64, u64),
-    /// Raised when the window begins, for who does something meanwhile.
+    /// Set when the window begins, for callers that act during the run.
     pub begun: Option<&'a AtomicBool>,
-    /// Told when the window begins and when it ends.
+    /// Notified when the window begins and when it ends.
     pub edge: Option<Sender<()>>,
-    /// At the beginning of the window.
+    /// The sample at the start of the window.
     pub before: Option<ResourceSample>,
-    /// At its end.
+    /// The sample at the end of the window.
     pub after: Option<ResourceSample>,
 }
 
 impl<'a> RunObserver<'a> {
-    /// `enabled`: show lines, whatever standard error is.
+    /// With `enabled`, progress lines are shown even if standard error is not a terminal.
     #[must_use]
     pub fn new(sampler: &'a Sampler, label: String, enabled: bool) -> Self {
         let terminal = std::io::stderr().is_terminal();
@@ -36,7 +36,7 @@ impl<'a> RunObserver<'a> {
     }
 
     fn tell_edge(&self) {
-        // Nobody listens any more: there is nobody to tell.
+        // The receiver may be gone.
         let _ = self.edge.as_ref().map(|edge| edge.send(()));
     }
 

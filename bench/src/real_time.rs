@@ -4,13 +4,13 @@
 
 use std::io;
 
-/// The lowest real-time priority: before every usual thread, behind all other real-time ones.
+/// The lowest real-time priority, which still preempts all normal threads.
 const PRIORITY: libc::c_int = 1;
 
-/// Lets the calling thread run whenever it wants to, before every usual thread of its core.
+/// Gives the calling thread real-time priority over all normal threads on its core.
 ///
 /// # Errors
-/// When the system does not allow that.
+/// The system does not permit it.
 #[allow(unsafe_code)]
 pub(crate) fn enter() -> io::Result<()> {
     let parameters = libc::sched_param { sched_priority: PRIORITY };

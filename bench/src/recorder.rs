@@ -1,4 +1,4 @@
-//! What a run measured: HDR histograms per kind of operation, and errors by kind.
+//! The measurements of a run: HDR histograms per kind of operation, and errors by kind.
 //!
 //! Two histograms per kind: *response* from the intended start, *service* from the send.
 //! Values are nanoseconds with three significant digits, up to an hour; about 250 KB per histogram, allocated once.
@@ -11,7 +11,7 @@ use crate::workload::OperationKind;
 
 const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
-/// A refusal that comes sooner is a fast one.
+/// Refusals faster than this are left out of the histograms.
 const FAST_REFUSAL_NS: u64 = 10_000_000;
 
 /// An empty latency histogram.
@@ -27,7 +27,7 @@ pub enum ErrorKind {
     Overloaded,
     /// No leader was found in time.
     NotLeader,
-    /// The slot moved and the new place was not found in time.
+    /// The slot moved and its new shard was not found in time.
     Moved,
     /// The session of the client had expired.
     SessionExpired,
@@ -41,9 +41,9 @@ pub enum ErrorKind {
     ServerError,
     /// The connection broke before the answer.
     Disconnected,
-    /// The answer was no valid answer.
+    /// The answer was malformed.
     Protocol,
-    /// No answer until the deadline, or until the end of the run's drain.
+    /// No answer arrived before the deadline or the end of the drain.
     Timeout,
     /// A key that was preloaded has no value.
     MissingValue,
@@ -72,7 +72,7 @@ impl ErrorKind {
         Self::Overrun,
     ];
 
-    /// Whether nobody answered: how long the answer would have taken is not known.
+    /// Whether no answer arrived, so that the true latency is unknown.
     fn is_unanswered(self) -> bool {
         matches!(self, Self::OutcomeUnknown | Self::Disconnected | Self::Timeout | Self::Overrun)
     }
@@ -166,9 +166,8 @@ impl Recorder {
         recorder.service.saturating_record(service_ns.max(1));
     }
 
-    /// An operation that failed after this time. It is in the response histogram with the time it had waited, a lower
-    /// bound of what its user waits, so that its absence does not improve the percentiles. A fast refusal would improve
-    /// them by being there: it is only counted.
+    /// Records a failure. Its wait is a lower bound on its latency, and goes into the response histogram so that
+    /// failures do not improve the percentiles. A fast refusal would improve them, so it is only counted.
     pub fn failure(&mut self, kind: OperationKind, error: ErrorKind, waited_ns: u64) {
         self.errors[error as usize] += 1;
         if error.is_unanswered() || waited_ns >= FAST_REFUSAL_NS {

@@ -1,7 +1,7 @@
 //! The report of a run: what was offered, what was achieved, at what latency, at what cost.
 //!
 //! Invariants: one JSON object; the first system's figures are at its top level, rivals are objects with the same
-//! fields; a figure that could not be measured is `null`, never zero; units stand last in names.
+//! fields; a figure that could not be measured is `null`, never zero; names end with their unit.
 
 use std::collections::BTreeMap;
 
@@ -22,9 +22,9 @@ use crate::workload::{KEY_BYTES, KeyDistribution, OperationKind};
 /// Latencies of one kind of operation.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct KindReport {
-    /// From the intended start.
+    /// Latency from the intended start.
     pub latency_us: LatencyPercentiles,
-    /// From the send.
+    /// Latency from the send.
     pub service_us: LatencyPercentiles,
 }
 
@@ -43,10 +43,10 @@ pub struct RoundReport {
     pub server_cpu_us_per_op: Option<f64>,
 }
 
-/// What one node cost; only of processes on this machine.
+/// The cost of one node; only available for local processes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct NodeReport {
-    /// Which: its id in a cluster started for the run, else the place of its address among those given.
+    /// The node's id in a temporary cluster, otherwise the position of its address in the given list.
     pub node: u64,
     /// CPU of its process per answer of the whole system.
     pub cpu_us_per_op: Option<f64>,
@@ -59,7 +59,7 @@ pub struct NodeReport {
 pub struct SystemReport {
     /// The system.
     pub target: TargetName,
-    /// How it was spoken to: `native`, `http`, `grpc` or `resp`.
+    /// The protocol used: `native`, `http`, `grpc` or `resp`.
     pub protocol: &'static str,
     /// `open` or `closed`.
     pub mode: &'static str,
@@ -69,13 +69,13 @@ pub struct SystemReport {
     pub achieved_ops_s: f64,
     /// Operations that were meant to start within the window, however they ended.
     pub operations: u64,
-    /// Those that failed.
+    /// Failed operations.
     pub errors: u64,
-    /// Why.
+    /// Failed operations by kind of error.
     pub errors_by_kind: BTreeMap<&'static str, u64>,
-    /// From the intended start: what a user waits.
+    /// Latency from the intended start, as a user sees it.
     pub latency_us: LatencyPercentiles,
-    /// From the send: what the system takes.
+    /// Latency from the send: the system's service time.
     pub service_us: LatencyPercentiles,
     /// Puts alone.
     pub put: Option<KindReport>,
@@ -85,9 +85,9 @@ pub struct SystemReport {
     pub delete: Option<KindReport>,
     /// CPU of all server processes per answer.
     pub server_cpu_us_per_op: Option<f64>,
-    /// Where the time of its writes went, by clocks of its nodes.
+    /// Breakdown of write latency, from the nodes' timestamps.
     pub steps: Option<StepsReport>,
-    /// What each of its nodes cost.
+    /// The cost of each node.
     pub per_node: Option<Vec<NodeReport>>,
     /// CPU of the generator per answer; absent with `--steal`, whose threads are of the same process.
     pub generator_cpu_us_per_op: Option<f64>,
@@ -95,7 +95,7 @@ pub struct SystemReport {
     pub machine_cpu_us_per_op: Option<f64>,
     /// Share of the window's processor time which the hypervisor gave to others.
     pub steal_percent: Option<f64>,
-    /// What the machine did meanwhile; absent when the servers run elsewhere.
+    /// Steal and disk stalls during the run; absent for remote servers.
     pub machine: Option<MachineReport>,
     /// Write requests of the whole device per answer, whoever caused them.
     pub device_writes_per_op: Option<f64>,
@@ -107,7 +107,7 @@ pub struct SystemReport {
     pub server_written_bytes_per_op: Option<f64>,
     /// Resident memory of all server processes at the end.
     pub server_rss_bytes: Option<u64>,
-    /// Sum of their highest resident memory.
+    /// Sum of the servers' peak resident memory.
     pub server_rss_peak_bytes: Option<u64>,
     /// Nodes of the system.
     pub nodes: usize,
@@ -117,7 +117,7 @@ pub struct SystemReport {
     pub value_bytes: usize,
     /// Bytes of a key.
     pub key_bytes: usize,
-    /// Clients; in an open loop, how many may wait at once.
+    /// Number of clients; in an open loop, the limit on operations in flight.
     pub clients: usize,
     /// Operations outstanding per client.
     pub pipeline: usize,
@@ -133,7 +133,7 @@ pub struct SystemReport {
     pub rounds: Vec<RoundReport>,
 }
 
-/// How the first system stands to a rival: its figure divided by the rival's, the median over rounds.
+/// The first system's figures divided by a rival's, as medians over the rounds.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Ratio {
     /// The rival.
@@ -148,7 +148,7 @@ pub struct Ratio {
     pub server_cpu: Option<f64>,
 }
 
-/// What was asked for.
+/// The parameters of the run.
 #[derive(Clone, Debug, Serialize)]
 pub struct RunFacts {
     /// Version of the generator.
@@ -177,22 +177,22 @@ pub struct RunFacts {
     pub wake_us: f64,
     /// Share of each core that `--steal` took away.
     pub steal_ordered_percent: Option<u8>,
-    /// Seed of its times.
+    /// The seed of the `--steal` schedule.
     pub steal_seed: Option<u64>,
     /// The run was stopped before its end.
     pub interrupted: bool,
 }
 
-/// What one write alone cannot go below on this machine, measured right before and after the run: a flush of 4 KiB and a
-/// round trip between two cores.
+/// The lower bound on the latency of a single write on this machine: a 4 KiB flush plus a round trip between two cores.
+/// Measured right before and after the run.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Floor {
     /// Median of a direct write of 4 KiB and its fdatasync, by plain system calls.
     pub flush_us: f64,
     /// Median of a round trip of 64 bytes over loopback between two threads on two cores, by plain system calls.
     pub round_trip_us: f64,
-    /// Median time until a majority of as many such writes as there are nodes, begun at once, are done: nodes that share
-    /// one disk wait for each other.
+    /// Median time until a majority of simultaneous flushes, one per node, is done. Nodes that share a disk wait for
+    /// each other.
     pub majority_flush_us: f64,
 }
 
@@ -214,8 +214,8 @@ impl Floor {
         self.flush_us + self.round_trip_us
     }
 
-    /// What a replicated put on nodes that share one disk pays at least: client to leader and back, leader to follower
-    /// and back, and the flush of a majority.
+    /// The minimum latency of a replicated put on nodes that share one disk: a client-leader round trip, a
+    /// leader-follower round trip, and a majority flush.
     #[must_use]
     pub fn replicated_us(&self) -> f64 {
         self.majority_flush_us + 2.0 * self.round_trip_us
@@ -228,20 +228,20 @@ pub struct BenchReport {
     /// The first system.
     #[serde(flatten)]
     pub system: SystemReport,
-    /// The same load on others, in the same run.
+    /// The other systems, under the same load in the same run.
     pub rivals: Vec<SystemReport>,
-    /// How the first stands to them.
+    /// The first system compared with each rival.
     pub ratios: Vec<Ratio>,
-    /// For one client with one request at a time on a cluster started for the run.
+    /// Only present for one client with one request at a time on a temporary cluster.
     pub floor: Option<Floor>,
-    /// What was asked for.
+    /// The parameters of the run.
     pub run: RunFacts,
     /// The machine.
     pub host: HostFacts,
 }
 
 impl BenchReport {
-    /// Every operation of every system succeeded, and there were any.
+    /// Whether the run completed, and every system had operations and no errors.
     #[must_use]
     pub fn ok(&self) -> bool {
         let mut systems = std::iter::once(&self.system).chain(&self.rivals);
@@ -261,11 +261,11 @@ pub struct MeasuredRound {
     pub outcome: Measurement,
     /// The servers at the beginning of the window.
     pub before: Option<ResourceSample>,
-    /// And at its end.
+    /// The servers at the end of the window.
     pub after: Option<ResourceSample>,
-    /// What was seen of the machine in between; none when the servers run elsewhere.
+    /// The machine samples of the window; `None` for remote servers.
     pub watched: Option<Watched>,
-    /// Its last writes and what each waited for, if the nodes told.
+    /// The last writes with their latency breakdown, if the nodes reported timestamps.
     pub traced: Vec<Traced>,
 }
 
@@ -281,7 +281,7 @@ impl Costs<'_> {
         per(self.delta(read)?, self.delta(|sample| Some(sample.completed))?)
     }
 
-    /// Share of the processor time of so long a window.
+    /// Steal as a share of all CPU time in `window_ns`.
     fn steal_percent(&self, window_ns: u64) -> Option<f64> {
         let processors = std::thread::available_parallelism().map_or(1.0, |n| n.get() as f64);
         let stolen_us = self.delta(|sample| sample.machine_steal_us).filter(|_| window_ns > 0)?;
@@ -330,10 +330,10 @@ fn round_report(round: &MeasuredRound) -> RoundReport {
     }
 }
 
-/// What a system ran on.
+/// The environment that a system ran in.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Deployment<'a> {
-    /// Its processes; none: they run elsewhere.
+    /// The server processes; empty if they are remote.
     pub servers: &'a [ServerProcess],
     /// The machine before the load.
     pub before_load: Option<BareReport>,
@@ -431,7 +431,7 @@ fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {
     }
 }
 
-/// How `first` stands to `rival`: ratios of rounds that ran next to each other, then their median.
+/// Compares `first` with `rival`: the median of the ratios of adjacent rounds.
 #[must_use]
 pub fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
     let median_of = |read: &dyn Fn(&RoundReport) -> Option<f64>| {

@@ -134,7 +134,7 @@ fn figures_are_what_was_measured() {
     assert_eq!(system.server_cpu_us_per_op, Some(8.0));
     assert_eq!(system.generator_cpu_us_per_op, Some(2.0));
     assert_eq!(system.device_writes_per_op, Some(0.5));
-    // The second node did not tell its flushes at first.
+    // The second node did not report its flushes at the start.
     let node = |node, cpu, flushes| NodeReport { node, cpu_us_per_op: Some(cpu), log_flushes_per_op: flushes };
     assert_eq!(system.per_node, Some(vec![node(1, 6.0, Some(0.25)), node(2, 2.0, None)]));
     assert_eq!(system.device_written_bytes_per_op, Some(4096.0));

@@ -1,7 +1,7 @@
-//! One run: connects to each system in turn, loads it, gathers the report and its files.
+//! One run: connects to each system in turn, loads it, and produces the report and its files.
 //!
-//! Systems take turns and are never loaded at once; with several rounds the turns alternate, because machines change
-//! their speed over minutes and only neighbours in time can be compared.
+//! Only one system is loaded at a time. With several rounds the systems alternate, because a machine's speed drifts
+//! over minutes and only adjacent rounds are comparable.
 
 mod error;
 
@@ -41,19 +41,19 @@ use crate::{hgrm, host, plot, samples, table};
 /// The report in the folder of `--output`.
 const REPORT: &str = "report.json";
 
-/// The ringraft cluster of a run, as far as whoever started it knows it.
+/// The caller's description of the ringraft cluster under test.
 #[derive(Clone, Copy, Default)]
 pub struct ClusterUnderLoad<'a> {
-    /// The processes whose CPU, memory and writes are counted; empty: those that listen locally at the endpoints, if they
-    /// are all.
+    /// The processes whose CPU, memory and writes are counted. If empty, the local listeners at the endpoints are used,
+    /// provided that they cover all nodes.
     pub servers: &'a [ServerProcess],
     /// Its addresses.
     pub endpoints: &'a [String],
-    /// A folder on the disk of its data, in which a file may be written: the bare disk is looked at there.
+    /// A writable folder on the cluster's data disk, for the disk probe.
     pub folder: Option<&'a Path>,
     /// Asks the nodes how often they flushed their logs.
     pub count_flushes: Option<&'a CountFlushes<'a>>,
-    /// Asks the nodes, which must run on this machine, when their latest log entries took their steps.
+    /// Fetches the stage timestamps of the latest log entries. The nodes must run on this machine.
     pub ask_times: Option<&'a AskTimes<'a>>,
 }
 
@@ -73,10 +73,10 @@ struct System<'a> {
     /// Asks its nodes how often they flushed their logs.
     count_flushes: Option<&'a CountFlushes<'a>>,
     ask_times: Option<&'a AskTimes<'a>>,
-    /// The disk below it, and what it did before the load.
+    /// The probe file on the system's disk, and the baseline from before the load.
     disk: Option<&'a (Scratch, BareReport)>,
     sampler: Sampler,
-    /// Its processes were looked for: whether they are all is seen when it tells how many nodes it has.
+    /// The processes were auto-detected, so their number must be checked against the system's node count.
     is_guessed: bool,
     /// Why the figures of its processes are missing.
     uncounted: Option<String>,
@@ -86,7 +86,7 @@ struct System<'a> {
     preloaded: bool,
 }
 
-/// A run that has ended: its report, and what the files of `--output` are made of.
+/// A finished run: its report and the data for the `--output` files.
 pub struct Ended {
     /// Its figures.
     pub report: BenchReport,
@@ -100,7 +100,7 @@ impl Ended {
         write_files(folder, &self.report, &self.totals)
     }
 
-    /// Prints the report on standard output: as one JSON object, or for people.
+    /// Prints the report on standard output, as one JSON object or as a table.
     pub fn print(&self, json: bool) -> std::io::Result<()> {
         use std::io::Write as _;
         let mut out = std::io::stdout().lock();
@@ -113,7 +113,7 @@ impl Ended {
     }
 }
 
-/// Makes the folder of `--output`, before anything runs: a report that is there already is not replaced.
+/// Creates the `--output` folder before the run. Fails if it already holds a report.
 pub fn prepare_output(folder: &Path) -> Result<(), BenchError> {
     let error = |source| BenchError::Output { path: folder.display().to_string(), source };
     fs::create_dir_all(folder).map_err(error)?;
@@ -124,7 +124,7 @@ pub fn prepare_output(folder: &Path) -> Result<(), BenchError> {
     Ok(())
 }
 
-/// Whether this system allows what the flags ask for, before anything is started.
+/// Checks in advance that the process has the privileges that the flags need.
 pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
     if args.steal.is_some() { steal::check().map_err(BenchError::Steal) } else { Ok(()) }
 }
@@ -139,8 +139,8 @@ pub fn run(args: &BenchArgs, servers: &[ServerProcess], endpoints: &[String]) ->
     )
 }
 
-/// As [`run`], and raises `begun` when the first window begins, and ends early, with a report of what was measured until
-/// then, when `stop` becomes true.
+/// Like [`run`], but sets `begun` when the first window begins, and ends early with a partial report when `stop`
+/// becomes true.
 pub fn run_until(
     args: &BenchArgs,
     cluster: &ClusterUnderLoad<'_>,
@@ -159,7 +159,7 @@ pub fn run_until(
         system.disk = disk.as_ref().filter(|_| cluster.folder.is_some_and(is_there));
         systems.push(system);
     }
-    // A rival that is not there is told before the others were measured for nothing.
+    // Report an unreachable rival before spending time on the other systems.
     for rival in systems.iter().skip(1) {
         let connected = rival.connect(args, MonotonicClock::start());
         connected.map_err(|source| BenchError::Target { system: rival.name.name(), source })?;
@@ -180,14 +180,14 @@ pub fn run_until(
     Ok(Ended { report, totals: systems.into_iter().map(|system| (system.name, system.total)).collect() })
 }
 
-/// The bare disk of a folder while nothing is asked of the cluster.
+/// Probes a folder's disk while the cluster is idle.
 fn look_at_disk(folder: &Path) -> std::io::Result<(Scratch, BareReport)> {
     let scratch = machine::scratch(folder)?;
     let bare = machine::bare(&scratch)?;
     Ok((scratch, bare))
 }
 
-/// A run of one system whose operations were kept one by one.
+/// A run of one system with every operation recorded individually.
 pub struct Sampled {
     /// Its figures.
     pub report: SystemReport,
@@ -195,14 +195,14 @@ pub struct Sampled {
     pub recorder: Recorder,
     /// Its operations, in the order in which they ended.
     pub samples: Vec<samples::OperationSample>,
-    /// Begin of the window, by the clock that was given.
+    /// Start of the window, by the given clock.
     pub window_start_ns: u64,
-    /// The devices below the servers' files.
+    /// The devices that hold the servers' files.
     pub devices: BTreeSet<DeviceNumber>,
 }
 
-/// One round of one system, every operation kept, times by `clock`. Raises `begun` when the window begins, and ends early
-/// when `stop` becomes true.
+/// Runs one round of one system and records every operation, timed by `clock`. Sets `begun` when the window begins, and
+/// ends early when `stop` becomes true.
 pub fn run_sampled(
     args: &BenchArgs,
     servers: &[ServerProcess],
@@ -308,7 +308,7 @@ impl<'a> System<'a> {
         let seed = args.seed.wrapping_add(u64::from(round) << 32);
         let mut workload = Workload::new(WorkloadOptions { seed, ..args.workload() });
         let label = self.name.name();
-        // Another round must find the keys that the last one deleted.
+        // With deletes, preload again to restore the keys that the previous round removed.
         if args.preloads() && (args.deletes || !self.preloaded) {
             self.preload(args, target.as_mut(), &mut workload, &clock, signals.stop)?;
         }
@@ -333,7 +333,7 @@ impl<'a> System<'a> {
         Ok(())
     }
 
-    /// Runs a load, and looks at the machine meanwhile if the servers are on it.
+    /// Runs a load, and samples the machine meanwhile if the servers are local.
     fn watched<T>(
         &self,
         clock: &MonotonicClock,
@@ -384,7 +384,7 @@ impl<'a> System<'a> {
     }
 }
 
-/// Ends the watch when it is dropped: also when the load panics, since the scope waits for the watch.
+/// Stops the sampling thread on drop. This must also happen on a panic, because the scope joins that thread.
 struct EndsWatch<'a, 'b>(&'a mut RunObserver<'b>);
 
 impl Drop for EndsWatch<'_, '_> {
@@ -412,7 +412,7 @@ fn connect_ringraft(
     })
 }
 
-/// The figures of some processes are not those of a system that has more of them. None at all: they run elsewhere.
+/// Checks that one process was found per node, since partial figures would mislead. Zero means remote servers.
 fn check_all_found(found: usize, nodes: usize) -> Result<(), String> {
     if found == 0 || found == nodes {
         return Ok(());
@@ -426,7 +426,7 @@ fn check_all_found(found: usize, nodes: usize) -> Result<(), String> {
     })
 }
 
-/// What can be resolved of a list of addresses, also when they are URLs.
+/// Resolves addresses or URLs, skipping those that fail.
 fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
     let plain = endpoints.iter().map(|endpoint| endpoint.rsplit_once("://").map_or(endpoint.as_str(), |(_, a)| a));
     plain.filter_map(|address| crate::targets::socket::resolve(address.trim_end_matches('/')).ok()).collect()

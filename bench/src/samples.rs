@@ -1,8 +1,8 @@
-//! Every operation of a window by itself: when it was meant to start, how long it took. And what that looks like over time.
+//! Per-operation samples (intended start and latency), and their aggregation over time.
 //!
-//! Kept only where it is asked for, at most [`SAMPLES_MAX`] of them; a histogram keeps no times.
+//! A histogram has no timestamps, so samples are kept separately: only on request, and at most [`SAMPLES_MAX`].
 
-/// Operations kept at most: 24 bytes each.
+/// Maximum number of samples; each takes 24 bytes.
 pub const SAMPLES_MAX: usize = 10_000_000;
 
 /// One operation.
@@ -10,7 +10,7 @@ pub const SAMPLES_MAX: usize = 10_000_000;
 pub struct OperationSample {
     /// Intended start, nanoseconds of the run's clock.
     pub intended_ns: u64,
-    /// From there to its end.
+    /// Latency from the intended start.
     pub latency_ns: u64,
     /// Whether it succeeded.
     pub good: bool,
@@ -27,11 +27,11 @@ impl OperationSample {
 /// Latency of the operations that were meant to start within one interval, whenever they ended.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
 pub struct Interval {
-    /// Its middle, seconds since the window began.
+    /// The interval's midpoint, in seconds since the window began.
     pub at_s: f64,
     /// Operations.
     pub operations: usize,
-    /// Those that failed.
+    /// Failed operations.
     pub errors: usize,
     /// Median, in milliseconds.
     pub p50_ms: f64,
@@ -53,7 +53,7 @@ pub fn intervals(samples: &[OperationSample], start_ns: u64, interval_ns: u64) -
         .collect()
 }
 
-/// Of samples in order of their latency.
+/// Summarizes one interval. `samples` must be sorted by latency.
 fn interval(samples: &[OperationSample], interval_ns: u64, number: u64) -> Interval {
     let milliseconds = |sample: &OperationSample| sample.latency_ns as f64 / 1e6;
     let at = |share: f64| {
@@ -69,7 +69,7 @@ fn interval(samples: &[OperationSample], interval_ns: u64, number: u64) -> Inter
     }
 }
 
-/// When the first operation ended well that was meant to start at this moment or later.
+/// The earliest completion of a successful operation whose intended start is at or after `at_ns`.
 #[must_use]
 pub fn first_success_after(samples: &[OperationSample], at_ns: u64) -> Option<u64> {
     samples.iter().filter(|sample| sample.good && sample.intended_ns >= at_ns).map(OperationSample::ended_ns).min()

@@ -1,6 +1,6 @@
-//! The bare disk: a file of blocks that were written and synced before, and one flush of it by plain system calls.
+//! A disk probe: a prewritten, synced file whose blocks are overwritten and flushed with plain system calls.
 //!
-//! Invariant: what is measured overwrites such blocks, as the WAL does: no metadata changes with it.
+//! Invariant: measured writes only overwrite existing blocks, as the WAL does, so they change no metadata.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
@@ -13,22 +13,22 @@ use rustix::fs::OFlags;
 /// Bytes of one write.
 pub const BLOCK_BYTES: usize = 4096;
 
-/// A file of written and synced blocks that goes away with its handle.
+/// A prewritten, synced file that is deleted on drop.
 #[derive(Debug)]
 pub struct Scratch {
-    /// Opened as it was asked for.
+    /// The file, opened with the requested flags.
     pub file: File,
-    /// Where it is.
+    /// The file's path.
     pub path: PathBuf,
     blocks: u64,
     block: AlignedBlock,
 }
 
 impl Scratch {
-    /// Makes the file, named after this process and `name`, and opens it with `flags`.
+    /// Creates the file, named after this process and `name`, and opens it with `flags`.
     ///
     /// # Errors
-    /// When the folder cannot be written to, or not in that way.
+    /// The folder is not writable, or does not support these flags.
     pub fn create(folder: &Path, name: &str, flags: OFlags, blocks: u64) -> io::Result<Self> {
         let path = folder.join(format!(".ringraft-probe-{}-{name}", std::process::id()));
         let mut plain =
@@ -49,18 +49,18 @@ impl Scratch {
         Ok(scratch)
     }
 
-    /// Overwrites one block; the number runs round the file.
+    /// Overwrites block `number`, modulo the file's block count.
     ///
     /// # Errors
-    /// What the disk says.
+    /// An I/O error.
     pub fn write(&self, number: u64) -> io::Result<()> {
         self.file.write_all_at(self.block.bytes(), number % self.blocks.max(1) * BLOCK_BYTES as u64)
     }
 
-    /// Overwrites one block and waits until it is durable; how long that took.
+    /// Overwrites one block and waits until it is durable. Returns the elapsed time.
     ///
     /// # Errors
-    /// What the disk says.
+    /// An I/O error.
     pub fn flush(&self, number: u64) -> io::Result<Duration> {
         let before = Instant::now();
         self.write(number)?;

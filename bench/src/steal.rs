@@ -26,14 +26,14 @@ const PIECE_US_MIN: u64 = 1_000;
 /// The longest piece.
 const PIECE_US_MAX: u64 = 10_000;
 
-/// A time in which a core is taken, from the beginning of the run.
+/// An interval in which a core is occupied, relative to the start of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Piece {
     begin_us: u64,
     end_us: u64,
 }
 
-/// The pieces of one core, without an end.
+/// The endless schedule of occupied intervals for one core.
 struct Pieces {
     random: Xoshiro256PlusPlus,
     percent: u64,
@@ -50,7 +50,7 @@ impl Pieces {
 impl Iterator for Pieces {
     type Item = Piece;
 
-    /// Long pieces have long gaps before them: twice a random part of what makes the share right.
+    /// The gap before a piece is uniformly random. Its mean scales with the piece's length to give the target share.
     fn next(&mut self) -> Option<Piece> {
         let length_us = PIECE_US_MIN + self.random.next_u64() % (PIECE_US_MAX - PIECE_US_MIN + 1);
         let gap_us_mean = length_us * (100 - self.percent) / self.percent;
@@ -82,7 +82,7 @@ impl StealThreads {
                 let entered = enter(core);
                 let is_ready = entered.is_ok();
                 let _ = ready.send(entered);
-                // Who starts the threads waits until all have told.
+                // The spawning thread waits until all senders are dropped.
                 drop(ready);
                 if is_ready {
                     take(Pieces::new(seed, core, percent), start, &stop);

@@ -1,12 +1,12 @@
-//! Where the time of a write went: what the load generator saw of each, joined with what the nodes noted of its log entry.
+//! Latency breakdown of writes: joins the load generator's timestamps with those that the nodes keep per log entry.
 //!
 //! ```text
-//!  meant to start ── sent ── commit round begins ── committed and applied ── answer is here
-//!        | generator |  the way, and waiting  |   a disk, or a follower    |  the way back |
+//!  intended start ── sent ── commit round begins ── committed and applied ── answer received
+//!        | generator |  transit and waiting   |   a disk, or a follower    |  transit back |
 //! ```
-//! Invariants: the steps of a write add up to its latency; a step is a difference of two readings of one clock, so the
-//! nodes that lead must run on this machine, and followers may have any clock.
-//! It leaves out writes whose entry a node no longer remembers: a shard keeps the latest `ENTRY_TIMES_MAX`.
+//! Invariants: the steps of a write add up to its latency; each step is the difference of two readings of one clock, so
+//! leaders must run on this machine, while followers may have any clock.
+//! Writes whose entry a node no longer remembers are omitted: a shard keeps the latest `ENTRY_TIMES_MAX`.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt::Write as _;
@@ -18,13 +18,13 @@ use serde::Serialize;
 use crate::clock::Clock;
 use crate::figures::{count, rounded, time};
 
-/// Writes that are kept one by one, at most: the last ones.
+/// Number of most recent writes that are kept individually.
 pub const WRITES_MAX: usize = 1 << 17;
 
-/// Comparisons of two clocks, of which the best one counts.
+/// Number of attempts to measure the clock offset; the fastest one is used.
 const CLOCK_LOOKS: usize = 16;
 
-/// Asks every shard for the times of its latest entries; with each answer, the node's id.
+/// Fetches the timestamps of every shard's latest entries, each list paired with its node id.
 pub type AskTimes<'a> = dyn Fn() -> Vec<(u64, Vec<EntryTimes>)> + Sync + 'a;
 
 /// One acknowledged write. Times are nanoseconds of the run's clock.
@@ -34,60 +34,60 @@ pub struct AcknowledgedWrite {
     pub intended_ns: u64,
     /// When it was sent.
     pub sent_ns: u64,
-    /// When its answer was here.
+    /// When its answer arrived.
     pub ended_ns: u64,
     /// Group and index of its log entry.
     pub entry: (u32, u64),
 }
 
-/// What a write waited for.
+/// A component of a write's latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WriteStep {
-    /// The load generator, which was late.
+    /// The load generator sent the write late.
     Generator,
-    /// Its way to the leader, and there for the next commit round.
+    /// Transit to the leader, and the wait for its next commit round.
     Round,
     /// Messages to a follower and back.
     Messages,
-    /// A disk that was busy with the batch before.
+    /// The wait for the disk to finish the previous batch.
     BusyDisk,
-    /// The disk that writes and flushes it.
+    /// Writing and flushing the entry.
     Disk,
     /// The answer on its way to the client.
     Answer,
 }
 
-/// How long writes waited for one thing.
+/// The time that writes spent in one step.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct StepReport {
-    /// For what.
+    /// The step.
     pub step: WriteStep,
-    /// Of which node.
+    /// The node involved, if any.
     pub node: Option<u64>,
-    /// Mean time over the writes, also those that did not wait for it, in microseconds.
+    /// Mean time in microseconds over all writes, including those without this step.
     pub mean_us: f64,
 }
 
 /// Writes of about the same latency.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ClassReport {
-    /// How many there are.
+    /// The number of writes.
     pub writes: usize,
     /// Their mean latency from the intended start, in microseconds: the sum of the steps.
     pub mean_us: f64,
-    /// What they waited for, in the order of time.
+    /// The steps in chronological order.
     pub steps: Vec<StepReport>,
 }
 
-/// Where the time went.
+/// The latency breakdown of a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct StepsReport {
-    /// Writes that were looked at: the last ones of each round.
+    /// Number of writes analysed: the last ones of each round.
     pub writes: usize,
-    /// The tenth of them around the median.
+    /// The 10% of writes around the median.
     pub median: ClassReport,
-    /// The slowest hundredth.
+    /// The slowest 1%.
     pub slowest: ClassReport,
 }
 
@@ -98,7 +98,7 @@ pub struct Traced {
     steps: Vec<(WriteStep, Option<u64>, i64)>,
 }
 
-/// Nanoseconds from the start of the machine, by which nodes count, to the start of the run's clock.
+/// The start of the run's clock in nanoseconds since boot, which is the nodes' time base.
 pub fn clock_began_ns(clock: &impl Clock) -> i64 {
     let look = |_| {
         let before = clock.now() as i64;
@@ -106,11 +106,11 @@ pub fn clock_began_ns(clock: &impl Clock) -> i64 {
         let took = clock.now() as i64 - before;
         (took, now.tv_sec * 1_000_000_000 + now.tv_nsec - before - took / 2)
     };
-    // Whoever is interrupted between two clocks reads them at different times: the shortest look is right.
+    // Preemption between the two clock reads skews the offset, so use the fastest attempt.
     (0..CLOCK_LOOKS).map(look).min().map_or(0, |(_, began_ns)| began_ns)
 }
 
-/// Joins writes with what the nodes noted.
+/// Joins writes with the nodes' entry timestamps.
 #[must_use]
 pub fn join<'a>(
     writes: impl IntoIterator<Item = &'a AcknowledgedWrite>,
@@ -160,7 +160,7 @@ pub fn join<'a>(
     writes.into_iter().filter_map(traced).collect()
 }
 
-/// Sums up; `None`: there are no writes.
+/// Summarizes the writes; `None` if there are none.
 #[must_use]
 pub fn report(mut writes: Vec<Traced>) -> Option<StepsReport> {
     writes.sort_by_key(|write| write.latency_ns);
@@ -182,14 +182,14 @@ fn class(writes: &[Traced]) -> ClassReport {
     ClassReport { writes: writes.len(), mean_us: mean_us(writes.iter().map(|write| write.latency_ns).sum()), steps }
 }
 
-/// What the slowest writes waited longest for, in the words of the table.
+/// The table label of the longest step of the slowest writes.
 #[must_use]
 pub fn slowest_waited_for(report: &StepsReport) -> Option<String> {
     let longest = report.slowest.steps.iter().max_by(|one, other| one.mean_us.total_cmp(&other.mean_us))?;
     Some(name(longest.step, longest.node))
 }
 
-/// For people: one line per step.
+/// Formats the breakdown with one line per step.
 #[must_use]
 pub fn format(report: &StepsReport) -> String {
     let mut rows: Vec<(WriteStep, Option<u64>)> = Vec::new();

@@ -1,6 +1,7 @@
-//! What the servers and the machine did during the window: CPU, memory, bytes and device writes, from `/proc` and `/sys`.
+//! Resource usage of servers and machine during the window: CPU, memory, bytes and device writes, from `/proc` and
+//! `/sys`.
 //!
-//! It looks twice per run, at the edges of the window.
+//! Samples are taken at the start and end of the window.
 //!
 //! ```text
 //! /proc/PID/stat      fields 14, 15   user and system time of all threads, io_uring workers included, in ticks
@@ -18,12 +19,12 @@ use std::net::SocketAddr;
 use std::os::linux::fs::MetadataExt as _;
 use std::path::Path;
 
-/// A process that serves, and whose CPU, memory and writes are counted.
+/// A server process whose CPU, memory and writes are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ServerProcess {
     /// Its process id.
     pub pid: u32,
-    /// The node it is.
+    /// Its node id.
     pub node: u64,
 }
 
@@ -73,7 +74,7 @@ pub struct ResourceSample {
     pub machine_cpu_us: Option<u64>,
     /// Time the hypervisor gave to others, µs.
     pub machine_steal_us: Option<u64>,
-    /// The devices below the servers' files, summed.
+    /// Summed counters of the devices that hold the servers' files.
     pub device: Option<DeviceCounters>,
 }
 
@@ -122,7 +123,7 @@ impl Sampler {
         fs::metadata(folder).is_ok_and(|metadata| self.devices.contains(&DeviceNumber::of(metadata.st_dev())))
     }
 
-    /// Reads everything once. `completed` is what the figures are divided by later.
+    /// Takes one sample. `completed` is the answer count, later used for per-operation figures.
     #[must_use]
     pub fn sample(&self, completed: u64) -> ResourceSample {
         let machine = machine_ticks();
@@ -163,7 +164,7 @@ impl Sampler {
     }
 }
 
-/// What the kernel counts processor time in.
+/// The length of the kernel's CPU accounting tick.
 fn tick_us() -> u64 {
     1_000_000 / rustix::param::clock_ticks_per_second().max(1)
 }
@@ -280,7 +281,7 @@ fn parse_listener(line: &str) -> Option<(u16, u64)> {
     Some((port, inode.parse().ok()?))
 }
 
-/// Processes by the inodes of their sockets, as far as this user may look.
+/// Maps socket inodes to the processes that this user may inspect.
 fn socket_owners() -> BTreeMap<u64, u32> {
     let mut owners = BTreeMap::new();
     let Ok(processes) = fs::read_dir("/proc") else { return owners };

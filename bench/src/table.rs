@@ -1,4 +1,4 @@
-//! The report for people: one column per system.
+//! The report as a text table, with one column per system.
 
 use std::fmt::Write as _;
 

@@ -1,34 +1,34 @@
-//! Whether the machine explains the tail of the latency: one sentence from figures, nothing else.
+//! Decides from the measured figures whether the machine explains the tail latency, and says so in one sentence.
 //!
-//! Invariant: the p99 is made by one operation of a hundred, so what disturbed less than a hundredth of the time is not
-//! said to explain it.
+//! Invariant: the slowest 1% of operations decide the p99, so a disturbance that lasted less than 1% of the time is
+//! never blamed.
 
 use crate::figures::{LatencyPercentiles, time};
 use crate::machine::MachineReport;
 
-/// A p99 up to here needs no explanation.
+/// A p99 up to this value needs no explanation.
 const GOOD_P99_US: f64 = 10_000.0;
-/// In a closed loop every operation waits for those before it: only what stands out of them is a tail.
+/// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
 const TAIL_RATIO: f64 = 3.0;
-/// Share of the time from which on a disturbance can make the p99.
+/// Minimum share of the time that a disturbance must last to affect the p99.
 const DISTURBED_PERCENT: f64 = 1.0;
 
-/// A disk explains a p99 of up to so many times its slowest flush: a put waits for more than one, and the slowest may have
-/// been missed.
+/// A disk explains a p99 of up to this multiple of its slowest flush: a put waits for several flushes, and the probe
+/// may have missed the slowest.
 const STALLS_PER_PUT: f64 = 4.0;
 
-/// What the run was.
+/// The run's figures that the verdict is based on.
 #[derive(Clone, Debug)]
 pub struct Tail<'a> {
-    /// From the intended start.
+    /// Latency from the intended start.
     pub latency: &'a LatencyPercentiles,
-    /// Operations came at their rate, whatever the system did.
+    /// Whether operations started at a fixed rate.
     pub is_open_loop: bool,
     /// Steal over the whole window.
     pub steal_percent: Option<f64>,
-    /// What `--steal` took.
+    /// The share requested with `--steal`.
     pub steal_ordered_percent: Option<u8>,
-    /// What the slowest puts waited longest for, if the nodes told.
+    /// The longest step of the slowest puts, if the nodes reported timestamps.
     pub slowest_waited_for: Option<String>,
 }
 
@@ -44,7 +44,7 @@ pub fn verdict(tail: &Tail<'_>, machine: &MachineReport) -> Option<String> {
     if let Some(ordered) = tail.steal_ordered_percent {
         causes.push(format!("--steal took {ordered}% of each core"));
     }
-    // Processor time that is missing for so long in a second delays nothing for many times longer.
+    // Steal cannot explain a latency many times longer than the time stolen in the worst second.
     let longest_steal_us = machine.steal_worst_second_percent.unwrap_or(100.0) * 10_000.0;
     if felt >= DISTURBED_PERCENT && STALLS_PER_PUT * longest_steal_us >= p99 {
         let worst = machine.steal_worst_second_percent.map(|worst| format!(", {worst:.0}% in the worst second"));

@@ -1,4 +1,4 @@
-//! What is asked: a seeded stream of puts and gets, or of deletes, over fixed-size keys.
+//! The workload: a seeded stream of puts and gets, or of deletes, over fixed-size keys.
 //!
 //! Invariants: the same seed gives the same stream; no allocation per operation; value bytes are random
 //! (incompressible) and begin with a mark of their key, so that a value read can be told from a wrong one.
@@ -15,13 +15,13 @@ use rand_distr::{Distribution as _, Zipf};
 /// Bytes of a key: [`KEY_PREFIX`] and ten digits.
 pub const KEY_BYTES: usize = 16;
 
-/// What every key begins with, so that those of a user are told from them.
+/// The prefix that distinguishes benchmark keys from user keys.
 pub const KEY_PREFIX: &str = "bench-";
 
 /// Largest number of keys: what ten digits can name.
 pub const KEYS_MAX: u64 = 10_000_000_000;
 
-/// The number in a key of a load; `None`: it is another key.
+/// The number in a benchmark key; `None` for any other key.
 #[must_use]
 pub fn number_of(key: &[u8]) -> Option<u64> {
     let digits =
@@ -71,10 +71,10 @@ pub struct Operation<'a> {
     pub value: &'a [u8],
 }
 
-/// What a workload is made of.
+/// The parameters of a workload.
 #[derive(Clone, Copy, Debug)]
 pub struct WorkloadOptions {
-    /// Number in the first key. With that of the last one it is at most [`KEYS_MAX`].
+    /// The number in the first key. `first_key + keys` must not exceed [`KEYS_MAX`].
     pub first_key: u64,
     /// Number of distinct keys, `1..=KEYS_MAX`.
     pub keys: u64,
@@ -91,7 +91,7 @@ pub struct WorkloadOptions {
     pub seed: u64,
 }
 
-/// The stream: [`Workload::advance`] makes the next operation, [`Workload::current`] shows it until then.
+/// The operation stream: [`Workload::advance`] generates the next operation, and [`Workload::current`] returns it.
 pub struct Workload {
     options: WorkloadOptions,
     random: SmallRng,
@@ -101,9 +101,9 @@ pub struct Workload {
     key_number: u64,
     kind: OperationKind,
     value_offset: usize,
-    /// Operations made so far, where keys are taken in turn.
+    /// Operations generated so far in a delete workload.
     turn: u64,
-    /// Step between two keys taken in turn: coprime to their number.
+    /// The step between consecutive keys in a delete workload; coprime to the number of keys.
     stride: u64,
 }
 
@@ -139,7 +139,7 @@ impl Workload {
         let kind = if share < u64::from(self.options.read_percent) { OperationKind::Get } else { OperationKind::Put };
         let key_number = match &self.zipf {
             None => scale(self.random.next_u64(), self.options.keys),
-            // Ranks are scattered as in YCSB, so that neighbours in rank are no neighbours in key.
+            // Ranks are scattered as in YCSB, so that adjacent ranks do not get adjacent keys.
             Some(zipf) => scale(mix(zipf.sample(&mut self.random) as u64), self.options.keys),
         };
         self.set(kind, key_number, bits);
@@ -163,7 +163,7 @@ impl Workload {
         }
     }
 
-    /// The operation made last.
+    /// The most recently generated operation.
     #[must_use]
     pub fn current(&self) -> Operation<'_> {
         let value = match self.kind {
@@ -173,7 +173,7 @@ impl Workload {
         Operation { kind: self.kind, key: &self.key, value }
     }
 
-    /// The mark which a value of the operation's key begins with, as [`mark_of`] finds it in a value read.
+    /// The mark expected at the start of the current key's value, for comparison with [`mark_of`].
     #[must_use]
     pub fn current_mark(&self) -> u64 {
         match self.options.value_bytes {
@@ -183,14 +183,14 @@ impl Workload {
         }
     }
 
-    /// What the stream is made of.
+    /// The workload's parameters.
     #[must_use]
     pub fn options(&self) -> &WorkloadOptions {
         &self.options
     }
 }
 
-/// The mark at the beginning of a value: its first eight bytes, little endian, zeros for those it does not have.
+/// A value's mark: its first eight bytes, little endian, padded with zeros.
 #[must_use]
 pub fn mark_of(value: &[u8]) -> u64 {
     let mut bytes = [0; 8];
@@ -199,9 +199,9 @@ pub fn mark_of(value: &[u8]) -> u64 {
     u64::from_le_bytes(bytes)
 }
 
-/// A step that meets every one of `keys` keys before any of them twice.
+/// A stride that visits all `keys` keys before it repeats one.
 fn stride_over(keys: u64) -> u64 {
-    // About the golden ratio: neighbours in turn are far apart.
+    // About the golden ratio, so that consecutive keys are far apart.
     let mut stride = (keys as f64 * 0.618) as u64 | 1;
     while common_divisor(stride, keys) != 1 {
         stride += 2;

@@ -108,7 +108,7 @@ fn workload(read_percent: u8) -> Workload {
     })
 }
 
-/// Polls until there are so many completions.
+/// Polls until there are `count` completions.
 fn collect(target: &mut RedisTarget, count: usize) -> Vec<Completion> {
     let deadline = Instant::now() + Duration::from_secs(10);
     let mut completions = Vec::new();

@@ -1,4 +1,4 @@
-//! `rivals.sh`: what it started is what it stops, and a stranger's server is not taken for its own.
+//! Tests that `rivals.sh` stops exactly the processes it started, and never mistakes another server for its own.
 
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
@@ -8,7 +8,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Runs the script in `folder`, with a program of this text in the place of etcd.
+/// Runs the script in `folder`, with `etcd` as the source of a fake etcd program.
 fn rivals(folder: &Path, etcd: &str, port: u16, words: [&str; 2]) -> Output {
     let programs = folder.join("programs");
     fs::create_dir_all(&programs).unwrap();
@@ -29,7 +29,7 @@ fn script(folder: &Path, words: [&str; 2]) -> Command {
     command
 }
 
-/// Makes a folder for PATH that has what the script calls, and no server.
+/// Creates a PATH folder with the tools that the script needs, but no servers.
 fn tools_alone(folder: &Path) {
     fs::create_dir(folder).unwrap();
     let path = std::env::var_os("PATH").unwrap();
@@ -53,7 +53,7 @@ fn runs(pid: u32) -> bool {
 fn a_stranger_who_listens_is_not_the_server_that_was_started() {
     let folder = tempfile::tempdir().unwrap();
     let stranger = TcpListener::bind("127.0.0.1:0").unwrap();
-    // The first node listens ten above.
+    // The first node listens on the base port plus 10.
     let port = stranger.local_addr().unwrap().port() - 10;
     let started = rivals(folder.path(), "exit 1", port, ["start", "data"]);
     let text = String::from_utf8_lossy(&started.stderr).into_owned();
@@ -98,10 +98,10 @@ fn a_process_that_got_a_recorded_id_is_left_alone() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
     fs::create_dir(&data).unwrap();
-    // This process did not begin with the machine.
+    // The recorded start time does not match this process.
     fs::write(data.join("pids"), format!("{} 1 2379\n", std::process::id())).unwrap();
     assert!(rivals(folder.path(), "", 20_000, ["stop", "data"]).status.success());
-    // Of one whose beginning is not known nobody can tell: nothing is removed.
+    // Without a recorded start time the process cannot be identified, so nothing is removed.
     fs::create_dir_all(&data).unwrap();
     fs::write(data.join("pids"), format!("{}\n", std::process::id())).unwrap();
     let stopped = rivals(folder.path(), "", 20_000, ["stop", "data"]);

@@ -1,10 +1,9 @@
-//! The WAL beside `raft-engine` 0.4.2: the same entries, each batch synced before it counts, on one file system, in
-//! rounds that take turns.
+//! Compares our WAL with `raft-engine` 0.4.2 in alternating rounds: same entries, same file system, every batch synced.
 //!
-//! `cargo run --release --manifest-path bench/rivals/Cargo.toml`. Closed loop: every group has one batch of entries
-//! under way and appends the next when it is durable. raft-engine is driven as TiKV does, by threads that call `write`
-//! with `sync`; it joins the writers that wait into one sync. Our WAL is driven by one executor. Compression of
-//! raft-engine is off (the payload is random), and its log files are prepared ahead as ours are.
+//! `cargo run --release --manifest-path bench/rivals/Cargo.toml`. Closed loop: every group has one batch in flight and
+//! appends the next when it is durable. raft-engine is driven as in TiKV, by threads that call `write` with `sync`; it
+//! combines waiting writers into one sync. Our WAL is driven by one executor. raft-engine's compression is off (the
+//! payload is random), and its log files are preallocated like ours.
 //! Arguments: `--rounds N`, `--milliseconds N`, `--directory D`, `--test`.
 
 use std::cell::{Cell, RefCell};
@@ -23,7 +22,7 @@ use raft_engine::{Engine, LogBatch, MessageExt, ReadableSize};
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, open};
 use ringraft_wal::{SnapshotMark, Wal, WalConfig, WalIdentity};
 
-/// One load: so many groups, each with a batch of so many entries of so many bytes.
+/// One load: the number of groups, entries per batch, and bytes per entry.
 #[derive(Clone, Copy)]
 struct LogWorkload {
     groups: u32,

@@ -7,7 +7,7 @@ pub enum Pacing {
     Open {
         /// Operations per second.
         rate: u64,
-        /// Operations sent and not answered at most; beyond it they wait, being late.
+        /// Maximum operations in flight. Further ones wait, which adds to their latency.
         outstanding_max: usize,
     },
     /// A fixed number of operations outstanding; each answer starts the next.
@@ -26,16 +26,16 @@ pub struct LoadSpec {
     pub warmup_ns: u64,
     /// Length of the window.
     pub window_ns: u64,
-    /// The window ends when so many of its operations were sent and answered, if that is before its time is over.
+    /// The window ends early once this many of its operations have been sent and answered.
     pub operations_max: u64,
-    /// How long an answer is awaited: beyond it the operation is a timeout, and so is the drain after the window over.
+    /// Timeout of each operation, and the maximum length of the drain after the window.
     pub timeout_ns: u64,
     /// Shortest sleep of an idle open loop.
     pub wake_ns_min: u64,
-    /// Check what gets and deletes find: right if all keys were preloaded by this workload.
+    /// Verify the results of gets and deletes. Valid only if this workload preloaded all keys.
     pub verify_values: bool,
-    /// Operations of the window that are kept one by one, at most; beyond it they are only counted.
+    /// Maximum operations of the window that are recorded individually. Further ones are only counted.
     pub samples_max: usize,
-    /// Acknowledged writes of the window that are kept with the log entry of each: the last ones, at most so many.
+    /// How many of the window's last acknowledged writes are kept, each with its log entry.
     pub writes_max: usize,
 }

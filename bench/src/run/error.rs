@@ -35,10 +35,10 @@ pub enum BenchError {
         /// Why the first failed.
         first: &'static str,
     },
-    /// The disk of the cluster cannot be looked at.
+    /// The cluster's disk cannot be probed.
     #[error("cannot flush a file of our own beside the cluster's: {0}")]
     Disk(std::io::Error),
-    /// The system does not let this process take cores away.
+    /// The system refuses the real-time threads for `--steal`.
     #[error(
         "--steal needs real-time threads, which the system refuses ({0}): run it as root, or allow them to this user \
          (`ulimit -r 1`, or CAP_SYS_NICE)"

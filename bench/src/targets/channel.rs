@@ -1,10 +1,11 @@
-//! Unary gRPC calls on one HTTP/2 connection, which is made again when it breaks.
+//! Unary gRPC calls on one HTTP/2 connection, which reconnects when it breaks.
 //!
-//! It takes the place of tonic's client, which passes each call through three queues and tasks: in a closed loop on the
-//! machine of the cluster, what the generator spends is missing there.
+//! This replaces tonic's client, which passes each call through three queues and tasks. In a closed loop on the
+//! cluster's machine, the generator's CPU time is taken from the servers.
 //!
-//! Invariants: calls that begin in one turn of the runtime share writes; calls wait while there is no connection, and end
-//! with [`Code::Cancelled`](tonic::Code::Cancelled) when theirs breaks. Nothing else bounds their time: callers do.
+//! Invariants: calls that begin in one turn of the runtime share writes; calls wait while there is no connection, and
+//! fail with [`Code::Cancelled`](tonic::Code::Cancelled) when their connection breaks. Callers must apply their own
+//! timeout.
 
 use std::io;
 use std::time::Duration;
@@ -20,13 +21,13 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tonic::Status;
 
-/// What the server may send of one answer before it was read, and of all: as tonic's channel has it.
+/// Flow-control windows per stream and per connection, the same as in tonic's channel.
 const STREAM_WINDOW: u32 = 2 << 20;
 const CONNECTION_WINDOW: u32 = 5 << 20;
 /// Longest answer, as in other gRPC clients.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Between two attempts to make a connection again.
+/// Pause between reconnect attempts.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 
 type Sender = SendRequest<Bytes>;
@@ -35,12 +36,12 @@ type Sender = SendRequest<Bytes>;
 #[derive(Clone)]
 pub struct Channel {
     origin: Uri,
-    /// `None` while it is made again.
+    /// `None` while reconnecting.
     sender: watch::Receiver<Option<Sender>>,
 }
 
 impl Channel {
-    /// Connects to `http://HOST:PORT`, and again whenever that breaks, as long as the runtime runs.
+    /// Connects to `http://HOST:PORT`, and reconnects as needed while the runtime runs.
     pub(super) async fn connect(origin: Uri) -> io::Result<Self> {
         let (sender, connection) = dial(&origin).await?;
         let (keeper, kept) = watch::channel(Some(sender));
@@ -51,7 +52,7 @@ impl Channel {
 
 async fn keep(origin: Uri, mut connection: Connection<TcpStream, Bytes>, keeper: watch::Sender<Option<Sender>>) {
     loop {
-        // Its calls are told why it ended.
+        // The calls on this connection receive its error.
         let _ = (&mut connection).await;
         keeper.send_replace(None);
         loop {
@@ -114,7 +115,7 @@ fn head(origin: Uri, path: &'static str) -> Result<Request<()>, Status> {
     head.body(()).map_err(|error| Status::internal(error.to_string()))
 }
 
-/// A message behind its prefix: a zero for "not compressed", and its length.
+/// Encodes a message after its gRPC prefix: a zero for "not compressed", and the length.
 fn framed(message: &impl Message) -> Bytes {
     let length = message.encoded_len();
     let mut bytes = Vec::with_capacity(5 + length);
@@ -185,7 +186,7 @@ mod tests {
             let channel = Channel::connect(origin).await.unwrap();
             let mut answered = 0;
             while answered < 3 {
-                // One that begins while the connection ends is told so.
+                // A call that starts while the connection is closing is cancelled.
                 match unary::<Empty>(channel.clone(), "/service/Method", Empty {}).await {
                     Ok(Empty {}) => answered += 1,
                     Err(status) => assert_eq!(status.code(), tonic::Code::Cancelled, "{status}"),

@@ -1,12 +1,12 @@
-//! Systems that speak gRPC: puts and gets as unary calls, on a current-thread tokio runtime.
+//! gRPC targets: puts and gets as unary calls, on a current-thread tokio runtime.
 //!
-//! One HTTP/2 connection per channel, channels over endpoints round robin, so that other nodes pass calls on as they do
-//! for clients that know one address. What the calls look like is an [`Api`].
-//! The runtime runs inside the loop's thread, only while the loop polls; sub-millisecond timeouts come from a timerfd,
-//! as tokio's timer counts milliseconds.
+//! Each channel is one HTTP/2 connection. Channels are spread round robin over the endpoints, so followers forward
+//! calls as they would for clients that know only one address. An [`Api`] defines the calls.
+//! The runtime runs on the loop's thread, and only while the loop polls. Sub-millisecond timeouts use a timerfd,
+//! because tokio's timer counts milliseconds.
 //!
-//! Invariant: calls begin on the runtime, not outside of it. It would take those that begin outside one at a time, between
-//! two other tasks, and each would cost a wake-up and a write to its socket.
+//! Invariant: calls are spawned from inside the runtime. It would pick up calls spawned from outside one at a time, and
+//! each would cost a wake-up and a socket write.
 
 use std::future::Future;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,7 +24,7 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind};
 
-/// A message without fields that matter.
+/// A message whose fields are all ignored.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Empty {}
 
@@ -44,11 +44,11 @@ pub trait Api: Copy + Send + 'static {
     /// Deletes a key.
     fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
 
-    /// Asks for what the report says of the system.
+    /// Queries the system for the facts shown in the report.
     fn ask(self, channel: Channel, facts: &mut TargetFacts) -> impl Future<Output = Result<(), tonic::Status>> + Send;
 }
 
-/// What request tasks hand back to the loop. The lock is never contended: all of it runs on one thread.
+/// Completions that request tasks pass to the loop. Everything runs on one thread, so the lock is never contended.
 struct TaskResults {
     completions: Mutex<Vec<Completion>>,
     arrived: Notify,
@@ -85,7 +85,7 @@ pub struct GrpcTarget<A> {
     queued: Vec<QueuedCall>,
     /// Longest time of a call.
     timeout: Duration,
-    /// A timerfd. tokio's only safe door for a descriptor that one waits for and reads is that of a pipe.
+    /// A timerfd, wrapped as a pipe: that is tokio's only safe API for awaiting and reading such a descriptor.
     timer: Receiver,
     facts: TargetFacts,
 }
@@ -125,7 +125,7 @@ impl<A: Api> GrpcTarget<A> {
 }
 
 impl<A: Api> GrpcTarget<A> {
-    /// Begins calls, on the runtime; gives their list back, empty.
+    /// Spawns the queued calls from inside the runtime. Returns the emptied list for reuse.
     fn begin(&self, mut queued: Vec<QueuedCall>) -> Vec<QueuedCall> {
         for QueuedCall { kind, key, value, tag } in queued.drain(..) {
             let channel = self.channels[(tag as u32) as usize % self.channels.len()].clone();
@@ -157,7 +157,7 @@ async fn connect(address: &str) -> Result<Channel, TargetError> {
     Channel::connect(origin).await.map_err(failed)
 }
 
-/// What a failed call counts as.
+/// Classifies a failed call.
 pub(super) fn kind_of(status: &tonic::Status) -> ErrorKind {
     match status.code() {
         tonic::Code::ResourceExhausted => ErrorKind::Overloaded,
@@ -169,7 +169,7 @@ pub(super) fn kind_of(status: &tonic::Status) -> ErrorKind {
     }
 }
 
-/// A call that is given up after some time, so that those without an answer do not gather.
+/// Applies a timeout to a call, so that unanswered calls do not accumulate.
 async fn within(
     timeout: Duration,
     call: impl Future<Output = Result<Observation, ErrorKind>>,
@@ -180,7 +180,7 @@ async fn within(
 /// Waits until the timer fires.
 async fn expire(timer: &Receiver) {
     loop {
-        // An error other than "not yet" ends the wait, which is what a timer is for.
+        // Any error other than `WouldBlock` also ends the wait.
         if timer.readable().await.is_err() {
             return;
         }
@@ -227,7 +227,7 @@ impl<A: Api> LoadTarget for GrpcTarget<A> {
                     () = expire(timer) => {}
                 }
             }
-            // What became ready in the same turn of the runtime comes along.
+            // Yield once to also collect the calls that became ready in the same turn.
             tokio::task::yield_now().await;
             queued
         });

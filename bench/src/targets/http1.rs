@@ -22,7 +22,7 @@ pub struct Response<'a> {
     pub body: &'a [u8],
 }
 
-/// The bytes are no response.
+/// The bytes are not a valid response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("the answer is not a valid HTTP response")]
 pub struct HttpError;

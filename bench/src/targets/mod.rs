@@ -1,9 +1,10 @@
-//! The one trait every measured system is behind, so that one loop measures them all.
+//! The trait that every measured system implements, so that one loop measures them all.
 //!
-//! Invariants: `submit` only queues bytes, `poll` sends and receives them, so that operations of one turn share system
-//! calls; every accepted operation yields exactly one completion (a broken connection completes its operations as
-//! failed), except those outstanding when the target is dropped; what a target queues is bounded, beyond it `submit`
-//! says [`Busy`].
+//! Invariants:
+//! - `submit` only queues bytes and `poll` does the I/O, so the operations of one turn share system calls.
+//! - Every accepted operation yields exactly one completion, unless the target is dropped first. A broken connection
+//!   completes its operations as failed.
+//! - A target's queue is bounded; when it is full, `submit` returns [`Busy`].
 
 pub mod channel;
 pub mod etcd;
@@ -25,11 +26,11 @@ use thiserror::Error;
 use crate::recorder::ErrorKind;
 use crate::workload::Operation;
 
-/// The target takes no more now: poll, then try again.
+/// The target cannot accept more now: poll, then retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Busy;
 
-/// What a successful operation saw.
+/// The result of a successful operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Observation {
     /// A put was acknowledged.
@@ -54,19 +55,19 @@ pub struct Completion {
     pub tag: u64,
     /// When its answer had arrived, nanoseconds of the run's clock.
     pub at_ns: u64,
-    /// What it saw, or why it failed.
+    /// The result or the error.
     pub result: Result<Observation, ErrorKind>,
-    /// Group and index of the log entry that a ringraft write became, where the protocol tells.
+    /// Group and index of a ringraft write's log entry, if the protocol reports them.
     pub entry: Option<(u32, u64)>,
 }
 
-/// Why a target cannot go on at all. Failures of single operations are completions.
+/// A fatal error of a target. Failures of single operations are reported as completions.
 #[derive(Debug, Error)]
 pub enum TargetError {
     /// An address that cannot be used.
     #[error("{address}: {reason}")]
     Address {
-        /// As given.
+        /// The address as given.
         address: String,
         /// What is wrong.
         reason: String,
@@ -74,15 +75,15 @@ pub enum TargetError {
     /// No connection could be made at the start.
     #[error("cannot connect to {address}: {reason}")]
     Connect {
-        /// Where to.
+        /// The server's address.
         address: String,
-        /// What the system said.
+        /// The connection error.
         reason: String,
     },
-    /// The peer does not speak the protocol or does not want us.
+    /// The server does not speak the protocol or refused the client.
     #[error("{address}: {reason}")]
     Handshake {
-        /// Who.
+        /// The server's address.
         address: String,
         /// What was wrong.
         reason: String,
@@ -92,12 +93,12 @@ pub enum TargetError {
     Loop(#[from] std::io::Error),
 }
 
-/// What a target knows about the system behind it, for the report.
+/// Facts about the measured system, for the report.
 #[derive(Clone, Debug, Default)]
 pub struct TargetFacts {
     /// Nodes of the system.
     pub nodes: usize,
-    /// Replication groups, where there are such.
+    /// Number of replication groups, if the system has any.
     pub groups: Option<u32>,
     /// Connections the load went over.
     pub connections: usize,
@@ -115,6 +116,6 @@ pub trait LoadTarget {
     /// Sends what is queued, then waits until something arrives or `timeout` has passed, and appends completions.
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError>;
 
-    /// What is known about the system, settled once connected.
+    /// Facts about the system. They are final once connected.
     fn facts(&self) -> TargetFacts;
 }

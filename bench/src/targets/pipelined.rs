@@ -1,9 +1,9 @@
-//! Systems that answer a connection's requests in their order: one loop over a few pipelined connections.
+//! Targets that answer each connection's requests in order: one loop over a few pipelined connections.
 //!
-//! Invariant: answers of a connection come in the order of its requests, so a queue of tags per connection is all the
-//! state there is. A broken connection fails what it had outstanding and is made anew, while the others go on.
+//! Invariant: answers arrive in request order, so the only state is a queue of tags per connection. A broken connection
+//! fails its requests in flight and reconnects while the others continue.
 //!
-//! It knows no protocol: a [`Wire`] does.
+//! A [`Wire`] implements the protocol.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -15,15 +15,15 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind};
 
-/// Longest wait for a first connection, and for the answers to questions about the system.
+/// Timeout for the first connection and for the initial queries about the system.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 const RECONNECT_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// What an answer says, and how many bytes it took.
+/// A parsed answer and its size in bytes.
 pub type Parsed = (Result<Observation, ErrorKind>, usize);
 
-/// The bytes of the answer are none.
+/// The answer could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Malformed;
 
@@ -44,14 +44,14 @@ pub trait Wire {
 
 struct Pipeline {
     address: SocketAddr,
-    /// `None` while broken; while it is mended, one that is being made.
+    /// `None` while broken. During a reconnect, the pending connection.
     connection: Option<BufferedSocket>,
-    /// Broken, and what it had outstanding is failed; takes nothing until it is made anew.
+    /// The link broke and its requests have been failed. It accepts nothing until it has reconnected.
     mending: bool,
     /// Requests sent and not answered, oldest first.
     waiting: VecDeque<(u64, OperationKind)>,
     dirty: bool,
-    /// While it is mended: when to begin to connect, or to give up if that is under way.
+    /// During a reconnect: when to start the next attempt, or when the current one times out.
     next_at: Instant,
 }
 
@@ -64,7 +64,7 @@ pub struct PipelinedTarget<W> {
     links: Vec<Pipeline>,
     /// Links with output to send in this turn.
     dirty: Vec<usize>,
-    /// Links that broke, also outside of `poll`, until they are mended.
+    /// Broken links that have not yet reconnected, including those that broke outside `poll`.
     broken: Vec<usize>,
     pub(super) facts: TargetFacts,
 }
@@ -147,7 +147,7 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
-    /// A connection that is being made has news: it is made, or cannot be.
+    /// Handles an event of a pending connection, which has either connected or failed.
     fn receive_mending(&mut self, number: usize) {
         let link = &mut self.links[number];
         match link.connection.as_ref().map(BufferedSocket::established) {
@@ -160,8 +160,7 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
-    /// Fails what broken links had outstanding and connects them again, not more often than the pause allows and without
-    /// waiting for any.
+    /// Fails the in-flight requests of broken links and reconnects them without blocking, pausing between attempts.
     fn mend(&mut self, completions: &mut Vec<Completion>) {
         let now = Instant::now();
         // A link may have been found broken more than once.
@@ -204,7 +203,7 @@ impl<W: Wire> PipelinedTarget<W> {
 }
 
 impl Pipeline {
-    /// Closes what there is of a connection; another one is begun after a pause.
+    /// Drops the connection and schedules another attempt.
     fn retry(&mut self) {
         self.connection = None;
         self.next_at = Instant::now() + RECONNECT_PAUSE;
@@ -282,7 +281,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(60);
 
-    /// Says `+OK` to whatever comes: one command at a time is on its way.
+    /// Replies `+OK` to every read. Assumes one command in flight at a time.
     fn answer_all(listener: TcpListener) {
         std::thread::spawn(move || {
             for mut stream in listener.incoming().map_while(Result::ok) {
@@ -295,7 +294,7 @@ mod tests {
         });
     }
 
-    /// One put over the link; `None`: it takes nothing now.
+    /// Runs one put over the link; `None` if the link is busy.
     fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Observation, ErrorKind>> {
         let operation = Operation { kind: OperationKind::Put, key: b"key-000000000001", value: b"value" };
         target.submit(&operation, link, 0).ok()?;
@@ -313,7 +312,7 @@ mod tests {
         let addresses = [&good, &bad].map(|listener| listener.local_addr().unwrap());
         let mut target = PipelinedTarget::open(RedisWire, &addresses, 2, MonotonicClock::start()).unwrap();
         answer_all(good);
-        // The second server hangs up, and nobody takes the connections that it gets then: its system lets them wait.
+        // The second server hangs up and stops accepting, so new connections to it stay pending.
         SockRef::from(&bad).listen(0).unwrap();
         drop(bad.accept().unwrap());
         let waiting: Vec<BufferedSocket> = (0..4).map(|_| BufferedSocket::begin(addresses[1]).unwrap()).collect();

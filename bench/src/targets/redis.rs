@@ -89,7 +89,7 @@ fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
     }
 }
 
-/// Name, version and durability, within the connect timeout.
+/// Queries the server's name, version and durability settings, within the connect timeout.
 fn ask_settings(target: &mut RedisTarget) -> Result<Vec<(String, String)>, String> {
     let mut settings = Vec::new();
     for name in ["appendonly", "appendfsync", "save"] {

@@ -23,11 +23,11 @@ pub enum RespReply<'a> {
     Integer(i64),
     /// `$5 hello`; `None` is the null of a missing key.
     Bulk(Option<&'a [u8]>),
-    /// `*n`: so many replies follow.
+    /// `*n`: n replies follow.
     Array(usize),
 }
 
-/// The bytes are no RESP.
+/// The bytes are not valid RESP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("the reply is not valid RESP")]
 pub struct RespError;

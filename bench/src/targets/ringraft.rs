@@ -1,13 +1,13 @@
 //! ringraft over its native protocol: the product's own client core, driven by this generator's event loop.
 //!
-//! As many clients as `--connections`, each with one connection to every leader and one session per group
-//! (exactly-once writes; reads as fresh as is asked for), as separate client processes would have. An operation's tag picks its
+//! There are `--connections` clients. Like a separate client process, each has one connection per leader and one
+//! session per group. Writes are exactly-once, and reads use the requested consistency. An operation's tag selects its
 //! client.
 //!
-//! Invariant: every accepted operation ends in exactly one completion, because the client core sees to that; retries,
-//! redirects and deadlines are its business and are inside the latency.
+//! Invariant: the client core completes every accepted operation exactly once. It also handles retries, redirects and
+//! deadlines, whose time is part of the latency.
 //!
-//! It copies nothing: requests are encoded into the core's send buffer, which is written to the socket.
+//! Requests go from the core's send buffer to the socket without another copy.
 
 use std::time::{Duration, Instant};
 
@@ -21,9 +21,9 @@ use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
 use crate::workload::{Operation, OperationKind, mark_of};
 
-/// How long the cluster may take to be found at the start.
+/// Timeout for discovering the cluster at startup.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longest wait between two looks at the cores' timers.
+/// Maximum interval between checks of the cores' timers.
 const TICK: Duration = Duration::from_millis(5);
 const IN_FLIGHT_MAX: usize = 16_384;
 
@@ -33,7 +33,7 @@ struct ShardSocket {
     connecting: bool,
 }
 
-/// One client with its sockets, found by the places of their ids.
+/// One client and its sockets, indexed by the table index of their connection ids.
 struct NativeClient {
     core: Core,
     sockets: Vec<Option<ShardSocket>>,
@@ -53,7 +53,8 @@ pub struct RingraftTarget {
 }
 
 impl RingraftTarget {
-    /// Finds the cluster behind the endpoints. Reads are as fresh as `consistency` says, `timeout` is the deadline of an operation, retries included.
+    /// Discovers the cluster through the endpoints. Reads use `consistency`; `timeout` applies to each operation,
+    /// including retries.
     pub fn connect(
         endpoints: &[String],
         connections: usize,
@@ -121,7 +122,7 @@ fn token_of(number: usize, place: usize) -> u64 {
 }
 
 impl NativeClient {
-    /// Does what the core wants done, and sends what it wants sent.
+    /// Performs the core's pending actions and sends its output.
     fn act(&mut self, number: usize, poller: &Poller, now_us: u64) {
         while let Some(action) = self.core.poll_action() {
             match action {
@@ -174,7 +175,7 @@ impl NativeClient {
         self.core.disconnected(id, now_us);
     }
 
-    /// A socket is ready: it was made, or bytes came, or it takes more.
+    /// Handles a ready socket: connected, readable or writable.
     fn serve(&mut self, token: u64, poller: &Poller, now_us: u64) {
         let (number, place) = ((token >> 32) as usize, token as u32 as usize);
         let Some(Some(socket)) = self.sockets.get_mut(place) else { return };
@@ -200,7 +201,7 @@ impl NativeClient {
                 self.core.receive(id, input, now_us);
                 socket.connection.consume(bytes);
             }
-            // Woken for output, or for nothing.
+            // The socket became writable, or the wake-up was spurious.
             Ok(false) => self.send(id, number, poller, now_us),
             Err(_) => self.lose(id, now_us),
         }

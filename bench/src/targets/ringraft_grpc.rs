@@ -1,7 +1,7 @@
 //! ringraft over gRPC: `kv.v1.KVService` of the nodes' gateways.
 //!
 //! The messages are declared by hand, with only the fields that are used, as those of etcd are, so that both cost the
-//! generator the same; `engine/gateway/proto` has them whole.
+//! generator the same; `engine/gateway/proto` has the full definitions.
 
 use ringraft_net::wire::Consistency;
 
@@ -98,7 +98,7 @@ impl Api for RingraftApi {
     }
 }
 
-/// As `kv.v1.Consistency` numbers them.
+/// The enum value in `kv.v1.Consistency`.
 fn number_of(consistency: Consistency) -> i32 {
     match consistency {
         Consistency::Linearizable => 1,

@@ -1,7 +1,7 @@
-//! ringraft over HTTP: `PUT` and `GET` of `/kv/{key}` of the nodes' gateways, raw bodies, on connections that stay open.
+//! ringraft over HTTP: `PUT` and `GET` of `/kv/{key}` at the nodes' gateways, with raw bodies and keep-alive.
 //!
-//! Connections go to all nodes round robin and none is moved: nodes must pass writes on (`http_proxy`), else those that do
-//! not lead answer `307`, which counts as an error here.
+//! Connections are spread round robin over all nodes and never follow redirects. The nodes must forward writes
+//! (`http_proxy`); otherwise followers answer `307`, which counts as an error.
 
 use ringraft_net::wire::Consistency;
 
@@ -79,7 +79,7 @@ fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, Stri
     Ok(status)
 }
 
-/// In the answer to a delete that found nothing.
+/// Appears in the answer to a delete of an absent key.
 const ABSENT: &[u8] = b"\"existed\":false";
 
 fn judge(kind: OperationKind, response: Response<'_>) -> Result<Observation, ErrorKind> {

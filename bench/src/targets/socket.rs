@@ -56,7 +56,7 @@ impl Poller {
         Ok(())
     }
 
-    /// Adds a connection that is being made under a token: it is woken when it is made or has failed.
+    /// Adds a pending connection under a token. It becomes ready when it connects or fails.
     pub fn add_connecting(&self, connection: &mut BufferedSocket, token: u64) -> io::Result<()> {
         let flags = epoll::EventFlags::IN | epoll::EventFlags::OUT;
         epoll::add(&self.epoll, &connection.socket, epoll::EventData::new_u64(token), flags)?;
@@ -64,7 +64,7 @@ impl Poller {
         Ok(())
     }
 
-    /// Asks to be woken also when the connection takes more output, or no longer.
+    /// Enables or disables wake-ups when the connection is writable.
     fn set_writable(&self, connection: &BufferedSocket, token: u64, writable: bool) -> io::Result<()> {
         let mut flags = epoll::EventFlags::IN;
         flags.set(epoll::EventFlags::OUT, writable);
@@ -73,7 +73,7 @@ impl Poller {
     }
 }
 
-/// TLS of a connection: sealed bytes both ways.
+/// The TLS state and buffers of a connection.
 struct Secured {
     session: Session,
     wire: ReceiveBuffer,
@@ -94,7 +94,7 @@ pub struct BufferedSocket {
 }
 
 impl BufferedSocket {
-    /// Connects within a timeout, without delay for small messages.
+    /// Connects within a timeout and sets `TCP_NODELAY`.
     pub fn connect(address: SocketAddr, timeout: Duration) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.cloexec(), Some(Protocol::TCP))?;
         socket.connect_timeout(&address.into(), timeout)?;
@@ -126,7 +126,7 @@ impl BufferedSocket {
         })
     }
 
-    /// Whether a connection begun is made; an error when it failed.
+    /// Whether a pending connect has completed; an error if it failed.
     pub fn established(&self) -> io::Result<bool> {
         if let Some(error) = self.socket.take_error()? {
             return Err(error);
@@ -144,7 +144,7 @@ impl BufferedSocket {
         self.secured = Some(Box::new(Secured { session, wire, plain, unsent }));
     }
 
-    /// Whether nothing is left to be agreed upon before the first byte; goes on with that.
+    /// Advances the TLS handshake, if any. Returns whether the connection is ready for data.
     pub fn greeted(&mut self, poller: &Poller, token: u64) -> io::Result<bool> {
         if self.secured.as_ref().is_none_or(|secured| !secured.session.is_greeting()) {
             return Ok(true);
@@ -167,7 +167,7 @@ impl BufferedSocket {
         &mut self.output
     }
 
-    /// Sends what is queued, as far as the system takes it.
+    /// Sends as much queued output as the socket accepts.
     pub fn flush(&mut self, poller: &Poller, token: u64) -> io::Result<()> {
         let output = std::mem::take(&mut self.output);
         let sent = self.write(&output[self.output_begin..], poller, token);
@@ -183,8 +183,8 @@ impl BufferedSocket {
         Ok(())
     }
 
-    /// Sends bytes of somebody else's buffer, as far as the system takes them, and says how many. When some are left,
-    /// the poller wakes as soon as more can be sent.
+    /// Sends as much of the caller's buffer as the socket accepts, and returns that count. After a partial write, the
+    /// poller wakes when the socket is writable.
     pub fn write(&mut self, bytes: &[u8], poller: &Poller, token: u64) -> io::Result<usize> {
         let Some(mut secured) = self.secured.take() else { return self.write_plain(bytes, poller, token) };
         secured.session.seal(bytes, secured.unsent.tail())?;
@@ -213,7 +213,7 @@ impl BufferedSocket {
         Ok(sent)
     }
 
-    /// Whether output waits for the system to take more.
+    /// Whether output is waiting for the socket to become writable.
     #[must_use]
     pub fn is_blocked(&self) -> bool {
         self.waits_for_writable
@@ -249,7 +249,7 @@ impl BufferedSocket {
                 self.input_end -= self.input_begin;
                 self.input_begin = 0;
             } else {
-                // One message larger than the buffer; its size was bounded by whoever parses it.
+                // A single message exceeds the buffer. Its parser bounds its size.
                 self.input.resize(self.input.len() * 2, 0);
             }
         }

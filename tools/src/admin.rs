@@ -1,8 +1,8 @@
-//! Questions of an operator: to the leader of a group, wherever it is, or to a node, whichever shard answers there.
+//! Admin requests: finds the leader of a group, or the right shard of a node, and sends the request there.
 //!
-//! Invariants: every question has a deadline; a question whose connection broke before the answer is not asked again
-//! here, since only the caller knows whether that is safe; the nodes are those of the newest topology that was seen.
-//! What it does not do: judge answers. A refusal is an answer like others.
+//! Invariants: every request has a deadline. A request whose connection broke before the reply is not retried here,
+//! because only the caller knows whether that is safe. The list of nodes comes from the newest topology seen.
+//! Replies are not interpreted: a refusal is returned like any other reply.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -18,7 +18,7 @@ use crate::credentials;
 
 /// Longest wait for a connection or an answer.
 pub const PATIENCE: Duration = Duration::from_secs(2);
-/// Between two questions for a leader, and between two looks at the topology.
+/// The pause between attempts to find a leader, and between polls of the topology.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// It is not known whether a change was made.
@@ -34,10 +34,10 @@ pub fn connect(address: &str) -> Result<(ShardConnection, Welcome)> {
     Ok(ShardConnection::open(address, &credentials::tls(address), PATIENCE)?)
 }
 
-/// Where everything is, as the first of these addresses that answers tells.
+/// Fetches the topology from the first of these addresses that answers.
 ///
 /// # Errors
-/// When none answers; the error has all reasons.
+/// When none answers; the error lists all reasons.
 pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
     let mut errors = Vec::new();
     for endpoint in endpoints {
@@ -49,7 +49,7 @@ pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
     bail!("none of the given nodes answers: {}", errors.join("; "))
 }
 
-/// Asks one node after the other until one leads the group; `None`: the connection broke while the leader was at it.
+/// Tries the nodes in turn until one leads the group. Returns `None` if the connection broke before the leader replied.
 ///
 /// # Errors
 /// When no leader is found by the deadline.
@@ -89,7 +89,7 @@ fn address_of(node: &NodeInfo, shard: u16) -> Result<&str> {
     address.with_context(|| format!("node {} has no shard {shard}", node.node))
 }
 
-/// Asks the node behind an address; its other shard if it says so.
+/// Sends a request to the node at an address, and follows a redirect to another of its shards.
 ///
 /// # Errors
 /// When it does not answer in time.
@@ -110,7 +110,7 @@ pub fn ask_node(address: &str, request: &AdminRequest, patience: Duration) -> Re
 pub struct TopologyView {
     /// The nodes, and where each group is to be.
     pub topology: Topology,
-    /// Key and value.
+    /// The shared settings, as key and value.
     pub shared: Vec<(String, String)>,
 }
 
@@ -129,7 +129,7 @@ impl TopologyView {
         self.topology.nodes().iter().filter_map(|node| node.addresses.first().cloned()).collect()
     }
 
-    /// An id that no node ever had: ids are not used again. Those of old nodes may be higher than new ones can be.
+    /// An id that no node ever had: ids are never reused. Old ids above the limit for new ones are ignored.
     #[must_use]
     pub fn unused_id(&self) -> u64 {
         let nodes = self.topology.nodes().iter().map(|node| node.id.0);
@@ -138,7 +138,7 @@ impl TopologyView {
     }
 }
 
-/// A look at the topology again and again: the newest that any of the nodes tells.
+/// Polls all nodes for the topology and keeps the newest.
 #[derive(Debug)]
 pub struct TopologyPoller {
     endpoints: BTreeSet<String>,
@@ -146,16 +146,16 @@ pub struct TopologyPoller {
 }
 
 impl TopologyPoller {
-    /// Begins with these addresses; the others are learnt.
+    /// Starts with these addresses and learns the others from the topology.
     #[must_use]
     pub fn new(endpoints: &[String]) -> Self {
         Self { endpoints: endpoints.iter().cloned().collect(), newest: None }
     }
 
-    /// Asks all nodes at once for the topology.
+    /// Asks all nodes in parallel for the topology.
     ///
     /// # Errors
-    /// When none of them tells one.
+    /// When no node returns one.
     pub fn look(&mut self) -> Result<&TopologyView> {
         let answers: Vec<(&String, Result<TopologyView>)> = thread::scope(|scope| {
             let ask = |address: &str| ask_node(address, &AdminRequest::Topology, PATIENCE).and_then(TopologyView::of);
@@ -194,17 +194,17 @@ impl TopologyPoller {
     }
 }
 
-/// What a change of nodes ends with.
+/// The state in which a membership change is complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Goal {
     /// The node has caught up.
     Active(u64),
-    /// The node is no more part of the cluster.
+    /// The node is no longer part of the cluster.
     Removed(u64),
 }
 
 impl Goal {
-    /// What is to come of a change; nothing of other requests.
+    /// The goals of a membership change; empty for other requests.
     #[must_use]
     pub fn of(request: &AdminRequest) -> Vec<Self> {
         match request {
@@ -222,7 +222,7 @@ impl Goal {
         }
     }
 
-    /// Whether it is so.
+    /// Whether the goal is reached.
     #[must_use]
     pub fn is_reached(self, topology: &Topology) -> bool {
         let state = |id| topology.nodes().iter().find(|node| node.id.0 == id).map(|node| node.state);
@@ -232,7 +232,7 @@ impl Goal {
         }
     }
 
-    /// How far it is, for people.
+    /// A human-readable description of the progress.
     #[must_use]
     pub fn progress(self, topology: &Topology) -> String {
         let (Self::Active(id) | Self::Removed(id)) = self;
@@ -249,23 +249,23 @@ impl Goal {
     }
 }
 
-/// The groups that are to have a replica on a node, as voters.
+/// The number of groups that place a voting replica on a node.
 #[must_use]
 pub fn groups_of(topology: &Topology, id: u64) -> usize {
     let groups = (0..topology.groups()).map(ringraft_raft::GroupId);
     groups.filter(|group| topology.replicas(*group).iter().any(|node| node.0 == id)).count()
 }
 
-/// What became of a change of nodes that was asked for.
+/// The result of requesting a membership change.
 #[derive(Debug)]
 pub enum Changed {
-    /// It is decided; it goes on by itself.
+    /// The change is decided and proceeds automatically.
     Accepted,
     /// It was not done.
     Refused(AdminReply),
 }
 
-/// Asks the leader of group 0 for a change of nodes, again when a connection breaks: the second time changes nothing.
+/// Asks the leader of group 0 for a membership change. Retries if a connection breaks: the request is idempotent.
 ///
 /// # Errors
 /// When no leader answers by the deadline.
@@ -273,7 +273,7 @@ pub fn change_nodes(endpoints: &[String], request: &AdminRequest, deadline: Inst
     change(deadline, || welcome(endpoints).and_then(|topology| ask_leader(topology, 0, request, deadline)))
 }
 
-/// The same of one of these first shards, when the cluster has addresses of other nodes that are no more.
+/// Like `change_nodes`, but tries only these addresses of first shards. Use it when the topology's addresses are stale.
 ///
 /// # Errors
 /// When none of them leads group 0 by the deadline.
@@ -321,10 +321,10 @@ fn change(deadline: Instant, ask: impl Fn() -> Result<Option<AdminReply>>) -> Re
     }
 }
 
-/// Looks at the topology until a change is complete; `false`: not by the deadline. `tell` gets a line for each step.
+/// Polls the topology until a change is complete; returns `false` at the deadline. `tell` gets a line for each step.
 ///
 /// # Errors
-/// When no node tells the topology for as long.
+/// When no node returns the topology by the deadline.
 pub fn wait_for(
     watch: &mut TopologyPoller,
     goals: &[Goal],

@@ -1,11 +1,11 @@
-//! The own authority of a cluster: makes the certificates of nodes and users, and the credentials files of commands.
+//! A cluster's own certificate authority: issues certificates for nodes and users, and credentials files for commands.
 //!
 //! ```text
-//! D/authority.json   the cluster            D/authority.pem, .key    who signs
-//! D/node-3.pem, .key, .json                      D/ada.pem, .key, .json   a user's, with the file for --credentials
+//! D/authority.json   the cluster id         D/authority.pem, .key    the signer
+//! D/node-3.pem, .key, .json                 D/ada.pem, .key, .json   a user's, with the file for --credentials
 //! ```
-//! Invariants: a key is readable by its user alone from its first byte on; nothing that exists is written over, but for
-//! certificates that are to be renewed.
+//! Invariants: a key file is readable only by its owner from the moment it is created. Existing files are overwritten
+//! only to renew a certificate.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use crate::credentials::Credentials;
 
 const DAY: Duration = Duration::from_secs(86_400);
-/// An authority is valid for so many days.
+/// The validity of an authority, in days.
 const AUTHORITY_DAYS: u32 = 3_650;
 
 /// `authority.json`.
@@ -34,7 +34,7 @@ struct AuthorityFile {
     cluster_id: String,
 }
 
-/// `node-3.json`: a file for `--credentials`, and what a new certificate is made for, unless something else is said.
+/// `node-3.json`: a file for `--credentials`, plus the default hosts for a renewed certificate.
 #[derive(Serialize, Deserialize)]
 struct NodeFile {
     #[serde(flatten)]
@@ -42,7 +42,7 @@ struct NodeFile {
     hosts: Vec<String>,
 }
 
-/// Who signs the certificates of a cluster.
+/// The certificate authority of a cluster.
 pub struct Authority {
     folder: PathBuf,
     cluster_id: String,
@@ -51,10 +51,10 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Makes one in a folder that has none.
+    /// Creates an authority in a folder.
     ///
     /// # Errors
-    /// When there is one, the id is none, or the files cannot be written.
+    /// When the folder already has one, the id is invalid, or the files cannot be written.
     pub fn create(folder: &Path, cluster_id: &str) -> Result<Self> {
         cluster(cluster_id)?;
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
@@ -73,7 +73,7 @@ impl Authority {
         Self::open(folder)
     }
 
-    /// The one that was made in a folder.
+    /// Opens the authority in a folder.
     ///
     /// # Errors
     /// When there is none.
@@ -95,17 +95,17 @@ impl Authority {
         Ok(Self { folder: folder.to_owned(), cluster_id, issuer, renews: false })
     }
 
-    /// Whether it makes new certificates for those who have one.
+    /// Sets whether existing certificates may be replaced.
     #[must_use]
     pub fn renewing(self, renews: bool) -> Self {
         Self { renews, ..self }
     }
 
-    /// Makes the certificate of a node. `hosts`: names and addresses by which HTTP clients reach it; without any a new
-    /// certificate has those of the old one.
+    /// Issues a node's certificate. `hosts` are the names and addresses by which HTTP clients reach it. If there are
+    /// none, a renewed certificate keeps the old hosts.
     ///
     /// # Errors
-    /// When it has one and is to get no new one, a name is none, or the files cannot be written.
+    /// When the node has a certificate and renewal is off, a name is invalid, or the files cannot be written.
     pub fn node(&self, id: u64, hosts: &[String], days: u32) -> Result<PathBuf> {
         let cluster = cluster(&self.cluster_id)?;
         if let Some(wrong) = hosts.iter().find(|host| !tls::is_host(host)) {
@@ -127,10 +127,10 @@ impl Authority {
         Ok(path)
     }
 
-    /// Makes the certificate of a user, and the file for `--credentials`, which is returned.
+    /// Issues a user's certificate, writes the file for `--credentials`, and returns that file's path.
     ///
     /// # Errors
-    /// When there is such a user, who is to get no new one, the name is none, or the files cannot be written.
+    /// When the user has a certificate and renewal is off, the name is invalid, or the files cannot be written.
     pub fn user(&self, name: &str, days: u32) -> Result<PathBuf> {
         ensure!(is_name(name), "{name:?} cannot name a user: {NAME_RULE}");
         ensure!(
@@ -168,7 +168,7 @@ impl Authority {
         parameters.distinguished_name.push(DnType::CommonName, owner);
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        // An old and a new authority have one name: others tell them apart by this.
+        // An old and a new authority have the same name; this extension distinguishes them.
         parameters.use_authority_key_identifier_extension = true;
         valid_for(&mut parameters, days);
         let key = KeyPair::generate()?;
@@ -179,7 +179,7 @@ impl Authority {
     }
 }
 
-/// Always the same for a cluster: it is signed with, and not read back from its certificate.
+/// These must stay the same for a cluster: signing rebuilds them instead of reading the authority's certificate.
 fn parameters_of_authority(cluster_id: &str) -> CertificateParams {
     let mut parameters = CertificateParams::default();
     parameters.distinguished_name = DistinguishedName::new();
@@ -190,7 +190,7 @@ fn parameters_of_authority(cluster_id: &str) -> CertificateParams {
     parameters
 }
 
-/// From an hour ago on, since clocks differ.
+/// The validity starts an hour ago, to allow for clock skew.
 fn valid_for(parameters: &mut CertificateParams, days: u32) {
     let now = SystemTime::now();
     parameters.not_before = (now - Duration::from_secs(3_600)).into();
@@ -202,16 +202,16 @@ fn cluster(id: &str) -> Result<[u8; 16]> {
     Ok(number.with_context(|| format!("{id:?} is no cluster id: it has 32 hexadecimal digits"))?.to_be_bytes())
 }
 
-/// Writes a file that nobody else can read, and that is whole or not there. One that exists is only replaced if that is wanted.
+/// Atomically writes a file that only its owner can read. Overwrites an existing file only if `replaces` is set.
 ///
 /// # Errors
-/// When it exists and is not to be replaced, or cannot be written.
+/// When the file exists and may not be replaced, or cannot be written.
 pub fn write(path: &Path, text: &str, replaces: bool) -> Result<()> {
     let mut next = path.as_os_str().to_owned();
     next.push(".next");
     let next = PathBuf::from(next);
     let write = || {
-        let _ = fs::remove_file(&next); // an earlier attempt's, with whatever rights it has
+        let _ = fs::remove_file(&next); // a leftover may have the wrong permissions
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&next)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;

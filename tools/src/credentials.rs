@@ -1,6 +1,7 @@
-//! Who this process is to the clusters that it talks to: a certificate with its key, or a token, named by one small file.
+//! The credentials of this process: a certificate and key, or a token, described by one small file.
 //!
-//! Invariant: it is read once, before the first connection, and holds for all of them; without it connections are plain.
+//! Invariant: the file is read once, before the first connection, and applies to all connections. Without it,
+//! connections are not encrypted.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,8 +13,8 @@ use ringraft_engine::config::NodeArgs;
 use ringraft_net::tls::{Dialing, Files, Keys, Tls, Token, check_private};
 use serde::{Deserialize, Serialize};
 
-/// The file for `--credentials`. Its paths count from the folder that it is in. The configuration file of a node names the
-/// same, in its own way.
+/// The file for `--credentials`. Its paths are relative to its folder. A node's configuration file can supply the same
+/// information.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Credentials {
     /// The cluster, 32 hexadecimal digits.
@@ -24,19 +25,19 @@ pub struct Credentials {
     /// See [`Files`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// In the place of a certificate and its key, by `ringraft access token`.
+    /// A token from `ringraft access token`, instead of a certificate and key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
     /// See [`Files`].
     pub authorities: PathBuf,
 }
 
-/// For the addresses of local clusters.
+/// The credentials for local clusters, by address.
 static LOCAL: RwLock<BTreeMap<String, Used>> = RwLock::new(BTreeMap::new());
-/// For all others.
+/// The credentials for all other addresses.
 static OWN: OnceLock<Used> = OnceLock::new();
 
-/// How this process connects, and the credentials that say so, if there are any.
+/// The TLS settings for connecting, and the credentials that they come from, if any.
 #[derive(Clone, Default)]
 struct Used {
     tls: Tls,
@@ -72,7 +73,7 @@ impl Credentials {
         Ok(read)
     }
 
-    /// Those of the node that this configuration file is for.
+    /// Reads a node's credentials from its configuration file.
     fn of_node(path: &Path) -> Result<Self> {
         let arguments = NodeArgs { config: Some(path.to_owned()), ..NodeArgs::default() };
         let config = arguments.resolve_file()?.config;
@@ -89,10 +90,10 @@ impl Credentials {
         Ok(Self { cluster_id, certificate, key, token: None, authorities })
     }
 
-    /// What it names.
+    /// Loads the certificates and the key or token.
     ///
     /// # Errors
-    /// When that cannot be used.
+    /// When they are missing or invalid.
     pub fn dialing(&self) -> Result<Dialing> {
         let cluster = u128::from_str_radix(&self.cluster_id, 16).context("cluster_id is no cluster id")?;
         let (cluster, authorities) = (cluster.to_be_bytes(), self.authorities.clone());
@@ -106,19 +107,19 @@ impl Credentials {
     }
 }
 
-/// Uses these from now on, but for local clusters that have their own.
+/// Uses this credentials file from now on, except for local clusters that have their own.
 ///
 /// # Errors
-/// When they cannot be used.
+/// When the credentials cannot be used.
 pub fn take(path: &Path) -> Result<()> {
     let _ = OWN.set(Used::read(path)?); // it is called once
     Ok(())
 }
 
-/// Uses these for a local cluster, unless others were taken for it.
+/// Uses this credentials file for a local cluster, unless the user gave other credentials for that cluster.
 ///
 /// # Errors
-/// When they cannot be used.
+/// When the credentials cannot be used.
 pub fn take_local(addresses: impl IntoIterator<Item = String>, path: &Path, cluster_id: &str) -> Result<()> {
     if is_own(cluster_id) { Ok(()) } else { take_for(addresses, path) }
 }
@@ -128,16 +129,16 @@ fn is_own(cluster_id: &str) -> bool {
     own.is_some_and(|own| own.cluster_id == cluster_id)
 }
 
-/// Uses these for some addresses.
+/// Uses this credentials file for the given addresses.
 ///
 /// # Errors
-/// When they cannot be used.
+/// When the credentials cannot be used.
 pub fn take_for(addresses: impl IntoIterator<Item = String>, path: &Path) -> Result<()> {
     set(addresses, &Used::read(path)?);
     Ok(())
 }
 
-/// Uses none for a local cluster without certificates, unless those that were taken are for it.
+/// Uses no credentials for an unsecured local cluster, unless the user gave some for that cluster.
 pub fn take_none_for(addresses: impl IntoIterator<Item = String>, cluster_id: &str) {
     if !is_own(cluster_id) {
         set(addresses, &Used::default());
@@ -154,19 +155,19 @@ fn used(address: &str) -> Used {
     local.or_else(|| OWN.get().cloned()).unwrap_or_default()
 }
 
-/// How this process connects to a node.
+/// The TLS settings for connecting to a node.
 #[must_use]
 pub fn tls(address: &str) -> Tls {
     used(address).tls
 }
 
-/// The credentials for a cluster, of which this process knows some nodes; `None`: there are none.
+/// The credentials, if any, for the cluster at these endpoints.
 #[must_use]
 pub fn of(endpoints: &[String]) -> Option<Credentials> {
     used(endpoints.first()?).credentials
 }
 
-/// How this process connects to a cluster, of which it knows some nodes.
+/// The TLS settings for connecting to the cluster at these endpoints.
 #[must_use]
 pub fn tls_of(endpoints: &[String]) -> Tls {
     endpoints.first().map(|first| tls(first)).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Where temporary clusters live: on a real disk.
+//! Chooses a folder on a real disk for temporary clusters.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use rustix::fs::statfs;
 /// File systems that live in memory, by their magic numbers: tmpfs and ramfs.
 const IN_MEMORY: [i64; 2] = [0x0102_1994, 0x8584_58f6];
 
-/// The temporary folder, or the current one if that lives in memory: an fdatasync there would cost nothing.
+/// The temporary folder or, if that is in memory, the current folder: an fdatasync in memory costs nothing.
 #[must_use]
 pub fn real_folder() -> PathBuf {
     let temporary = std::env::temp_dir();

@@ -1,8 +1,8 @@
-//! Whether a cluster is healthy, or stays so without one of its nodes.
+//! Checks whether a cluster is healthy, or would stay healthy without one of its nodes.
 //!
-//! Two looks one after the other tell whether members keep up: what was committed at the first one must be applied
-//! everywhere at the second.
-//! Invariant: what is not known is a problem.
+//! Two consecutive polls show whether the members keep up: entries committed at the first must be applied everywhere at
+//! the second.
+//! Invariant: missing information counts as a problem.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use crate::status::{ClusterStatus, GroupStatus};
 
-/// A problem of many groups names so many of them.
+/// The maximum number of groups named in one problem.
 const NAMED_MAX: usize = 4;
 
-/// The highest committed entry of each group that is known, for the next look.
+/// The highest known commit index of each group, for the next poll.
 #[must_use]
 pub fn commits(status: &ClusterStatus) -> BTreeMap<u32, u64> {
     let mut commits = BTreeMap::new();
@@ -25,8 +25,8 @@ pub fn commits(status: &ClusterStatus) -> BTreeMap<u32, u64> {
     commits
 }
 
-/// What speaks against it that the cluster is healthy, a sentence each. With `without`, what speaks against stopping that
-/// node: how it does itself is no matter then. `before`: the [`commits`] of an earlier look.
+/// The reasons why the cluster is not healthy, one sentence each. With `without`, the reasons not to stop that node;
+/// its own health is then ignored. `before` holds the [`commits`] of an earlier poll.
 #[must_use]
 pub fn problems(
     topology: &Topology,

@@ -1,8 +1,8 @@
-//! What the binary `ringraft` and the tests with real processes share: clusters of local node processes, and chaos on them.
+//! Code shared by the `ringraft` binary and the process tests: local clusters of node processes, and chaos tests.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-// First: its macros stand in for those of std.
+// Must come first: its macros replace those of std.
 #[macro_use]
 pub mod output;
 

@@ -1,7 +1,7 @@
-//! Certificates of a secured local cluster, in the folder `tls` beside its nodes.
+//! The certificates of a secured local cluster, in the folder `tls` next to its nodes.
 //!
-//! Invariants: whoever can read the folder of the cluster may use it, and nobody else can; the folder `tls` is whole, or not
-//! there.
+//! Invariants: exactly the users who can read the cluster's folder can use the cluster. The folder `tls` is created
+//! atomically.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,16 +12,16 @@ use crate::authority::Authority;
 use crate::credentials;
 
 const FOLDER: &str = "tls";
-/// They last as long as their authority.
+/// Certificates are valid for as long as their authority.
 const DAYS: u32 = 3_650;
 
-/// What a certificate is made for: an id, and the addresses at which it serves.
+/// The subject of a certificate: a node id, and the addresses at which the node serves.
 pub(crate) struct CertificateSubject<'a> {
     pub(crate) id: u64,
     pub(crate) addresses: Vec<&'a String>,
 }
 
-/// Makes the authority, the certificates of these nodes, and the user whom this machine's commands are.
+/// Creates the authority, the certificates of these nodes, and the user `admin` for commands on this machine.
 pub(crate) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>]) -> Result<()> {
     let (folder, made) = (cluster.join(FOLDER), cluster.join("tls.new"));
     ensure!(
@@ -44,7 +44,7 @@ pub(crate) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<
     if folder.join(format!("node-{}.pem", node.id)).exists() {
         return Ok(());
     }
-    sign(&Authority::open(&folder)?.renewing(true), node) // of a key alone nobody has made use
+    sign(&Authority::open(&folder)?.renewing(true), node) // a key without a certificate was never used
 }
 
 fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
@@ -61,12 +61,12 @@ pub(crate) fn credentials(cluster: &Path) -> PathBuf {
     cluster.join(FOLDER).join("admin.json")
 }
 
-/// Uses them for these addresses from now on.
+/// Uses the cluster's credentials for these addresses from now on.
 pub(crate) fn take(cluster: &Path, addresses: Vec<String>, id: &str) -> Result<()> {
     credentials::take_local(addresses, &credentials(cluster), id)
 }
 
-/// What a node is started with.
+/// The TLS flags of a node.
 pub(crate) fn arguments(cluster: &Path, id: u64) -> [String; 4] {
     let path = |name: String| cluster.join(FOLDER).join(name).display().to_string();
     [

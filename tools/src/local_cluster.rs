@@ -1,13 +1,13 @@
 //! Clusters of local node processes: their folder, their processes, their logs.
 //!
-//! Invariants: a process is signalled only after it was seen to be the recorded node's;
-//! `--init` is passed only until the cluster served once, so that a wiped data folder is never taken for a new node.
-//! What it does not do: decide anything about consensus. Whether a cluster serves is what its nodes say.
+//! Invariants: a process is signalled only after a check that it is the recorded node. `--init` is passed only until
+//! the cluster has served once, so that a wiped data folder is never mistaken for a new node.
+//! There is no consensus logic here: the nodes' own status says whether a cluster serves.
 //!
 //! ```text
-//! D/cluster.json     what was started: ids, addresses, pids
+//! D/cluster.json     the started nodes: ids, addresses, pids
 //! D/node-K/data/     the data directory of node K
-//! D/node-K/log       what node K printed
+//! D/node-K/log       the output of node K
 //! D/tls/             the authority and certificates of a secured cluster
 //! ```
 
@@ -30,14 +30,14 @@ pub use crate::ports::Http;
 use crate::status::{self, ClusterStatus};
 use crate::{local_certificates, namespace, process};
 
-/// How long the kernel may take to put a killed node away, before another process must be in its place.
+/// How long a start waits for the kernel to release a killed node's resources.
 const FREE_PATIENCE: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// How node processes live.
+/// The lifetime of the node processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lifetime {
-    /// They go on when this process ends.
+    /// They keep running when this process ends.
     Detached,
     /// They stop when this process ends, however it ends: their standard input is a pipe from it.
     Tied,
@@ -87,7 +87,7 @@ impl LocalCluster {
         Self { directory, executable: executable.to_owned(), lifetime, file, children: BTreeMap::new() }
     }
 
-    /// What `cluster.json` says.
+    /// The contents of `cluster.json`.
     #[must_use]
     pub fn file(&self) -> &ClusterFile {
         &self.file
@@ -128,7 +128,7 @@ impl LocalCluster {
         if let Some(http) = self.file.nodes.iter().find(|node| node.id == id).and_then(|node| node.http.clone()) {
             flag("--http-address", http);
         }
-        // A start that failed behind its own `--init` must not be told to make the directory again.
+        // Do not repeat `--init` if an earlier, failed start has already created the directory.
         if !joined && !self.file.initialised && !self.data_directory(id).join("identity.json").exists() {
             arguments.push("--init".into());
         }
@@ -153,10 +153,10 @@ impl LocalCluster {
         self.file.write(&self.directory)
     }
 
-    /// Starts every node that does not run.
+    /// Starts every node that is not running.
     ///
     /// # Errors
-    /// When a process cannot be started. That all of them live on is seen to by [`Self::wait_until_serving`].
+    /// When a process cannot be started. [`Self::wait_until_serving`] checks that they keep running.
     pub fn start(&mut self) -> Result<()> {
         for id in self.ids() {
             if self.running_pid(id).is_none() {
@@ -172,8 +172,7 @@ impl LocalCluster {
         self.children.contains_key(&id)
     }
 
-    /// The cluster is none that starts with nothing.
-    /// All nodes of a restored cluster are there.
+    /// Records that the restore is complete: all nodes of the cluster exist.
     ///
     /// # Errors
     /// When `cluster.json` cannot be written.
@@ -224,7 +223,7 @@ impl LocalCluster {
         self.spawn(id, &arguments)
     }
 
-    /// One more node in `cluster.json`.
+    /// Adds a node to `cluster.json`.
     pub(crate) fn insert(&mut self, node: NodeEntry) -> Result<()> {
         if self.file.founders.is_none() {
             self.file.founders = Some(self.file.peers());
@@ -234,7 +233,7 @@ impl LocalCluster {
         self.file.write(&self.directory)
     }
 
-    /// One node less in `cluster.json`.
+    /// Removes a node from `cluster.json`.
     pub(crate) fn forget(&mut self, id: u64) -> Result<()> {
         if self.file.founders.is_none() {
             self.file.founders = Some(self.file.peers());
@@ -263,7 +262,7 @@ impl LocalCluster {
         let stdin = if self.lifetime == Lifetime::Tied { Stdio::piped() } else { Stdio::null() };
         let mut command = Command::new(&self.executable);
         command.args(arguments).stdin(stdin).stdout(log.try_clone()?).stderr(log);
-        // A group of its own: ^C in the terminal reaches this process alone, which then stops its nodes in order.
+        // With a separate process group, ^C reaches only this process, which then stops its nodes gracefully.
         command.process_group(0);
         let start = || command.spawn().with_context(|| format!("cannot start {}", self.executable.display()));
         let namespace = self.file.nodes.iter().find(|node| node.id == id).and_then(|node| node.namespace.as_deref());
@@ -277,13 +276,13 @@ impl LocalCluster {
         self.file.nodes.iter_mut().find(|node| node.id == id).with_context(|| format!("there is no node {id}"))
     }
 
-    /// The process id of a node that runs. One that was killed does not, however long the kernel takes to put it away.
+    /// The process id of a running node. A killed node does not count, even if its process still exists.
     #[must_use]
     pub fn running_pid(&mut self, id: u64) -> Option<u32> {
         self.present_pid(id).filter(|pid| !process::is_killed(*pid))
     }
 
-    /// The process id of a node that runs or is being put away.
+    /// The process id of a node that is running or still being torn down.
     fn present_pid(&mut self, id: u64) -> Option<u32> {
         if let Some(child) = self.children.get_mut(&id) {
             return child.try_wait().is_ok_and(|ended| ended.is_none()).then(|| child.id());
@@ -361,11 +360,11 @@ impl LocalCluster {
         }
     }
 
-    /// Waits until every group has a leader that serves and all nodes answer. A node that [`Self::start`] found running, and
-    /// that ended since, is started: it was on its way out.
+    /// Waits until all nodes answer and every group has a serving leader. Restarts a node that [`Self::start`] found
+    /// running but that has exited since: it was already shutting down.
     ///
     /// # Errors
-    /// When a node ends, or at the deadline; the error names the nodes, and the end of their logs tells why.
+    /// When a node exits, or at the deadline. The error names the nodes and quotes the end of their logs.
     pub fn wait_until_serving(&mut self, patience: Duration) -> Result<ClusterStatus> {
         let deadline = Instant::now() + patience;
         loop {
@@ -395,7 +394,7 @@ impl LocalCluster {
 /// What [`LocalCluster::stop`] did.
 #[derive(Debug, Default, Serialize)]
 pub struct Stopped {
-    /// Nodes that ran.
+    /// The nodes that were running.
     pub stopped: Vec<u64>,
     /// Those among them that had to be killed.
     pub killed: Vec<u64>,

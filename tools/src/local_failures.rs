@@ -1,4 +1,4 @@
-//! What an error says of a local cluster that does not serve: which node, why, and what to do.
+//! Error messages for a local cluster that does not serve: which node failed, why, and what to do.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -14,7 +14,7 @@ use crate::status::ClusterStatus;
 
 /// Longest part of a log shown in an error.
 const LOG_TAIL_BYTES: u64 = 2_000;
-/// Groups that an error names.
+/// The maximum number of groups named in an error.
 const GROUPS_NAMED: usize = 8;
 
 impl LocalCluster {
@@ -26,12 +26,12 @@ impl LocalCluster {
         format!("\n--- end of {} ---\n{}", path.display(), tail.trim_end())
     }
 
-    /// How a node ended that should run, and the last it said.
+    /// Describes an unexpected exit of a node, with its last log line.
     pub(crate) fn last_words(&self, id: u64, status: ExitStatus) -> String {
         format!("node {id} ended with {}: {}", describe(status), self.last_line(id))
     }
 
-    /// A node that was started ended.
+    /// The error message for a node that exited after it was started.
     pub(crate) fn why_ended(&self, id: u64, status: ExitStatus) -> String {
         let (said, command) = (self.last_words(id, status), self.start_command());
         if status.code() == Some(exit::REMOVED) {
@@ -41,7 +41,7 @@ impl LocalCluster {
         format!("{said}\nDo what this says, then run {command}.{}", self.log_tail(id))
     }
 
-    /// The cluster does not serve after `patience`.
+    /// The error message for a cluster that does not serve after `patience`.
     pub(crate) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], patience: Duration) -> String {
         let mut lines = vec![format!("the cluster does not serve after {patience:?}:")];
         let mut silent = Vec::new();

@@ -1,8 +1,8 @@
-//! Nodes that join and leave a local cluster.
+//! Adds nodes to a local cluster and removes them.
 //!
-//! Invariants: `cluster.json` has a node before its process is started, and until its process is gone; ids are not used
-//! again; founding nodes keep being started with the peers they were founded with.
-//! What it does not do: decide whether a change is safe. The cluster does.
+//! Invariants: a node is in `cluster.json` from before its process starts until the process is gone. Ids are never
+//! reused. Founders always start with their original peers.
+//! The cluster, not this file, decides whether a change is safe.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const END_PATIENCE: Duration = Duration::from_secs(10);
 /// How long the decision about a change may take.
 const DECISION_PATIENCE: Duration = Duration::from_secs(30);
 
-/// A node can take the place of one that is there.
+/// Checks that the node to be replaced exists.
 fn check_replaced(topology: &Topology, replaced: Option<u64>) -> Result<()> {
     let Some(old) = replaced else { return Ok(()) };
     let ids = topology.nodes().iter().map(|node| node.id.0.to_string()).collect::<Vec<_>>().join(", ");
@@ -34,7 +34,7 @@ fn check_replaced(topology: &Topology, replaced: Option<u64>) -> Result<()> {
 }
 
 impl LocalCluster {
-    /// A new cluster that gets its data from a backup. Until [`LocalCluster::finish_restore`], no start takes it for a whole one.
+    /// Creates a cluster to restore a backup into. It is marked incomplete until [`LocalCluster::finish_restore`].
     ///
     /// # Errors
     /// As [`LocalCluster::create`].
@@ -55,17 +55,17 @@ impl LocalCluster {
         unfinished.into_iter().try_for_each(|id| self.forget(id))
     }
 
-    /// Whether the first node has data, and all of it.
+    /// Whether the first node's data is completely restored.
     #[must_use]
     pub fn is_restored(&self) -> bool {
         let data = self.data_directory(1);
         data.join("identity.json").exists() && !data.join("RESTORING").exists()
     }
 
-    /// Makes the data of the first node of a new cluster from a backup, or from several that complete each other.
+    /// Restores the first node's data from one backup, or from several that together cover all groups.
     ///
     /// # Errors
-    /// When it cannot be restored; then nothing of the new cluster is left.
+    /// When the restore fails. The new cluster's files are then removed.
     pub fn restore(&mut self, backups: &[PathBuf]) -> Result<()> {
         let was_there = self.node_directory(1).exists();
         let arguments = self.arguments(1).into_iter().skip(1).filter(|argument| argument != "--stop-on-stdin-end");
@@ -85,11 +85,11 @@ impl LocalCluster {
         bail!("there is no new cluster")
     }
 
-    /// Starts one more node, which joins, or takes the place of `replaced`; returns its id when it is active (and the
-    /// other one is removed). `tell` gets a line for each step.
+    /// Starts a new node, which joins or replaces `replaced`. Returns its id once it is active and any replaced node is
+    /// removed. `tell` gets a line for each step.
     ///
     /// # Errors
-    /// When the cluster does not take it in, or it is not complete in time.
+    /// When the cluster refuses the node, or the change is not complete in time.
     pub fn add_node(&mut self, replaced: Option<u64>, patience: Duration, tell: impl FnMut(&str)) -> Result<u64> {
         let mut watch = TopologyPoller::new(&self.file().endpoints());
         let view = watch.look()?;
@@ -108,7 +108,7 @@ impl LocalCluster {
         let goals: Vec<Goal> = [Goal::Active(id)].into_iter().chain(replaced.map(Goal::Removed)).collect();
         let deadline = Instant::now() + patience;
         if let Err(error) = self.complete(&mut watch, &goals, Some(id), deadline, tell) {
-            // Nobody who tells the topology: it may have been taken in.
+            // If no node returns the topology, keep the entry: the node may have been admitted.
             if self.running_pid(id).is_none()
                 && let Ok(view) = watch.look()
             {
@@ -122,7 +122,7 @@ impl LocalCluster {
         Ok(id)
     }
 
-    /// An id above all that are in the file and at least `unused`, whose folder holds no data of a node that was refused.
+    /// The first id that is at least `unused`, above all ids in the file, and without data left by a refused node.
     fn unused_id(&self, unused: u64) -> u64 {
         let highest = self.file().nodes.iter().map(|node| node.id).max().unwrap_or(0);
         let mut id = unused.max(highest + 1);
@@ -132,7 +132,7 @@ impl LocalCluster {
         id
     }
 
-    /// Forgets a node that the cluster did not take in.
+    /// Forgets a node unless the cluster has admitted it.
     fn forget_stranger(&mut self, id: u64, topology: &Topology) -> Result<()> {
         if topology.nodes().iter().any(|node| node.id.0 == id) { Ok(()) } else { self.forget(id) }
     }
@@ -236,7 +236,7 @@ mod tests {
         let mut cluster =
             LocalCluster::create(folder.path(), std::path::Path::new("/bin/true"), Lifetime::Detached, &shape).unwrap();
         assert_eq!(cluster.unused_id(4), 4);
-        // Both made an identity before they asked.
+        // Both nodes created an identity before they asked to join.
         for id in [4, 5] {
             let (addresses, arguments) = (vec![format!("10.0.0.{id}:7100")], Vec::new());
             let node = NodeEntry { id, pid: None, addresses, http: None, namespace: None, joined: true, arguments };

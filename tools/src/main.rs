@@ -1,7 +1,7 @@
 //! The binary `ringraft`: one subcommand per job, one file per subcommand.
 //!
 //! `ringraft node` hands over to the engine's host.
-//! Invariant: exit code 0 means that what was asked for is done; 2 is wrong usage; each command lists its others.
+//! Invariant: exit code 0 means success and 2 means a usage error. Each command documents its other codes.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -21,8 +21,8 @@ use ringraft_tools::output;
 static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
-    // The first touch of a huge page clears 2 MiB at once, milliseconds in a virtual machine; the data path touches fresh
-    // memory as long as the state grows. A kernel without the call has it as it is.
+    // The first touch of a huge page clears 2 MiB, which takes milliseconds in a virtual machine, and the data path
+    // touches fresh memory while the state grows. Ignore the error of a kernel that lacks the call.
     rustix::thread::disable_transparent_huge_pages(true).ok();
     let code = output::ending(|| command::run(command::Cli::parse_from(command::ordered(std::env::args_os()))));
     standard_error::finish();

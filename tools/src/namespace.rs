@@ -1,8 +1,8 @@
-//! Network namespaces: threads and child processes that live in one.
+//! Runs threads and child processes in a network namespace.
 //!
-//! Relations: a namespace belongs to a thread; threads and processes started from it inherit it. So work runs on a thread
-//! of its own, and the caller stays where it was.
-//! What it does not do: make namespaces. `chaos::network` does.
+//! A namespace is set per thread, and new threads and processes inherit it. So the work runs on a separate thread, and
+//! the caller's namespace does not change.
+//! `chaos::network` creates the namespaces.
 
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -26,10 +26,10 @@ pub fn enter(name: &str) -> Result<()> {
         .with_context(|| format!("cannot enter network namespace {name}"))
 }
 
-/// Does `work` inside of a namespace, or right here when there is none.
+/// Runs `work` in a namespace, or on the calling thread if `name` is `None`.
 ///
 /// # Errors
-/// Those of [`enter`] and of the work.
+/// Those of [`enter`] and of `work`.
 pub fn inside<T: Send>(name: Option<&str>, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
     let Some(name) = name else { return work() };
     thread::scope(|scope| {

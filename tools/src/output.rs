@@ -1,11 +1,13 @@
-//! Standard output and standard error as every command writes to them: this crate's `print!`, `println!`, `eprintln!`.
+//! This crate's `print!`, `println!` and `eprintln!`, which all commands use for their output.
 //!
-//! Invariants: when the reader of standard output went away (`| head -1`), the command ends quietly, and what it holds
-//! is put in order as after any other end; a standard output that cannot be written for another reason, as on a full disk,
-//! ends a command that only reads, and leaves the exit code of one that changed something to what became of the change; a
-//! standard error that nobody reads changes nothing, and a node never waits for one that is not read for a while
-//! (`ringraft_engine::host::standard_error`).
-//! What it does not do: give SIGPIPE its default action. It would end a process on the spot, local nodes left behind.
+//! Invariants:
+//! - If the reader of standard output is gone (`| head -1`), the command ends quietly and cleans up as usual.
+//! - Any other write error on standard output, such as a full disk, ends a read-only command. A command that changed
+//!   something still exits with the result of its change.
+//! - A closed standard error has no effect, and a node never blocks on a slow one
+//!   (`ringraft_engine::host::standard_error`).
+//!
+//! SIGPIPE stays ignored: its default action would end the process at once and leave local nodes behind.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -17,20 +19,20 @@ use std::thread;
 
 use ringraft_engine::host::standard_error;
 
-/// The exit code when the reader of standard output went away: as shells tell of SIGPIPE, 128 + 13.
+/// The exit code when the reader of standard output is gone: 128 + 13, as shells report SIGPIPE.
 pub const READER_GONE: u8 = 141;
 /// The exit code when standard output cannot be written for another reason.
 const UNWRITABLE: u8 = 1;
 
 thread_local! {
-    /// What is printed now tells of a change, see [`of_a_change`].
+    /// Whether the current output reports a change; see [`of_a_change`].
     static TELLS_OF_A_CHANGE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// It was said that standard output does not take what became of a change: once is enough.
+/// Whether the failure to print a change's result was already reported. It is reported only once.
 static IS_REPORTED: AtomicBool = AtomicBool::new(false);
 
-/// What unwinds the stack when standard output cannot be written: the exit code.
+/// The unwinding payload when standard output cannot be written. It holds the exit code.
 struct OutputFailed(u8);
 
 /// `std::print`, but a closed pipe ends the command quietly.
@@ -45,13 +47,13 @@ macro_rules! println {
     ($($text:tt)*) => { $crate::output::to_standard_output(format_args!("{}\n", format_args!($($text)*))) };
 }
 
-/// `std::eprintln`, but a closed pipe is no matter.
+/// `std::eprintln`, but a closed pipe is ignored.
 #[macro_export]
 macro_rules! eprintln {
     ($($text:tt)*) => { $crate::output::to_standard_error(format_args!($($text)*)) };
 }
 
-/// Standard output for whoever wants a [`Write`]; writing to it never fails, see [`checked`].
+/// Standard output as a [`Write`]. Writes never return an error; see [`checked`].
 pub struct StandardOutput(StdoutLock<'static>);
 
 /// Locks standard output.
@@ -77,8 +79,8 @@ impl Write for StandardOutput {
     }
 }
 
-/// Runs what changes something and then prints what became of it: should that be impossible, standard error tells it, and
-/// the exit code is still that of the change.
+/// Runs a command that changes something and prints the result. If printing fails, that is reported on standard error,
+/// and the exit code still reflects the change.
 pub fn of_a_change<T>(command: impl FnOnce() -> T) -> T {
     let before = TELLS_OF_A_CHANGE.replace(true);
     let ended = catch_unwind(AssertUnwindSafe(command));
@@ -92,7 +94,7 @@ pub fn of_a_change<T>(command: impl FnOnce() -> T) -> T {
 pub fn checked(written: io::Result<()>) {
     let Err(error) = written else { return };
     if thread::panicking() {
-        // It ends already; this is something being put in order.
+        // The command is already unwinding; this write comes from cleanup code.
         return;
     }
     if error.kind() == ErrorKind::BrokenPipe {
@@ -110,7 +112,7 @@ pub fn checked(written: io::Result<()>) {
     resume_unwind(Box::new(OutputFailed(UNWRITABLE)));
 }
 
-/// Runs a command to its end, also when that end is [`checked`]'s.
+/// Runs a command, and turns an unwind from [`checked`] into its exit code.
 pub fn ending(command: impl FnOnce() -> ExitCode) -> ExitCode {
     catch_unwind(AssertUnwindSafe(command)).unwrap_or_else(|panic: Box<dyn Any + Send>| {
         match panic.downcast::<OutputFailed>() {

@@ -1,12 +1,12 @@
-//! What threads do and what they wait for: `perf` records it, and its samples become stacks.
+//! Records with `perf` where threads run and wait, and folds the samples into stacks.
 //!
-//! Invariants: only `perf` looks into processes, and changes nothing in them; a line of its output that is not understood is
-//! left out, never guessed.
+//! Invariants: only `perf` inspects the processes, and it does not change them. Output lines that cannot be parsed are
+//! skipped.
 //!
 //! ```text
 //!   samples of running threads ─────────────────▶ on_cpu    weight: samples
 //!   stack of a thread that stops running ─┐
-//!   the moments it stops and goes on ─────┴─────▶ off_cpu   weight: microseconds
+//!   the times it stops and resumes ───────┴─────▶ off_cpu   weight: microseconds
 //! ```
 
 use std::collections::{BTreeMap, HashMap};
@@ -20,27 +20,27 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// Samples per second of a running thread; no round number, so that nothing periodic hides between them.
+/// Samples per second of a running thread. Not a round number, to avoid lockstep with periodic work.
 pub const FREQUENCY: u32 = 997;
-/// Behind the name of a function of the kernel; flame graphs give those a colour of their own.
+/// The suffix of kernel functions; flame graphs give them their own colour.
 pub const KERNEL: &str = "_[k]";
 /// The names that `perf` gives to samples of running threads...
 const RUNS: &str = "cpu-clock";
 /// ... and to the stacks of threads that stop running.
 const STOPS: &str = "cs/period=1/";
-/// Functions that begin a thread: a stack that ends at one of them is whole.
+/// Thread entry points: a stack that reaches one of them is complete.
 const BEGINNINGS: [&str; 6] = ["_start", "__clone3", "__clone", "clone3", "start_thread", "ret_from_fork_asm_[k]"];
 const UNKNOWN: &str = "[unknown]";
-/// Between two looks at whether a recording is to end.
+/// The interval for polling whether a recording should end.
 const LOOK: Duration = Duration::from_millis(20);
-/// Lines of an error of `perf`; its usage follows them.
+/// The number of error lines to keep from `perf`; its usage text follows them.
 const SAID_LINES: usize = 4;
 const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`";
 
-/// Whether this user may record processes and what the kernel does for them.
+/// Checks that this user may record processes, including their kernel stacks.
 ///
 /// # Errors
-/// What to do if not.
+/// When `perf` is missing or not permitted. The error says what to do.
 pub fn check() -> Result<()> {
     let mut command = Command::new("perf");
     command.args(["record", "-q", "-e", "cs:k", "-o", "/dev/null", "--", "true"]).stdin(Stdio::null());
@@ -54,17 +54,17 @@ pub fn check() -> Result<()> {
     Ok(())
 }
 
-/// A process to look at.
+/// A process to record.
 #[derive(Clone, Debug)]
 pub struct Process {
     /// Process id.
     pub pid: u32,
-    /// What its stacks begin with.
+    /// The label at the root of its stacks.
     pub name: String,
 }
 
-/// Stacks by their weight. A stack is the names of its process, its thread and its functions, the outermost first, with
-/// semicolons between them.
+/// Folded stacks with their weights. A stack lists process, thread and functions, outermost first, separated by
+/// semicolons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stacks {
     /// Samples of running threads, [`FREQUENCY`] per second of processor time.
@@ -77,7 +77,7 @@ pub struct Stacks {
     pub duration: Duration,
 }
 
-/// A recording that has ended, and what is known of its processes.
+/// A finished recording's processes and thread names.
 #[derive(Debug)]
 pub struct Recording {
     processes: Vec<Process>,
@@ -89,7 +89,7 @@ pub struct Recording {
 pub enum RecordMode {
     /// Samples of running threads.
     OnCpu,
-    /// And every time that a thread stops or goes on: much more to write, and to read.
+    /// Also every context switch, which produces much more data.
     OnAndOffCpu,
 }
 
@@ -99,10 +99,10 @@ pub fn is_node(pid: u32) -> bool {
     threads(pid).iter().any(|(_, name)| name.starts_with("shard-"))
 }
 
-/// Records processes into the file `data` for so long, or until they end.
+/// Records processes into the file `data` for `duration`.
 ///
 /// # Errors
-/// When `perf` may not look at the processes, when one of them ends, or when `stop` is raised.
+/// When `perf` lacks permission, when one of the processes ends, or when `stop` is set.
 pub fn record(
     processes: Vec<Process>,
     looks: RecordMode,
@@ -119,7 +119,7 @@ pub fn record(
         command.args(["-e", STOPS, "--switch-events"]);
     }
     command.args(["-F", &FREQUENCY.to_string(), "-p", &pids.join(","), "-o"]).arg(data);
-    // It records for as long as this process holds the other end of `cat`, so it never outlives it.
+    // `perf` records until this process closes the input of `cat`, so it never outlives this process.
     command.args(["--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut perf = command.spawn().context("cannot run `perf`")?;
     let said = wait(&mut perf, duration, stop)?;
@@ -138,10 +138,10 @@ fn is_running(pid: u32) -> bool {
     stat.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['Z', 'X']))
 }
 
-/// Ends the recording in time; what `perf` said.
+/// Ends the recording after `duration`, and returns the error output of `perf`.
 fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<String> {
     let (mut handle, mut echo) = perf.stdin.take().zip(perf.stdout.take()).context("`perf` has no pipes")?;
-    // On a busy machine `perf` needs seconds to start. It records when `cat` answers; if it fails, its exit code says so.
+    // `perf` may need seconds to start. It is recording once `cat` echoes. A failure shows in its exit code.
     let _ = handle.write_all(b"\n").and_then(|()| echo.read_exact(&mut [0]));
     let end = Instant::now() + duration;
     let mut stopped = false;
@@ -190,7 +190,7 @@ pub fn read(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<Stac
     Ok(reader.finish())
 }
 
-/// What the first line of an event says.
+/// The parsed first line of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Event {
     pid: u32,
@@ -205,7 +205,7 @@ enum SampleKind {
     Runs,
     /// The stack of a thread that is about to stop running.
     Stops,
-    /// From here on it does not run; `preempted`: it would go on if it were let.
+    /// The thread is switched out. `preempted` means that it is still runnable.
     Out {
         preempted: bool,
     },
@@ -249,12 +249,12 @@ fn microseconds(seconds: &str) -> Option<u64> {
 struct PerfScriptReader {
     processes: HashMap<u32, String>,
     threads: HashMap<u32, String>,
-    /// The sample whose frames come in, the innermost first.
+    /// The sample whose frames are being read, innermost first.
     event: Option<Event>,
     frames: Vec<String>,
-    /// By thread: the stack it stopped with, and since when it does not run.
+    /// By thread: its stack when it stopped running, and the time of that.
     stopped: HashMap<u32, (String, Option<u64>)>,
-    /// When the first event was.
+    /// The time of the first event.
     began_us: Option<u64>,
     stacks: Stacks,
 }
@@ -302,7 +302,7 @@ impl PerfScriptReader {
     fn end_event(&mut self) {
         let mut frames = std::mem::take(&mut self.frames);
         let Some(event) = self.event.take() else { return };
-        // Where a function without frame pointers broke the chain, addresses without a meaning follow.
+        // Drop the meaningless addresses that follow a function without frame pointers.
         while frames.len() > 1 && frames.last().is_some_and(|outermost| outermost == UNKNOWN) {
             frames.pop();
         }
@@ -325,7 +325,7 @@ impl PerfScriptReader {
         self.processes.get(&pid).cloned().unwrap_or_else(|| format!("process {pid}"))
     }
 
-    /// Workers of io_uring are called after the thread that they work for.
+    /// An io_uring worker is named after the thread that it works for.
     fn thread_name(&self, event: &Event) -> String {
         let served = event.comm.strip_prefix("iou-wrk-").or_else(|| event.comm.strip_prefix("iou-sqp-"));
         match served.and_then(|thread| self.threads.get(&thread.parse().ok()?)) {
@@ -345,7 +345,7 @@ fn frame(line: &str) -> Option<String> {
     let (address, function) = line.trim().split_once(' ')?;
     // The kernel has the upper half of all addresses.
     let is_kernel = address.len() == 16 && address.starts_with(|digit: char| digit >= '8');
-    // Semicolons stand between functions.
+    // Semicolons are reserved as the separator between functions.
     Some(function.replace(';', ",") + if is_kernel { KERNEL } else { "" })
 }
 

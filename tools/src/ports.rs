@@ -2,13 +2,13 @@
 //!
 //! ```text
 //!   10,000 ... blocks of 256 ports ... start of the ephemeral range
-//!              └─ one of which nothing is in use: taken by this process for its life, handed out from its beginning
+//!              └─ an unused block: reserved until this process exits, handed out from its beginning
 //! ```
-//! Invariants: chosen ports lie below the kernel's ephemeral range, so that no outgoing connection can take the port of a
-//! node while the node is down; a block belongs to one process of this program at a time, by a socket with an abstract name
-//! that ends with it; a port handed out once is not handed out again by this process.
-//! What it does not do: hold the ports themselves. Another program can still take one before the node binds it; the node
-//! then ends with a clear error.
+//! Invariants: the ports lie below the kernel's ephemeral range, so no outgoing connection can take the port of a node
+//! that is down. A process reserves a block by binding an abstract socket name, which is released when it exits. It
+//! never hands out a port twice.
+//! The ports themselves are not held. If another program takes one before the node binds it, the node exits with a
+//! clear error.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
@@ -27,9 +27,9 @@ const BLOCK: u32 = 256;
 /// The blocks of this process.
 #[derive(Debug)]
 struct ReservedPorts {
-    /// Their names; what they hold is given back when the process ends.
+    /// The sockets that reserve the blocks until the process ends.
     names: Vec<UnixDatagram>,
-    /// What is left of the newest one.
+    /// The unused range of the newest block.
     next: u32,
     end: u32,
 }
@@ -66,7 +66,7 @@ fn take_block(taken: &mut ReservedPorts, count: u32) -> io::Result<()> {
         let first = LOWEST + std::process::id().wrapping_add(step) % blocks * BLOCK;
         let name = SocketAddr::from_abstract_name(format!("ringraft-ports-{first}"))?;
         let Ok(held) = UnixDatagram::bind_addr(&name) else { continue };
-        // Where a cluster runs, ports of its nodes that are down are not free.
+        // Skip a block with any port in use: its other ports may belong to stopped nodes of the same cluster.
         if (first..first + BLOCK).all(|port| is_free(port as u16)) {
             taken.names.push(held);
             (taken.next, taken.end) = (first, first + BLOCK);
@@ -82,11 +82,11 @@ pub fn is_free(port: u16) -> bool {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
 }
 
-/// Whether somebody listens there. Unlike a bind, it does not take what is left of old connections for somebody: a node can
-/// have such a port.
+/// Whether a process listens at this address. Unlike a test bind, this ignores lingering old connections, which do not
+/// prevent a node from using the port.
 pub(crate) fn is_listened_to(address: &str) -> bool {
     let Ok(address) = address.parse() else { return false };
-    // Without a listener a socket may, by chance of its own port, connect to itself.
+    // Without a listener, a socket connects to itself if it happens to get the same local port.
     TcpStream::connect_timeout(&address, Duration::from_secs(1))
         .is_ok_and(|stream| stream.local_addr().ok() != stream.peer_addr().ok())
 }
@@ -96,7 +96,7 @@ fn ephemeral_start() -> u32 {
     range.split_whitespace().next().and_then(|start| start.parse().ok()).unwrap_or(EPHEMERAL_DEFAULT)
 }
 
-/// Where the nodes of a local cluster serve HTTP, and gRPC with it.
+/// The ports on which the nodes of a local cluster serve HTTP and gRPC.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Http {
     /// Nowhere.
@@ -119,10 +119,10 @@ impl Http {
     }
 }
 
-/// The first port of node `id`, from 1, when those of all nodes follow each other.
+/// The first port of node `id` (from 1), when all nodes use consecutive ports.
 ///
 /// # Errors
-/// When there are none left, or another process uses them.
+/// When the ports are out of range, or another process uses them.
 pub(crate) fn of_node(base: u16, id: u64, shards: u16) -> Result<u16> {
     let first = u64::from(base) + (id - 1) * u64::from(shards);
     let last = first + u64::from(shards) - 1;
@@ -158,7 +158,7 @@ mod tests {
         take_block(&mut others, 256).unwrap();
         assert_ne!(mine.next, others.next);
         assert_eq!((mine.end - mine.next, mine.names.len()), (BLOCK, 1));
-        // Given back, but a node of a cluster still runs there.
+        // The block is released, but a node still listens in it.
         let freed = mine.next;
         let running = TcpListener::bind((Ipv4Addr::LOCALHOST, freed as u16 + 17)).unwrap();
         drop(mine);

@@ -1,8 +1,8 @@
-//! Which process is a node's, and whether another one could take its place.
+//! Identifies the process of a node, and checks whether a new process can replace it.
 //!
-//! Invariants: a process is a node's if it holds the lock of the node's data directory, under whatever name the folder is
-//! found by now; only before it has taken a lock its command line says whose it is. One that was killed never does anything
-//! again, but keeps its command line, its files and its lock until the kernel has put it away: it is there, and does not run.
+//! Invariants: a process is the node if it holds the lock of the node's data directory, even if the folder was renamed.
+//! Only before it holds a lock does its command line identify it. A killed process does not count as running, although
+//! it keeps its command line, files and lock until the kernel has torn it down.
 
 use std::fs::{self, File, TryLockError};
 use std::os::unix::fs::MetadataExt;
@@ -15,16 +15,16 @@ use rustix::process::Signal;
 
 use crate::ports;
 
-/// What a node locks in its data directory.
+/// The lock file in a node's data directory.
 const LOCK: &str = "LOCK";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Whether the process is the node of this data directory, and no other that got its number. One that has ended has no
-/// command line.
+/// Whether the process is the node of this data directory, and not another process that reuses its id. A process that
+/// has exited has no command line.
 pub(crate) fn is_node(pid: u32, data: &Path) -> bool {
     let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else { return false };
     let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-    // A node that joined runs in the process that made it join until its next start.
+    // Until its next start, a node that joined runs in the `join` process.
     let is_any_node = words.get(1).is_some_and(|word| matches!(*word, b"node" | b"join"));
     let data_follows = |pair: &[&[u8]]| pair[0] == b"--data-dir" && pair[1] == data.as_os_str().as_encoded_bytes();
     is_any_node && holds_lock(pid, &data.join(LOCK)).unwrap_or_else(|| words.windows(2).any(data_follows))
@@ -38,7 +38,7 @@ pub(crate) fn is_killed(pid: u32) -> bool {
     pending.filter_map(|set| u64::from_str_radix(set.trim(), 16).ok()).any(is_kill)
 }
 
-/// Whether the lock that a process has open is this one; `None`: it has none, or does not show it.
+/// Whether a process has this lock file open; `None` if it has no lock file open or its files cannot be listed.
 fn holds_lock(pid: u32, lock: &Path) -> Option<bool> {
     let own = fs::metadata(lock).ok().map(|file| (file.dev(), file.ino()));
     let files = fs::read_dir(format!("/proc/{pid}/fd")).ok()?.filter_map(Result::ok).map(|file| file.path());
@@ -47,8 +47,7 @@ fn holds_lock(pid: u32, lock: &Path) -> Option<bool> {
     (!held.is_empty()).then(|| own.is_some_and(|own| held.contains(&own)))
 }
 
-/// Waits until a node can have its addresses and its data directory: the kernel takes a while to put a process away that
-/// was killed.
+/// Waits until a node's addresses and data directory are free: the kernel takes a while to tear down a killed process.
 pub(crate) fn wait_until_free(addresses: &[&str], data: &Path, patience: Duration) -> Result<()> {
     let deadline = Instant::now() + patience;
     loop {
@@ -101,7 +100,7 @@ mod tests {
         let mut child = std::process::Command::new("sleep").arg("600").spawn().unwrap();
         assert!(!is_killed(child.id()));
         child.kill().unwrap();
-        // Until its parent asks for it.
+        // The signal stays visible until the parent reaps the process.
         assert!(is_killed(child.id()));
         child.wait().unwrap();
         assert!(!is_killed(child.id()));

@@ -1,6 +1,6 @@
-//! What is open in a cluster, which certificates end when, and what its operator should do next.
+//! The security state of a cluster: unencrypted access, certificate expiry, and the operator's next step.
 //!
-//! Invariant: a node that did not answer counts as one that is not secured.
+//! Invariant: a node that did not answer counts as not secured.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use serde::Serialize;
 
 use crate::status::ClusterStatus;
 
-/// Certificates that end within this time are to be renewed.
+/// Certificates that expire within this time should be renewed.
 pub const ENDS_SOON: Duration = Duration::from_secs(30 * 86_400);
 
-/// The values of the setting `tls`, in the order in which a running cluster takes them.
+/// The values of the setting `tls`, in the order of a rolling migration to TLS.
 const MODES: [&str; 4] = ["off", "accept", "prefer", "require"];
 
 /// How well the connections of one node are protected.
@@ -22,11 +22,11 @@ pub struct NodeProtection {
     pub node: u64,
     /// Its setting `tls`.
     pub tls: String,
-    /// When its certificate ends, seconds since 1970; 0: it has none.
+    /// When its certificate expires, in seconds since 1970; 0 if it has none.
     pub certificate_ends_s: u64,
-    /// Connections to it that are open and not TLS.
+    /// The number of open incoming connections without TLS.
     pub plain_connections: u64,
-    /// All of these since it started.
+    /// The total number of such connections since it started.
     pub plain_connections_ever: u64,
     /// Whether users may do only what their roles allow.
     pub access_enforced: bool,
@@ -35,9 +35,9 @@ pub struct NodeProtection {
 /// What an operator should do next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recommendation {
-    /// In words, with the command or setting.
+    /// The instruction, with the command or setting.
     pub text: String,
-    /// Whether something is half-done or about to end; else it can wait.
+    /// Whether the step is urgent: a migration is half done, or a certificate expires soon.
     pub is_pressing: bool,
 }
 
@@ -60,7 +60,7 @@ pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
     nodes
 }
 
-/// The first thing to do, `now` after 1970; `None`: the cluster is secured, and each user has rights of his own.
+/// The operator's next step at Unix time `now`; `None` if the cluster is secured and enforces per-user rights.
 #[must_use]
 pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) -> Option<Recommendation> {
     let pressing = |text: String| Some(Recommendation { text, is_pressing: true });

@@ -1,6 +1,6 @@
-//! What nodes say about themselves, and what that means for the whole cluster.
+//! Collects the status of the nodes, and derives the state of the whole cluster.
 //!
-//! Invariant: every question has a deadline; a node that does not answer is listed, it does not hold up the others.
+//! Invariant: every request has a deadline. A node that does not answer is listed and does not delay the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::admin;
 
-/// One shard of one node, as it answered.
+/// The status that one shard reported.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShardStatus {
     /// Node id.
@@ -20,7 +20,7 @@ pub struct ShardStatus {
     pub shard: u16,
     /// Replicas that live there.
     pub groups: Vec<GroupStatus>,
-    /// Everything else it said, as it said it.
+    /// All other fields, unchanged.
     #[serde(flatten)]
     pub rest: BTreeMap<String, Value>,
 }
@@ -48,7 +48,7 @@ pub struct GroupStatus {
     pub state_hash: String,
     /// Keys it holds.
     pub keys: u64,
-    /// Everything else it said.
+    /// All other fields.
     #[serde(flatten)]
     pub rest: BTreeMap<String, Value>,
 }
@@ -61,7 +61,7 @@ impl GroupStatus {
     }
 }
 
-/// What stands in the place of a status that a shard does not tell.
+/// The reply of a shard that refuses to report its status.
 #[derive(Deserialize)]
 struct StatusRefusal {
     error: String,
@@ -70,9 +70,9 @@ struct StatusRefusal {
 /// A shard that did not answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Unreachable {
-    /// Where it should be.
+    /// Its address.
     pub address: String,
-    /// What happened.
+    /// The error message.
     pub error: String,
 }
 
@@ -86,7 +86,8 @@ pub struct ClusterStatus {
 }
 
 impl ClusterStatus {
-    /// The leader of each group that serves: the one of the highest term, should an old one not know yet.
+    /// The serving leader of each group, as (node, term). If a deposed leader still claims to lead, the highest term
+    /// wins.
     #[must_use]
     pub fn leaders(&self) -> BTreeMap<u32, (u64, u64)> {
         let mut leaders: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
@@ -106,7 +107,7 @@ impl ClusterStatus {
         (0..groups).filter(|group| !leaders.contains_key(group)).collect()
     }
 
-    /// The replicas of a group: (node, what it says).
+    /// The replicas of a group: (node, status).
     pub fn replicas(&self, group: u32) -> impl Iterator<Item = (u64, &GroupStatus)> {
         let all = self.shards.iter().flat_map(|shard| shard.groups.iter().map(|status| (shard.node, status)));
         all.filter(move |(_, status)| status.group == group)
@@ -124,7 +125,7 @@ impl ClusterStatus {
         clusters
     }
 
-    /// Nodes that more than one process speaks as, by what the others hear.
+    /// Nodes whose id is used by more than one process, according to their peers.
     #[must_use]
     pub fn doubled_nodes(&self) -> BTreeSet<u64> {
         let reported = self.shards.iter().filter_map(|shard| shard.rest.get("doubled_nodes")?.as_array());
@@ -149,7 +150,8 @@ impl ClusterStatus {
         self.shards.iter().filter(is_full).map(|shard| shard.node).collect()
     }
 
-    /// What nodes lost after they had acknowledged it, as they and their leaders know: a sentence for each node and group.
+    /// The acknowledged entries that nodes have lost, as reported by them or their leaders: one sentence per node and
+    /// group.
     #[must_use]
     pub fn losses(&self) -> Vec<String> {
         let mut lost: BTreeMap<(u64, u64), (u64, u64)> = BTreeMap::new();

@@ -1,8 +1,8 @@
-//! The table of features is true: each row is there once, and what it refers to exists.
+//! Checks the table of features: each row appears once, and its references exist.
 //!
-//! A reference stands in backticks: `path::name` (a function in a file), a file of the repository, or `ringraft ...`, a
-//! command line that the binary must accept (it is asked for its help, so that nothing is started).
-//! What it does not do: judge whether a test shows what the row says.
+//! References are in backticks: `path::name` (a function in a file), a file of the repository, or `ringraft ...`, a
+//! command line that the binary must accept (it runs with `--help`, so nothing starts).
+//! It does not check that a test really shows what its row claims.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,12 +32,12 @@ fn rows() -> Vec<Row> {
     rows.collect()
 }
 
-/// What stands in backticks.
+/// The parts of a text that are in backticks.
 fn references(text: &str) -> Vec<&str> {
     text.split('`').skip(1).step_by(2).collect()
 }
 
-/// What is wrong with a reference; `None` when it is none, or right.
+/// Why a reference is broken; `None` if it is valid or not a reference.
 fn broken(reference: &str) -> Option<String> {
     if reference == "ringraft" || reference.starts_with("ringraft ") {
         return broken_command(reference);
@@ -92,7 +92,7 @@ fn every_row_says_what_shows_it() {
                 let broken = references.iter().filter_map(|reference| broken(reference));
                 wrong.extend(broken.map(|why| format!("{}: {why}", row.number)));
             }
-            // What is to come cannot be there.
+            // The references of a planned feature need not exist yet.
             "not yet" => {}
             state => wrong.push(format!("{}: {state} is no state", row.number)),
         }

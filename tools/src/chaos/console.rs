@@ -1,6 +1,6 @@
-//! A blocking client for the steps of a scenario: many keys written, and read back to the last one.
+//! A blocking client for the steps of a scenario: writes many keys and reads all of them back.
 //!
-//! Relation: its keys begin with `step-`, which no client of the load touches, and are not part of the history.
+//! Its keys begin with `step-`. The load never touches them, and they are not part of the history.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 
 use crate::credentials;
 
-/// Requests at once.
+/// The number of concurrent requests.
 const AT_ONCE: u64 = 32;
 
 /// A client.
@@ -45,7 +45,7 @@ impl Console {
         })
     }
 
-    /// Writes keys from number `first` on until one is not acknowledged; all before the number it returns were.
+    /// Writes keys from number `first` on until a write fails. All keys below the returned number were acknowledged.
     #[must_use]
     pub fn write_while_it_works(&self, first: u64, count_max: u64, bytes: usize) -> u64 {
         let mut next = first;

@@ -1,4 +1,4 @@
-//! The history of a run: checked for linearizability, and written as JSON lines for people.
+//! Checks the history of a run for linearizability, and saves it as readable JSON lines.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -14,21 +14,21 @@ use serde_json::{Value, json};
 const FILE: &str = "history.jsonl";
 const SHOWN_BYTES: usize = 32;
 
-/// What a history consists of.
+/// The number of calls in a history, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct HistoryCounts {
-    /// Calls.
+    /// All calls.
     pub calls: u64,
-    /// Those that were done.
+    /// Calls that succeeded.
     pub done: u64,
-    /// Those that certainly had no effect.
+    /// Calls that certainly had no effect.
     pub failed: u64,
-    /// Those whose outcome nobody knows.
+    /// Calls with an unknown outcome.
     pub unknown: u64,
 }
 
 impl HistoryCounts {
-    /// Counts.
+    /// Counts the calls of a history.
     #[must_use]
     pub fn of(history: &History) -> Self {
         let mut counts = Self::default();
@@ -44,19 +44,19 @@ impl HistoryCounts {
     }
 }
 
-/// What the check of a history decided.
+/// The result of checking a history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Checked {
-    /// Keys (or keys that requests join) that it could neither prove nor refute within its bound on work.
+    /// Key components that the check could neither prove nor refute within its work limit.
     pub undecided: u64,
     /// The same for the second check, which does not believe the positions in the answers.
     pub undecided_without_positions: u64,
 }
 
-/// Whether the history can be explained by one order of its calls, once as their positions say and once in any way.
+/// Checks that the history is linearizable, once with the positions in the replies and once without.
 ///
 /// # Errors
-/// The calls that cannot.
+/// The calls that no order explains.
 pub fn check(history: &History) -> Result<Checked> {
     let with = linearizability::check(history)?;
     let without = linearizability::check_without_positions(history)?;
@@ -112,7 +112,7 @@ fn call_json(call: &ClientCall) -> Value {
     object
 }
 
-/// Values are unique by their beginning; the rest of a long one is dots.
+/// Truncates long values. They are unique by their prefix; the rest is padding.
 fn text(bytes: &[u8]) -> Value {
     let shown = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN_BYTES)]);
     if bytes.len() > SHOWN_BYTES { json!(format!("{shown} ({} bytes)", bytes.len())) } else { json!(shown) }

@@ -37,10 +37,10 @@ impl Image {
         Ok(mounted)
     }
 
-    /// Takes all space but `left` bytes.
+    /// Allocates all free space except `left` bytes.
     ///
     /// # Errors
-    /// When the space cannot be taken.
+    /// When the space cannot be allocated.
     pub fn fill(&self, left: u64) -> Result<()> {
         let found = rustix::fs::statvfs(&self.at).with_context(|| format!("cannot ask {}", self.at.display()))?;
         let free = found.f_bavail * found.f_frsize;

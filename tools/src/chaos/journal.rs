@@ -8,7 +8,7 @@ use serde::Serialize;
 /// One step.
 #[derive(Clone, Debug, Serialize)]
 pub struct JournalEntry {
-    /// Since the scenario began.
+    /// The time since the scenario began.
     pub elapsed_ms: u64,
     /// What was done or seen.
     pub text: String,
@@ -23,7 +23,7 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Begins a journal. Its lines go to standard output, or to standard error when that is for JSON.
+    /// Starts a journal. It prints to standard output, or to standard error if standard output is reserved for JSON.
     #[must_use]
     pub fn begin(on_standard_error: bool) -> Self {
         Self { start: Instant::now(), on_standard_error, steps: Vec::new() }
@@ -33,13 +33,13 @@ impl Journal {
     pub fn note(&mut self, text: impl Into<String>) {
         let (elapsed, text) = (self.start.elapsed(), text.into());
         let line = format!("{:8.2} s  {text}", elapsed.as_secs_f64());
-        // A reader that went away does not stop the run, which has things to put in order.
+        // A closed pipe must not stop the run, which still has to clean up.
         let _ =
             if self.on_standard_error { writeln!(io::stderr(), "{line}") } else { writeln!(io::stdout(), "{line}") };
         self.steps.push(JournalEntry { elapsed_ms: milliseconds(elapsed), text });
     }
 
-    /// Since it began.
+    /// The time since the journal began.
     #[must_use]
     pub fn elapsed(&self) -> Duration {
         self.start.elapsed()

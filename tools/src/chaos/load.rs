@@ -1,9 +1,10 @@
-//! Clients at work: reads, writes, compare-and-sets and deletes on few hot keys, every call recorded with its times.
+//! The client load: reads, writes, compare-and-sets and deletes on a few hot keys. Each call is recorded with its
+//! times.
 //!
-//! Invariants: no value is written twice, so that a read tells which write it saw; a call whose outcome the client library
-//! does not know stays unknown; times come from one monotonic clock. Calls have short, middling and long deadlines, so that
-//! under a fault some end unknown and some are carried over it; every third client has no session.
-//! What it does not do: judge. `verdict` does.
+//! Invariants: no value is written twice, so a read identifies the write that it saw. If the client library does not
+//! know a call's outcome, it stays unknown. All times come from one monotonic clock.
+//! Calls have short, medium and long deadlines, so that some time out during a fault and others outlast it. Every third
+//! client has no session. `verdict` checks the history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,22 +31,22 @@ const HOT_KEYS: u32 = 6;
 const TAGS: u32 = 3;
 /// Deadlines of calls.
 const PATIENCES: [Duration; 3] = [Duration::from_millis(300), Duration::from_secs(1), Duration::from_secs(5)];
-/// One value of so many is long, so that entries, batches and files of the log have all sizes.
+/// One in this many values is long, so that entries, batches and log files come in all sizes.
 const LONG_VALUE_ODDS: u32 = 20;
 const LONG_VALUE_BYTES_MAX: usize = 64 << 10;
 const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
 const READ_BACK_PATIENCE: Duration = Duration::from_secs(20);
-/// Reads at once when everything is read back.
+/// The number of concurrent reads during the final read-back.
 const READERS: usize = 16;
 
-/// How clients work.
+/// The settings of the load.
 #[derive(Clone, Copy, Debug)]
 pub struct LoadOptions {
-    /// How many there are.
+    /// The number of clients.
     pub clients: u32,
-    /// Mean pause of each between two calls.
+    /// A client's mean pause between two calls.
     pub pause_us: u64,
-    /// Of their choices.
+    /// The seed of the clients' random choices.
     pub seed: u64,
 }
 
@@ -56,9 +57,9 @@ struct LoadState {
     stop: AtomicBool,
     /// Writes acknowledged.
     acknowledged: AtomicU64,
-    /// Writes invoked from here on count for `first_after_mark`.
+    /// Writes invoked from this time on count for `first_after_mark`.
     mark: AtomicU64,
-    /// When the first of them was acknowledged; the largest number: none yet.
+    /// When the first such write was acknowledged; `u64::MAX` if none was yet.
     first_after_mark: AtomicU64,
 }
 
@@ -118,7 +119,7 @@ impl BackgroundLoad {
         self.thread.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
-    /// Forgets what came before: [`Self::first_after_mark`] is about writes invoked from now on.
+    /// Sets the mark: [`Self::first_after_mark`] considers only writes invoked from now on.
     pub fn mark(&self) -> u64 {
         let now = self.shared.now();
         self.shared.mark.store(u64::MAX, Ordering::Relaxed);
@@ -133,10 +134,10 @@ impl BackgroundLoad {
         Some(self.shared.first_after_mark.load(Ordering::Relaxed)).filter(|time| *time != u64::MAX)
     }
 
-    /// Ends the clients.
+    /// Stops the clients and returns their history.
     ///
     /// # Errors
-    /// When they broke.
+    /// When a client failed.
     pub fn stop(mut self) -> Result<History> {
         self.shared.stop.store(true, Ordering::Relaxed);
         let thread = self.thread.take().context("the clients have ended before")?;
@@ -144,11 +145,11 @@ impl BackgroundLoad {
         Ok(History { calls })
     }
 
-    /// Ends the clients and reads every key back that was written. The history has these reads at its end, unless
-    /// something cannot be read, which the second result says.
+    /// Stops the clients, reads back every written key, and appends these reads to the history. If a read fails, none
+    /// is appended and the second result holds the error.
     ///
     /// # Errors
-    /// When the clients broke.
+    /// When a client failed.
     pub fn finish(self) -> Result<(History, Result<()>)> {
         let (shared, endpoints, clients) = (Arc::clone(&self.shared), self.endpoints.clone(), self.options.clients);
         let mut history = self.stop()?;
@@ -161,7 +162,7 @@ impl BackgroundLoad {
 
 impl Drop for BackgroundLoad {
     fn drop(&mut self) {
-        // The thread ends when its last call does; nobody waits for a history that nobody wants.
+        // The thread ends after its last call. The history is not needed, so do not wait for it.
         self.shared.stop.store(true, Ordering::Relaxed);
     }
 }
@@ -219,7 +220,7 @@ async fn call(
         Err(ClientError::DeadlineExceeded { .. } | ClientError::DiskFull | ClientError::Overloaded { .. }) => {
             CallOutcome::Failed
         }
-        // Nothing a fault may cause.
+        // No fault may cause any other error.
         Err(error) => return Err(error).with_context(|| format!("client {number} was told about {operations:?}")),
     };
     Ok(ClientCall { client: number, invoked, operations, consistency, ended: Some(Ended { returned, outcome }) })
@@ -234,7 +235,7 @@ struct Worker {
     seed: u64,
     values: u64,
     fresh: u64,
-    /// What it last saw of each hot key.
+    /// The last value that it saw for each hot key.
     seen: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
 }
 
@@ -246,7 +247,7 @@ impl Worker {
     }
 
     async fn work(mut self, endpoints: &[String]) -> Result<Vec<ClientCall>> {
-        // Every third client does without exactly-once: what it sent and lost the answer of stays unknown.
+        // Every third client has no session: if it loses a reply, the outcome stays unknown.
         let client = connect(endpoints, self.seed, self.client % 3 != 2).await?;
         let mut calls = Vec::new();
         while !self.shared.stop.load(Ordering::Relaxed) {
@@ -292,7 +293,7 @@ impl Worker {
                 let other = self.hot_key(tag);
                 vec![Operation::Get { key: other }, Operation::Put { key, value: self.value() }]
             }
-            // Never written again: that it is lost cannot be hidden by a later write.
+            // This key is written only once, so no later write can hide its loss.
             _ => {
                 self.fresh += 1;
                 let key = format!("fresh-{}-{}", self.client, self.fresh).into_bytes();

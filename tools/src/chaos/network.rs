@@ -1,13 +1,12 @@
-//! A network of our own: a namespace for each node and one for the clients, joined by a bridge in a namespace of its own.
+//! A private network: one namespace per node and one for the clients, joined by a bridge in a further namespace.
 //!
-//! Invariants: a cut drops packets and tells nobody, as a broken link does; cuts have a direction; names carry the process
-//! id, so that runs do not collide, and namespaces of processes that are gone are removed by the next run; dropping the
-//! network removes it.
+//! Invariants: a cut drops packets silently, like a broken link, and has a direction. Names contain the process id, so
+//! runs do not collide and the next run can remove the namespaces of dead processes. Dropping the network removes it.
 //!
 //! ```text
 //!   namespace K            hub                       namespace clients
 //!   eth0 10.77.0.K ═══ portK ─ bridge ─ port100 ═══ eth0 10.77.0.100
-//!   nft: packets from those it must not hear are dropped on their way in
+//!   nft: incoming packets from blocked senders are dropped
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,12 +27,12 @@ const TABLE: &str = "ringraft_chaos";
 /// Networks made by this process.
 static MADE: AtomicU32 = AtomicU32::new(0);
 
-/// Who is attached to the network.
+/// A host on the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NetworkMember {
     /// A node, by id.
     Node(u64),
-    /// All clients, and the one who runs the scenario.
+    /// All clients, and the scenario runner.
     Clients,
 }
 
@@ -113,7 +112,7 @@ impl Network {
         (1..=self.nodes).map(NetworkMember::Node).map(host).collect()
     }
 
-    /// Drops packets from one member to another; the way back stays open.
+    /// Drops packets from one member to another; the reverse direction stays open.
     ///
     /// # Errors
     /// When the rules cannot be set.
@@ -145,7 +144,7 @@ impl Network {
         self.set(|cuts| cuts.retain(|(from, to)| !members.contains(from) || !members.contains(to)))
     }
 
-    /// Removes the cuts between one and everybody.
+    /// Removes all cuts that involve this member.
     ///
     /// # Errors
     /// When the rules cannot be set.
@@ -181,7 +180,7 @@ impl Network {
 
     fn set(&mut self, change: impl FnOnce(&mut BTreeSet<(NetworkMember, NetworkMember)>)) -> Result<()> {
         let before = incoming(&self.cuts);
-        // The counters go with the rules.
+        // Replacing the rules resets their counters.
         self.dropped = self.dropped()?;
         change(&mut self.cuts);
         let after = incoming(&self.cuts);
@@ -194,7 +193,7 @@ impl Network {
     }
 }
 
-/// Whom each member must not hear.
+/// The blocked senders of each member.
 fn incoming(cuts: &BTreeSet<(NetworkMember, NetworkMember)>) -> BTreeMap<NetworkMember, BTreeSet<NetworkMember>> {
     let mut incoming: BTreeMap<NetworkMember, BTreeSet<NetworkMember>> = BTreeMap::new();
     for (from, to) in cuts {
@@ -205,7 +204,7 @@ fn incoming(cuts: &BTreeSet<(NetworkMember, NetworkMember)>) -> BTreeMap<Network
 
 /// The whole rule set of one member, set at once.
 fn rules(blocked: Option<&BTreeSet<NetworkMember>>) -> String {
-    // The first line makes the second one succeed.
+    // Create the table first, so that deleting it cannot fail.
     let mut text = format!("table inet {TABLE} {{ }}\ndelete table inet {TABLE}\n");
     if let Some(blocked) = blocked {
         let drops: String = blocked.iter().map(|from| format!("ip saddr {} counter drop\n", from.address())).collect();
@@ -232,7 +231,7 @@ fn remove_stale() {
     }
 }
 
-/// Removes every namespace whose name begins so. Links and rules go with them.
+/// Removes every namespace whose name has this prefix, with its links and rules.
 fn remove(beginning: &str) {
     for name in names().into_iter().filter(|name| name.starts_with(beginning)) {
         if let Err(error) = ip(&["netns", "delete", &name]) {

@@ -1,4 +1,4 @@
-//! Programs of the system that chaos needs: run to their end, with what they said when they fail.
+//! Runs the system programs that chaos tests need, and reports their error output on failure.
 
 use std::io::Write;
 use std::path::Path;
@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-/// Runs a program with `input` on its standard input; what it said on standard output.
+/// Runs a program with `input` on its standard input, and returns its standard output.
 ///
 /// # Errors
-/// When it cannot be run or fails; the error is what it said.
+/// When it cannot be run or fails; the error contains its standard error.
 pub(super) fn run(name: &str, arguments: &[&str], input: &str) -> Result<String> {
     let mut command = Command::new(found(name));
     command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -28,7 +28,7 @@ pub(super) fn run(name: &str, arguments: &[&str], input: &str) -> Result<String>
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// `PATH` of a user, even one who has become root, need not hold the folders of the system's programs.
+/// Looks in the sbin folders first: `PATH` may lack them, even after a user has become root.
 fn found(name: &str) -> std::path::PathBuf {
     let folders = ["/usr/sbin", "/sbin"];
     let found = folders.iter().map(|folder| Path::new(folder).join(name)).find(|path| path.exists());

@@ -1,4 +1,4 @@
-//! What a scenario needs of the machine, and whether it is there: tried, not guessed.
+//! The system features that a scenario needs. Each is probed by actually using it.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use super::disk::FaultyDisk;
 use super::image::Image;
 use super::network::{Network, NetworkMember};
 
-/// Something only some machines and users have.
+/// A feature that not every machine or user has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
     /// Network namespaces, and dropping packets in them.
@@ -22,7 +22,7 @@ pub enum Need {
 const IMAGE_BYTES: u64 = 16 << 20;
 
 impl Need {
-    /// One word.
+    /// A one-word name.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -32,10 +32,10 @@ impl Need {
         }
     }
 
-    /// Tries it in `folder`.
+    /// Tries to use the feature, working in `folder`.
     ///
     /// # Errors
-    /// Why it cannot be had, and what helps.
+    /// Why it is unavailable, and how to get it.
     pub fn probe(self, folder: &Path) -> Result<()> {
         match self {
             Self::Network => network().context(

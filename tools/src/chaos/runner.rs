@@ -1,6 +1,6 @@
-//! Runs of scenarios: each in a folder and, where it needs one, a network of its own; their results.
+//! Runs scenarios and collects the results. Each run gets its own folder and, if needed, its own network.
 //!
-//! Invariants: a scenario whose needs are not met is skipped with the reason; the folder of a run that failed is kept.
+//! Invariants: a scenario whose needs are not met is skipped, with the reason. The folder of a failed run is kept.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -25,9 +25,9 @@ use crate::namespace;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RunVerdict {
-    /// Everything held.
+    /// All checks passed.
     Ok,
-    /// Something did not.
+    /// A step or a check failed.
     Failed,
     /// It could not be run here.
     Skipped,
@@ -38,7 +38,7 @@ pub enum RunVerdict {
 pub struct RunResult {
     /// The scenario.
     pub scenario: String,
-    /// Which run of it, from 1.
+    /// The number of the run, from 1.
     pub run: u32,
     /// How it ended.
     pub verdict: RunVerdict,
@@ -46,15 +46,15 @@ pub struct RunResult {
     pub reason: Option<String>,
     /// How long it took.
     pub elapsed_ms: u64,
-    /// Of the clients' choices.
+    /// The seed of the clients' random choices.
     pub seed: u64,
-    /// From the fault to the first write acknowledged by a new leader, each time there was one.
+    /// For each failover, the time from the fault to the first write acknowledged by a new leader.
     pub failovers_ms: Vec<u64>,
-    /// What was seen; of runs that passed.
+    /// The statistics, if the run passed.
     pub summary: Option<RunSummary>,
-    /// Its lines.
+    /// The journal.
     pub steps: Vec<JournalEntry>,
-    /// Logs, history and, of a run that failed, the nodes' data.
+    /// The folder with the logs, the history and, if the run failed, the nodes' data.
     pub folder: Option<PathBuf>,
 }
 
@@ -160,14 +160,14 @@ impl<'a> Runner<'a> {
             let folder = folder.with_context(|| format!("cannot make a folder in {}", self.parent.display()))?;
             return Ok((folder.path().to_owned(), Some(folder)));
         };
-        // Results of before stay.
+        // Do not overwrite earlier results.
         let folders = (run..).map(|number| out.join(format!("{}-{number}", scenario.name)));
         let folder = folders.into_iter().find(|folder| !folder.exists()).context("no number is free")?;
         fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
         Ok((folder, None))
     }
 
-    /// Leaves what is asked for or needed to understand a failure.
+    /// Keeps the run's files if they were asked for or the run failed.
     fn keep(&self, result: &mut RunResult, folder: &Path, temporary: Option<TempDir>) -> Result<()> {
         let failed = result.verdict == RunVerdict::Failed;
         if !failed {
@@ -184,7 +184,7 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Takes over what a run gave; an error is why it failed.
+/// Copies a run's measurements into `result`. Returns an error if the run failed.
 fn settle(scenario: &ChaosScenario, performance: Performance, result: &mut RunResult) -> Result<()> {
     result.elapsed_ms = performance.elapsed_ms;
     result.failovers_ms = performance.failovers_ms;
@@ -207,7 +207,7 @@ fn settle(scenario: &ChaosScenario, performance: Performance, result: &mut RunRe
     Ok(())
 }
 
-/// The disks of the nodes, which nobody needs after a run that passed.
+/// Removes the nodes' data, which is not needed after a successful run.
 fn remove_data(folder: &Path) -> Result<()> {
     for node in 1..=9 {
         let node = folder.join(format!("cluster/node-{node}"));
@@ -225,7 +225,7 @@ fn remove_data(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// What a run gave.
+/// The raw result of a run.
 struct Performance {
     judged: Result<RunSummary>,
     elapsed_ms: u64,
@@ -233,7 +233,7 @@ struct Performance {
     steps: Vec<JournalEntry>,
 }
 
-/// Runs the scenario where its clients live.
+/// Runs the scenario in the clients' network namespace.
 fn perform(
     scenario: &ChaosScenario,
     environment: Environment<'_>,

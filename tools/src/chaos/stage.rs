@@ -1,7 +1,7 @@
-//! The stage of one run: a cluster, its network and disks, a load, and the means to break and mend them.
+//! The stage of one run: a cluster, its network and disks, a load, and methods to inject and heal faults.
 //!
-//! Invariants: a node that ends without having been told to fails the run at the next wait; every wait has a deadline and
-//! ends at ^C; whatever was mounted, made or started is gone when the stage is.
+//! Invariants: a node that exits unexpectedly fails the run at the next wait. Every wait has a deadline and ends at ^C.
+//! Dropping the stage cleans up everything that it mounted, created or started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -23,13 +23,13 @@ use super::setup::{Environment, Setup};
 use crate::local_cluster::{Http, Lifetime, LocalCluster, Shape};
 use crate::status::{self, ClusterStatus};
 
-/// Generous: nodes, clients and whoever else share two cores.
+/// Generous, because nodes, clients and other programs may share two cores.
 pub const PATIENCE: Duration = Duration::from_secs(60);
-/// What a new leader may take at the default timers, on a machine that does other things too.
+/// The time allowed for an election with the default timers on a busy machine.
 pub const ELECTION_PATIENCE: Duration = Duration::from_secs(20);
 const SHORT_PATIENCE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Requests take a tenth of this before power is lost, so that some are on their way then.
+/// For this long before a power loss, disk requests are delayed by a tenth of it, so that some are in flight.
 const BEFORE_POWER_LOSS: Duration = Duration::from_millis(200);
 const IMAGE_BYTES: u64 = 192 << 20;
 
@@ -40,7 +40,7 @@ pub struct ChaosStage<'a> {
     pub(super) journal: Journal,
     pub(super) cluster: LocalCluster,
     pub(super) load: Option<BackgroundLoad>,
-    /// Nodes that do not run because the scenario wants so.
+    /// Nodes that the scenario has taken down.
     down: BTreeSet<u64>,
     /// Nodes that are stopped (SIGSTOP).
     paused: BTreeSet<u64>,
@@ -52,10 +52,10 @@ pub struct ChaosStage<'a> {
 }
 
 impl<'a> ChaosStage<'a> {
-    /// Prepares the disks and starts the cluster and the load. Must run where the clients are to be.
+    /// Prepares the disks and starts the cluster and the load. Must run in the clients' network namespace.
     ///
     /// # Errors
-    /// Whatever keeps the cluster from serving.
+    /// When the cluster does not start serving.
     pub fn set(
         setup: &Setup,
         environment: Environment<'a>,
@@ -63,7 +63,7 @@ impl<'a> ChaosStage<'a> {
         network: Option<Network>,
         journal: Journal,
     ) -> Result<Self> {
-        // The smallest log files: they are written with zeros before a node serves.
+        // Use the smallest log files, because a node fills them with zeros before it serves.
         let arguments =
             ["--segment-bytes=32MiB", "--segment-pool=1", "--open-network=on"].iter().chain(setup.arguments);
         let node_arguments = arguments.copied().map(String::from).collect();
@@ -136,19 +136,19 @@ impl<'a> ChaosStage<'a> {
         self.ids().into_iter().filter(|id| !without.contains(id)).collect()
     }
 
-    /// Nodes that do not run because the scenario wants so.
+    /// Nodes that the scenario has taken down.
     #[must_use]
     pub fn down(&self) -> Vec<u64> {
         self.down.iter().copied().collect()
     }
 
-    /// Those among these nodes that run, or sleep.
+    /// Those of `ids` that are running or paused.
     #[must_use]
     pub fn running(&self, ids: &[u64]) -> Vec<u64> {
         ids.iter().copied().filter(|id| !self.down.contains(id)).collect()
     }
 
-    /// Whether a node sleeps.
+    /// Whether a node is paused.
     #[must_use]
     pub fn is_paused(&self, id: u64) -> bool {
         self.paused.contains(&id)
@@ -160,7 +160,7 @@ impl<'a> ChaosStage<'a> {
         self.environment.load.seed
     }
 
-    /// What these nodes say.
+    /// Fetches the status of these nodes.
     #[must_use]
     pub fn ask(&self, ids: &[u64]) -> ClusterStatus {
         let nodes = self.cluster.file().nodes.iter().filter(|node| ids.contains(&node.id));
@@ -206,10 +206,10 @@ impl<'a> ChaosStage<'a> {
         self.cluster.wait_until_serving(PATIENCE).map(|_| ())
     }
 
-    /// Polls until there is an answer.
+    /// Polls `ask` until it returns a value.
     ///
     /// # Errors
-    /// At the deadline, at ^C, when a node ends that should not, when the load breaks.
+    /// At the deadline, at ^C, when a node exits unexpectedly, or when the load fails.
     pub fn wait<T>(
         &mut self,
         what: &str,
@@ -243,7 +243,7 @@ impl<'a> ChaosStage<'a> {
         Ok(())
     }
 
-    /// Nothing happened that the scenario did not ask for.
+    /// Fails after ^C, or if a node or the load ended unexpectedly.
     fn check(&mut self) -> Result<()> {
         ensure!(!self.environment.stop.load(Ordering::Relaxed), "interrupted");
         for id in self.others(&self.down()) {
@@ -258,15 +258,15 @@ impl<'a> ChaosStage<'a> {
         Ok(())
     }
 
-    /// The clients at work.
+    /// The running load.
     ///
     /// # Errors
-    /// When they were stopped.
+    /// When it was stopped.
     pub fn load(&self) -> Result<&BackgroundLoad> {
         self.load.as_ref().context("the load does not run")
     }
 
-    /// Waits until so many more writes are acknowledged.
+    /// Waits until `writes` more writes are acknowledged.
     ///
     /// # Errors
     /// As [`Self::wait`].
@@ -276,7 +276,7 @@ impl<'a> ChaosStage<'a> {
         self.wait(&what, PATIENCE, |stage| Ok((stage.load()?.acknowledged() >= before + writes).then_some(())))
     }
 
-    /// Waits until a write invoked after the last mark is acknowledged: how long after `since` that was.
+    /// Waits until a write invoked after the last mark is acknowledged. Returns the time from `since` until then.
     ///
     /// # Errors
     /// As [`Self::wait`].
@@ -285,7 +285,7 @@ impl<'a> ChaosStage<'a> {
         Ok(Duration::from_nanos(time.saturating_sub(since)))
     }
 
-    /// Waits until one of these nodes leads and a write invoked since is acknowledged: how long after `since` that was. The old leader may still have acknowledged what it had before.
+    /// Waits until one of `ids` leads, then times a new write from `since`. Earlier ones may be the old leader's.
     ///
     /// # Errors
     /// As [`Self::wait`].
@@ -303,8 +303,8 @@ impl<'a> ChaosStage<'a> {
         self.failovers_ms.push(milliseconds(took));
     }
 
-    /// Ends a node as a crash would; the time of the history's clock just before. The mark is set when it is gone, so
-    /// that what comes after is not its doing.
+    /// Kills a node and returns the history's time just before. Sets the mark once the node is gone, so that later
+    /// writes cannot have been acknowledged by it.
     ///
     /// # Errors
     /// When it does not run.
@@ -317,11 +317,11 @@ impl<'a> ChaosStage<'a> {
         Ok(before)
     }
 
-    /// Cuts the power of nodes at the same time, in the middle of writes and flushes: their processes die, and what
-    /// their disks had not flushed goes. The time of the history's clock just before; the mark is set when they are gone.
+    /// Cuts the power of nodes at the same time, during writes and flushes: their processes die and unflushed data is
+    /// lost. Returns the history's time just before, and the damage. Sets the mark once the nodes are gone.
     ///
     /// # Errors
-    /// When a node does not run or has no disk of ours.
+    /// When a node does not run or has no FUSE disk.
     pub fn cut_power(&mut self, nodes: &[(u64, Loss)]) -> Result<(u64, Lost)> {
         for (id, _) in nodes {
             self.disk(*id)?.set(Settings { delay: BEFORE_POWER_LOSS / 10, ..Settings::default() });
@@ -330,7 +330,7 @@ impl<'a> ChaosStage<'a> {
         self.cut_power_now(nodes)
     }
 
-    /// As [`Self::cut_power`], whatever the disks are doing.
+    /// As [`Self::cut_power`], but at once, without slowing the disks first.
     ///
     /// # Errors
     /// As [`Self::cut_power`].
@@ -357,10 +357,10 @@ impl<'a> ChaosStage<'a> {
         Ok((before, total))
     }
 
-    /// Starts a node that is down, its disk in order again.
+    /// Clears the disk faults of a node that is down, and starts it.
     ///
     /// # Errors
-    /// When it runs.
+    /// When it is already running.
     pub fn start(&mut self, id: u64) -> Result<()> {
         if let Some(disk) = self.disks.get(&id) {
             disk.power_on();
@@ -368,20 +368,20 @@ impl<'a> ChaosStage<'a> {
         self.start_as_it_is(id)
     }
 
-    /// Starts a node that is down, whatever is wrong with its disk.
+    /// Starts a node that is down, without clearing its disk faults.
     ///
     /// # Errors
-    /// When it runs.
+    /// When it is already running.
     pub fn start_as_it_is(&mut self, id: u64) -> Result<()> {
         self.cluster.start_node(id)?;
         self.down.remove(&id);
         Ok(())
     }
 
-    /// Stops a node in order; it must end with exit code 0. Says how long that took.
+    /// Stops a node gracefully and returns how long that took.
     ///
     /// # Errors
-    /// When it does not.
+    /// When it does not exit with code 0.
     pub fn stop_in_order(&mut self, id: u64) -> Result<Duration> {
         let start = Instant::now();
         self.down.insert(id);
@@ -390,10 +390,10 @@ impl<'a> ChaosStage<'a> {
         Ok(start.elapsed())
     }
 
-    /// Waits until a node has ended, which it must with this code.
+    /// Waits until a node exits with this code.
     ///
     /// # Errors
-    /// When it goes on or ends with another code.
+    /// When it keeps running or exits with another code.
     pub fn expect_exit(&mut self, id: u64, code: i32) -> Result<()> {
         self.down.insert(id);
         let status = self.wait(&format!("node {id} to end"), PATIENCE, |stage| Ok(stage.cluster.exit_status(id)))?;
@@ -405,7 +405,7 @@ impl<'a> ChaosStage<'a> {
         Ok(())
     }
 
-    /// Stops a process without its knowledge.
+    /// Pauses a node with SIGSTOP.
     ///
     /// # Errors
     /// When it does not run.
@@ -416,7 +416,7 @@ impl<'a> ChaosStage<'a> {
         Ok(mark)
     }
 
-    /// Lets it go on.
+    /// Resumes a paused node.
     ///
     /// # Errors
     /// When it does not run.
@@ -454,7 +454,7 @@ impl<'a> ChaosStage<'a> {
         self.disks.get(&id).with_context(|| format!("node {id} has no disk that can fail"))
     }
 
-    /// Turns the switches of a node's disk.
+    /// Sets the faults of a node's disk.
     ///
     /// # Errors
     /// As [`Self::disk`].
@@ -488,10 +488,10 @@ impl<'a> ChaosStage<'a> {
         Console::connect(&self.cluster.file().endpoints(), SHORT_PATIENCE)
     }
 
-    /// Mends these nodes, their disks, the links among them and those to the clients; the others stay as they are.
+    /// Repairs these nodes, their disks, and their links to each other and to the clients. Other faults remain.
     ///
     /// # Errors
-    /// When something cannot be mended.
+    /// When a repair fails.
     pub fn mend(&mut self, ids: &[u64]) -> Result<()> {
         let members: Vec<NetworkMember> =
             ids.iter().copied().map(NetworkMember::Node).chain([NetworkMember::Clients]).collect();
@@ -512,10 +512,10 @@ impl<'a> ChaosStage<'a> {
         Ok(())
     }
 
-    /// Mends everything the scenario left broken.
+    /// Repairs all faults that the scenario left.
     ///
     /// # Errors
-    /// When something cannot be mended.
+    /// When a repair fails.
     pub fn heal(&mut self) -> Result<()> {
         self.mend(&self.ids())?;
         self.serve()

@@ -1,7 +1,7 @@
-//! The end of every scenario: all is mended, and what must hold whatever happened is checked.
+//! The end of every scenario: heals all faults and checks the properties that must always hold.
 //!
-//! Invariants checked: the cluster serves again by itself; every key written can be read; the history is linearizable;
-//! replicas that applied the same have the same state; no node panicked; the memory of each stayed within bounds.
+//! Invariants checked: the cluster serves again by itself. Every written key can be read. The history is linearizable.
+//! Replicas at the same applied index have the same state. No node panicked or exceeded the memory limit.
 
 use std::path::Path;
 use std::{fmt, fs};
@@ -13,18 +13,18 @@ use super::history::{self, Checked, HistoryCounts};
 use super::stage::{ChaosStage, PATIENCE};
 use crate::status::ClusterStatus;
 
-/// Writes that must be acknowledged after everything is mended.
+/// Writes that must be acknowledged after all faults are healed.
 const WRITES_AFTER: u64 = 100;
 
-/// More than the bounds of all queues and caches of a node and the little that is written here come to.
+/// Exceeds the sum of a node's queue and cache limits plus the small data set of a scenario.
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
 
-/// What was seen.
+/// The statistics of a run.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct RunSummary {
     /// Calls of the clients.
     pub counts: HistoryCounts,
-    /// What their check could not decide.
+    /// The parts that the linearizability check left undecided.
     pub checked: Checked,
     /// Longest time without an acknowledged write.
     pub longest_gap_ms: u64,
@@ -46,10 +46,10 @@ impl fmt::Display for NotLinearizable {
     }
 }
 
-/// Mends and checks; the history is left in `folder`.
+/// Heals all faults, saves the history in `folder`, and runs the checks.
 ///
 /// # Errors
-/// What does not hold.
+/// The check that failed.
 pub fn judge(stage: &mut ChaosStage<'_>, folder: &Path) -> Result<RunSummary> {
     stage.heal().context("after everything was mended")?;
     stage.progress(WRITES_AFTER).context("after everything was mended")?;
@@ -100,7 +100,7 @@ fn wait_for_equal_replicas(stage: &mut ChaosStage<'_>) -> Result<()> {
     })
 }
 
-/// Replicas that applied the same must have the same state, at any time.
+/// Replicas at the same applied index must always have the same state.
 fn differing(status: &ClusterStatus, group: u32) -> Result<()> {
     let replicas: Vec<_> = status.replicas(group).collect();
     for (number, (node, replica)) in replicas.iter().enumerate() {

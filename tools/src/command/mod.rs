@@ -65,7 +65,7 @@ Exit codes of client commands (`ringraft node --help` lists those of `node`):
 If standard output cannot be written, for example because the disk is full, a command that changes something exits \
 with the code of the change, and a command that only reads exits with 1.";
 
-/// What `--version` says beside the release, for whoever upgrades.
+/// The text of `--version`: the release, and the protocol and format versions that matter for an upgrade.
 static VERSIONS: LazyLock<String> = LazyLock::new(|| {
     let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
     format!(
@@ -133,7 +133,7 @@ enum CliCommand {
     Man(man::Man),
 }
 
-/// The arguments as the commands take them: addresses may stand before the command as well.
+/// Reorders the arguments, so that addresses may also come before the subcommand.
 ///
 /// `ringraft --addr a,b put key value` is `ringraft put key value --addr a,b`.
 pub(crate) fn ordered(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
@@ -157,7 +157,7 @@ pub(crate) fn ordered(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsSt
 }
 
 impl CliCommand {
-    /// Whether it changes a cluster and then prints what became of that. The shell decides it line by line.
+    /// Whether the command changes a cluster and then prints the result. The shell decides this for each line.
     fn makes_a_change(&self) -> bool {
         match self {
             Self::Put(_) | Self::Delete(_) | Self::Cas(_) | Self::PutBatch(_) | Self::DeleteBatch(_) => true,
@@ -180,7 +180,7 @@ impl CliCommand {
     }
 }
 
-/// Runs what was asked for; errors go to standard error with everything that caused them.
+/// Runs the command. Errors go to standard error with their chain of causes.
 pub(crate) fn run(cli: Cli) -> ExitCode {
     let named = env::var_os("RINGRAFT_CREDENTIALS").filter(|path| !path.is_empty()).map(PathBuf::from);
     if let Some(Err(error)) = cli.credentials.or(named).as_deref().map(credentials::take) {
@@ -310,7 +310,7 @@ mod tests {
         }
     }
 
-    /// Scripts name them: one that is to go stays for a release beside the better one.
+    /// Scripts rely on flags, so a retired flag stays for one release alongside its replacement.
     #[test]
     fn flags_stay() {
         fn walk(command: &clap::Command, path: &str, found: &mut Vec<String>) {
@@ -374,7 +374,7 @@ mod tests {
         }
     }
 
-    /// The command lines of a help text, without variables before them, redirections and remarks behind them.
+    /// The command lines of a help text, without leading variables, redirections and trailing remarks.
     fn examples(help: &str) -> Vec<String> {
         let mut lines: Vec<String> = Vec::new();
         for line in help.lines() {

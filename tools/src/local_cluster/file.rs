@@ -51,17 +51,17 @@ pub struct ClusterFile {
     pub groups: u32,
     /// Executors of each node.
     pub shards: u16,
-    /// Whether all groups had a leader once: data directories are no longer made afresh.
+    /// Whether all groups have had a leader. From then on, data directories are not created again.
     pub initialised: bool,
     /// Further arguments of every node.
     pub node_arguments: Vec<String>,
-    /// What founding nodes are told of their peers, once nodes have come or gone; else it follows from `nodes`.
+    /// The founders' `--peers` value, saved when the nodes first change. Until then it follows from `nodes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<String>,
     /// Whether all connections are TLS: see [`Shape::secure`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secure: bool,
-    /// A backup is being restored: nodes are missing yet.
+    /// A backup is being restored, and some nodes are still missing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restoring: bool,
     /// The nodes, by id.
@@ -124,7 +124,7 @@ impl ClusterFile {
         Ok(file)
     }
 
-    /// Whoever can read the folder of a secured cluster may use that.
+    /// Selects the credentials for this cluster: if it is secured, those in its folder.
     pub(super) fn take_credentials(&self, directory: &Path) -> Result<()> {
         if self.secure {
             return local_certificates::take(directory, self.addresses(), &self.cluster_id);

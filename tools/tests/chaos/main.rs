@@ -1,7 +1,7 @@
 //! Tests of `ringraft chaos`: some scenarios pass, faults that lose writes are found, nothing is left behind.
 //!
-//! Invariant: runs go one at a time, so that a scenario's time limits are its own. What needs rights that are missing here
-//! is skipped, with the reason printed.
+//! Invariant: scenarios run one at a time, so they do not disturb each other's timing. Those that need missing
+//! privileges are skipped, and the reason is printed.
 
 use std::fs;
 use std::process::{Child, Command, Output, Stdio};
@@ -32,7 +32,7 @@ fn said(output: &Output) -> String {
     [&output.stdout[..], &output.stderr[..]].map(String::from_utf8_lossy).concat()
 }
 
-/// Runs a scenario; its result, or nothing, with the reason printed, when it was skipped.
+/// Runs a scenario and returns its result. If it was skipped, prints the reason and returns `None`.
 fn run(scenario: &str) -> Option<Value> {
     let _one = exclusive();
     let output = chaos(&["--json", "--scenario", scenario]).output().expect("the binary runs");
@@ -118,7 +118,7 @@ fn an_interrupted_run_leaves_nothing_behind() {
     }
 }
 
-/// Waits until the nodes of a run are at work, or it has ended.
+/// Waits until the nodes of a run have started, or the run has ended.
 fn wait_for_nodes(child: &mut Child) {
     let deadline = Instant::now() + PATIENCE;
     while child.try_wait().expect("a child").is_none() && nodes_of(child.id()) < 3 {

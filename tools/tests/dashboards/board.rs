@@ -1,4 +1,4 @@
-//! What dashboards and rules ask Prometheus for.
+//! Extracts the Prometheus queries of dashboards and alerting rules.
 
 use std::collections::BTreeSet;
 

@@ -24,7 +24,7 @@ use tempfile::TempDir;
 const BOARDS: [(&str, &str); 3] =
     [("raft-cluster", "Cluster Overview"), ("raft-node", "Node Details"), ("raft-performance", "Performance Metrics")];
 
-/// Debug processes that share two cores.
+/// Generous: debug builds share two cores.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn deploy() -> PathBuf {
@@ -140,7 +140,7 @@ impl Drop for Loaded {
     }
 }
 
-/// What of the answers is missing after a while, as text.
+/// Describes the queries that still return no data after a while.
 fn missing(prometheus: &Prometheus, queries: &[(String, String)]) -> Vec<String> {
     let failed = |(whence, query): &(String, String)| match prometheus.ask(query) {
         Ok(values) if !values.is_empty() && values.iter().any(|value| value.is_finite()) => None,

@@ -1,4 +1,4 @@
-//! A Prometheus of the test's own: started over some addresses, asked, ended.
+//! Starts, queries and stops a Prometheus for a test.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -84,7 +84,7 @@ pub(crate) fn as_grafana_asks(query: &str) -> String {
     query
 }
 
-/// Has promtool check what is given to Prometheus.
+/// Checks the Prometheus configuration and the alerting rules with promtool.
 pub(crate) fn check_files(deploy: &Path) {
     for arguments in [["check", "config", "prometheus.yml"], ["check", "rules", "alerts.yml"]] {
         let output = Command::new("promtool").args(arguments).current_dir(deploy).output().expect("promtool runs");

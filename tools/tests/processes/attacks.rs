@@ -1,7 +1,7 @@
-//! Strangers who reach the ports of a node and know nothing but an address: what they must not be able to do.
+//! Attacks by strangers who can reach a node's ports and know only its address.
 //!
-//! Each test attacks the real binary by raw frames or raw HTTP. What is protected, and what is not yet, is in
-//! `tools/SECURITY.md`.
+//! Each test attacks the real binary with raw frames or raw HTTP. `tools/SECURITY.md` says what is protected and what
+//! is not yet.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -32,14 +32,14 @@ use crate::raw::{RawConnection, client_hello};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What a stranger has found out by asking.
+/// The information that a stranger can get from a node.
 struct Stranger {
     cluster: [u8; 16],
     digest: u64,
 }
 
 impl Stranger {
-    /// A welcome tells the cluster, a refusal the digest of the settings.
+    /// A welcome reveals the cluster id, and a refusal reveals the digest of the settings.
     fn learn(address: &str) -> Self {
         let (_, welcome) = RawConnection::open(address).expect("a client is welcome");
         let somebody = Self { cluster: welcome.cluster, digest: 0 };
@@ -49,7 +49,7 @@ impl Stranger {
         Self { digest: u64::from_str_radix(digest, 16).expect("a number"), ..somebody }
     }
 
-    /// What a node says of itself to whoever takes it for another one.
+    /// Gets a node's instance from its refusal of a peer that expects a different instance.
     fn instance_of(&self, node: u64, address: &str) -> u64 {
         let other = if node == 1 { 2 } else { 1 };
         let introduction = Introduction { instance: 1, newcomer: false, expects: 1 };
@@ -80,7 +80,7 @@ impl Stranger {
     }
 }
 
-/// A made-up node: who dials it is noted, and told that it was removed.
+/// A fake node that records which nodes dial it, and tells each that it was removed.
 fn made_up_node() -> (String, Arc<Mutex<BTreeMap<u64, u32>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
@@ -116,13 +116,13 @@ fn forged_topology() {
     let pairs = (1..=3).flat_map(|from| (1..=3).map(move |to| (from, to))).filter(|(from, to)| from != to);
     let pairs: Vec<(u64, u64)> = pairs.collect();
     let instances = [1, 2, 3].map(|node| stranger.instance_of(node, &cluster.address(node)));
-    // Each node hears from "each other one" that all are removed, and hears the same where it is sent to.
+    // Forged reports from all peers tell each node that all are removed. The fake node that they name confirms it.
     let all_have_dialed = eventually(PATIENCE, || {
         for (from, to) in &pairs {
             let report = Report { node: *from, epoch: 1_000, topology: topology.to_string(), ..Report::default() };
             let mut bytes = Vec::new();
             report.append_frame(&mut bytes);
-            // A node that has stopped is found below.
+            // The checks below detect a node that has stopped.
             let link = TcpStream::connect(cluster.address(*to)).ok()?;
             drop(link);
             let instance = instances[*from as usize - 1];
@@ -168,7 +168,7 @@ fn reserved_keys() {
         let reported = watch(&address, prefix);
         assert!(matches!(reported, WatchEvent::Ended { end: WatchEnd::BadRequest, .. }), "{prefix:?}: {reported:?}");
     }
-    // Who hears everything does not hear of them.
+    // Even a watch of all keys does not receive the cluster's own keys.
     Session::without(std::slice::from_ref(&address)).put("key", "value").expect("a write");
     for prefix in [b"".as_slice(), b"\0", b"\0ringraft"] {
         let WatchEvent::Changes { items, .. } = watch(&address, prefix) else { panic!("a watch of {prefix:?}") };
@@ -178,7 +178,7 @@ fn reserved_keys() {
     }
 }
 
-/// The first that a watch of everything since the beginning is told.
+/// The first event of a watch that starts at the beginning of the log.
 fn watch(address: &str, prefix: &[u8]) -> WatchEvent {
     let (mut connection, _) = RawConnection::open(address).expect("a connection");
     let mut bytes = Vec::new();
@@ -205,7 +205,7 @@ fn cross_site_post() {
     }
     assert_eq!(get(&address, "/kv/key").status, 404, "nothing was written");
     assert_eq!((put(&[json, ("Origin", &own)]), put(&[json])), (200, 200), "its own pages and programs may");
-    // A name that a stranger lets point to this machine.
+    // DNS rebinding: an attacker points their own host name at this machine.
     let read = |host: &str| {
         let request = format!("GET /kv/key HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
         exchange(&address, request.as_bytes()).expect("an answer").status
@@ -219,7 +219,7 @@ fn cross_site_post() {
     }
 }
 
-/// Everything below a folder that others than its owner may read, write or enter.
+/// The paths below a folder that users other than the owner may read, write or enter.
 fn open_to_others(folder: &Path) -> Vec<String> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).expect("a folder").flatten() {
@@ -251,7 +251,7 @@ fn files_are_for_their_owner_alone() {
     assert_eq!(open, [""; 0], "of a local cluster of {}", binary().display());
 }
 
-/// How many the other side has not closed.
+/// The number of connections that the other side has not closed.
 fn count_open(connections: &mut [RawConnection]) -> usize {
     let is_open = |connection: &mut RawConnection| {
         connection.set_patience(Duration::from_millis(1)).expect("a socket");
@@ -289,7 +289,7 @@ fn hoarder_of_half_frames() {
         connection.send(&bytes).expect("it is read");
         connections.push(connection);
     }
-    // 256 MiB are 64 of them.
+    // 64 such frames fill 256 MiB.
     let few = eventually(PATIENCE, || (count_open(&mut connections) <= 65).then_some(()));
     few.unwrap_or_else(|| panic!("{} frames of 4 MiB wait for their ends", count_open(&mut connections)));
     assert!(count_open(&mut connections) >= 60, "not more are closed than must be");
@@ -307,7 +307,7 @@ pub(crate) fn socket_from(source: &str, address: &str) -> TcpStream {
     stream
 }
 
-/// A native client there.
+/// Connects as a native client from the address `source`.
 fn connect_from(source: &str, address: &str) -> Option<TcpStream> {
     let mut stream = socket_from(source, address);
     let mut hello = Vec::new();
@@ -331,7 +331,7 @@ fn hoarder_of_connections() {
     let address = cluster.address(1);
     let idle: Vec<TcpStream> = (0..200).filter_map(|_| connect_from("127.0.0.9", &address)).collect();
     assert_eq!(idle.len(), 60, "of one address");
-    // The HTTP servers of the cluster ask from its machines, however many other clients are there.
+    // The cluster's own machines are exempt from the limit, because its HTTP servers connect from there.
     let beside: Vec<TcpStream> = (0..130).filter_map(|_| connect_from("127.0.0.1", &address)).collect();
     assert_eq!(beside.len(), 130, "of a machine of the cluster");
     Session::without(std::slice::from_ref(&address)).put("key", "value").expect("others are served");

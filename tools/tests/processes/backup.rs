@@ -1,5 +1,5 @@
-//! Backups of a cluster that serves, and new clusters out of them: nothing that was acknowledged before is missing, and each group is
-//! as it was at one moment.
+//! Backs up a running cluster and restores it: no previously acknowledged write is missing, and each group is
+//! consistent as of one moment.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,7 +17,7 @@ use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// What a command printed; it must succeed.
+/// Runs a command that must succeed, and returns its output.
 #[track_caller]
 pub(crate) fn does(arguments: &[&str]) -> String {
     let output = ringraft(arguments);
@@ -25,7 +25,7 @@ pub(crate) fn does(arguments: &[&str]) -> String {
     text(&output)
 }
 
-/// The exit code of a command that fails, and what it said.
+/// The exit code and error output of a failing command.
 pub(crate) fn fails(arguments: &[&str]) -> (i32, String) {
     let output = ringraft(arguments);
     (output.status.code().expect("it ends by itself"), String::from_utf8_lossy(&output.stderr).into_owned())
@@ -83,7 +83,7 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     let cluster: serde_json::Value = serde_json::from_str(&cluster).expect("JSON");
     let restored = listed(cluster["nodes"][0]["addresses"][0].as_str().expect("an address"));
     assert!((before..=after + 1).contains(&(restored.len() as u64)), "{before} {} {after}", restored.len());
-    // Of each group there are the first keys without a hole, as they were written one after the other.
+    // The keys were written in order, so each group must hold a prefix of its keys without gaps.
     for group in 0..GROUPS {
         let own = (0..=after).map(key).filter(|key| group_of_key(key.as_bytes(), GROUPS) == group);
         let is_there: Vec<bool> = own.map(|key| restored.contains_key(&key)).collect();
@@ -102,7 +102,7 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     drop(stopped);
 }
 
-/// A cluster that commands have started.
+/// Stops a cluster that was started from the command line, when dropped.
 pub(crate) struct Stopped<'a>(pub(crate) &'a str);
 
 impl Drop for Stopped<'_> {
@@ -151,7 +151,7 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
         let (code, said) = fails(&[&["restore", &path(name)], &node[..], &[alone]].concat());
         assert!(code != 0 && said.contains(said_of_it) && !Path::new(&data).exists(), "{name}: {code} {said}");
     }
-    // Whatever else is in the folder of a cluster that does not come to be stays there.
+    // A failed restore leaves unrelated files in the cluster's folder alone.
     let here = path("here");
     fs::create_dir(&here).and_then(|()| fs::write(Path::new(&here).join("mine"), "1")).expect("it can be made");
     let (code, said) = fails(&["cluster", "start", "--dir", &here, "--restore", &path("changed")]);

@@ -55,7 +55,7 @@ fn a_wrong_hello_is_refused_with_the_reason() {
     Session::without(&[address]).put("key", "value").expect("the node still serves");
 }
 
-/// A header that is right in itself; body bytes may follow.
+/// A header with a valid checksum; body bytes may follow.
 pub(crate) fn header(kind: FrameKind, head_length: u32, version: u8) -> Vec<u8> {
     let mut bytes = Vec::new();
     frame::begin(&mut bytes, kind, 1).finish();
@@ -75,7 +75,7 @@ fn request_with_a_flipped_bit() -> Vec<u8> {
     bytes
 }
 
-/// Sends bytes and waits for the end of the connection; the text of a refusal before it, if there is one.
+/// Sends bytes and waits for the connection to close. Returns the text of any refusal.
 fn outcome(address: &str, greet: bool, bytes: &[u8]) -> String {
     let mut connection = RawConnection::connect(address).expect("a connection");
     if greet {
@@ -155,7 +155,7 @@ fn a_node_of_another_cluster_is_kept_out_and_says_so() {
     assert_eq!(cluster.serve().leaders()[&0].1, term, "the stray must not move the term");
 }
 
-/// A node that means another cluster, at the addresses of this one.
+/// A node of another cluster that is configured with this cluster's addresses.
 struct Stray {
     child: Child,
     folder: TempDir,

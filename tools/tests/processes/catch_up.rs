@@ -1,7 +1,7 @@
 //! A follower that missed 100,000 entries.
 //!
-//! An entry is a batch, and a flush carries one batch of each group that has something: several groups make many
-//! entries out of few flushes.
+//! An entry is a batch, and a flush carries one batch per active group. So several groups produce many entries with few
+//! flushes.
 
 use std::thread;
 use std::time::{Duration, Instant};

@@ -47,7 +47,7 @@ impl Session {
         self
     }
 
-    /// One request until it is answered. Within a session it takes effect once, however often it was sent.
+    /// Retries a request until it is answered. Within a session it takes effect only once.
     pub(crate) fn call(&mut self, operations: Vec<Operation>) -> Result<Reply> {
         let deadline = Instant::now() + self.patience;
         self.sequence += 1;
@@ -105,14 +105,14 @@ impl Session {
         Ok(reply)
     }
 
-    /// Where a node serves the shard that was talked to last.
+    /// A node's address for the shard of the last connection.
     fn address_of(&self, node: u64) -> Option<String> {
         let welcome = self.welcome.as_ref()?;
         let node = welcome.topology.nodes.iter().find(|known| known.node == node)?;
         node.addresses.get(usize::from(welcome.shard)).cloned()
     }
 
-    /// To an address if it is one of the endpoints, else to the next endpoint.
+    /// Switches to `address` if it is one of the endpoints, or else to the next endpoint.
     fn turn_to(&mut self, address: Option<String>) {
         let known = address.and_then(|address| self.endpoints.iter().position(|endpoint| *endpoint == address));
         self.at = known.unwrap_or((self.at + 1) % self.endpoints.len());
@@ -147,7 +147,7 @@ impl Session {
     }
 }
 
-/// The results of a reply that is done.
+/// The results of a successful reply.
 pub(crate) fn done(reply: &Reply) -> Result<&[OperationResult]> {
     match &reply.outcome {
         Outcome::Done(results) => Ok(results),

@@ -1,4 +1,4 @@
-//! Outputs that nobody reads, any more or for a while, or that take nothing: commands end in order, nodes go on.
+//! Closed, blocked and full outputs: commands end cleanly, and nodes keep running.
 
 use std::fs::{self, OpenOptions};
 use std::io::{PipeReader, Write};
@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, exclusive, folder, ringraft, shape};
 
-/// As a shell tells of SIGPIPE.
+/// The exit code that a shell reports for SIGPIPE.
 const READER_GONE: i32 = 141;
 
 /// A pipe whose reader is gone before anything is written.
@@ -20,7 +20,7 @@ fn closed_pipe() -> Stdio {
     writer.into()
 }
 
-/// A pipe that takes nothing more, for as long as its reader is kept.
+/// A full pipe, which blocks writers as long as its reader is kept.
 fn full_pipe() -> (PipeReader, Stdio) {
     let (reader, mut writer) = std::io::pipe().expect("a pipe");
     let flags = fcntl_getfl(&writer).expect("a pipe");
@@ -116,7 +116,7 @@ fn what_a_command_started_ends_with_it() {
     assert_eq!(fs::read_dir(&inner).expect("the folder").count(), 0, "its cluster is gone");
 }
 
-/// Runs the binary with this standard input and a standard output that takes nothing, which is told: of changes once.
+/// Runs the binary with this input and an unwritable standard output. It must report that, for changes only once.
 #[track_caller]
 fn on_a_full_disk(code: i32, arguments: &[&str], input: &str) {
     let full = OpenOptions::new().write(true).open("/dev/full").expect("Linux has it");
@@ -135,7 +135,7 @@ fn a_full_disk_is_reported() {
     on_a_full_disk(1, &["config", "default"], "");
 }
 
-/// The exit code of a command that changed something is that of the change, whatever became of its words.
+/// A command that changed something exits with the result of the change, even if it cannot print it.
 #[test]
 fn a_full_disk_makes_no_change_a_failure() {
     let cluster = TestCluster::start(&shape(1));
@@ -174,7 +174,7 @@ fn a_node_whose_log_waits_to_be_read_goes_on() {
     goes_on(pipe);
 }
 
-/// A node with this standard error leads, takes a write, and stops when it is told to.
+/// Checks that a node with this standard error becomes leader, accepts a write, and stops on request.
 #[track_caller]
 fn goes_on(standard_error: Stdio) {
     let _one = exclusive();

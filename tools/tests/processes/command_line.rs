@@ -1,4 +1,4 @@
-//! The commands as a user or a script meets them: outputs, exit codes, error texts.
+//! Tests the commands as users and scripts see them: outputs, exit codes, error texts.
 
 use std::fs;
 use std::io::Write;
@@ -74,7 +74,7 @@ fn client_commands(dir: &str) {
     for kind in ["follower", "lease", "linearizable"] {
         assert_eq!(expect(0, &["get", "--dir", dir, "--consistency", kind, "greeting"]), "hello");
     }
-    // Another replica hears of the commit with the next heartbeat.
+    // Followers learn of the commit with the next heartbeat.
     let stale = ["get", "--dir", dir, "--consistency", "stale", "--max-staleness-ms", "1000", "greeting"];
     let read = eventually(PATIENCE, || Some(ringraft(&stale)).filter(|output| output.status.success()));
     assert_eq!(text(&read.expect("a stale read that finds it")), "hello");
@@ -106,7 +106,7 @@ fn client_commands(dir: &str) {
     assert_eq!(ringraft(&["get", "--dir", dir, "binary"]).stdout, [0, 255, 10]);
 }
 
-/// `lock` has the value `two`.
+/// Expects that `lock` has the value `two`.
 fn compared_by_version(dir: &str) {
     let reported = |code, arguments: &[&str]| -> Value {
         let arguments = [arguments, &["--json", "--dir", dir]].concat();
@@ -142,7 +142,7 @@ fn logs_can_be_read(path: &Path) {
     assert!(expect(0, &["wal", "inspect", "--records", "--group", "0", &dir_of_node(path, 2)]).contains("entry"));
 }
 
-/// `cluster start` starts what does not run, and only that.
+/// `cluster start` starts only the nodes that are not running.
 fn restart_one_node(dir: &str, path: &Path) {
     let file = ClusterFile::read(path).expect("cluster.json");
     let pid = file.nodes[1].pid.and_then(|pid| Pid::from_raw(pid as i32)).expect("a pid");
@@ -155,7 +155,7 @@ fn restart_one_node(dir: &str, path: &Path) {
     assert_eq!(started["started"], serde_json::json!([2]), "{started}");
 }
 
-/// Nodes that were just killed may still be on their way out of the kernel.
+/// A restart must work while the kernel is still tearing down the killed nodes.
 fn restart_all_at_once(dir: &str, path: &Path) {
     for node in ClusterFile::read(path).expect("cluster.json").nodes {
         let pid = node.pid.and_then(|pid| Pid::from_raw(pid as i32)).expect("a pid");
@@ -307,7 +307,7 @@ fn steal_takes_the_cores_away_and_the_report_names_it() {
     let report: Value = serde_json::from_str(&expect(0, &[&load[..], &["--steal=60"], &SMALL].concat())).expect("JSON");
     assert_eq!((&report["run"]["steal_ordered_percent"], &report["run"]["steal_seed"]), (&60.into(), &1.into()));
     assert!(report["generator_cpu_us_per_op"].is_null(), "it would hold what was taken");
-    // So small a load leaves an idle machine idle.
+    // This small load alone would leave the machine nearly idle.
     let figure = |name: &str| report[name].as_f64().expect("a figure");
     let processors = report["host"]["processors"].as_f64().expect("a number");
     let busy_percent = figure("machine_cpu_us_per_op") * figure("achieved_ops_s") / 1e4 / processors;

@@ -18,7 +18,7 @@ use crate::raw::RawConnection;
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Exit code and everything said by a node started alone on this folder.
+/// Starts a single node on this folder, and returns its exit code and output.
 fn start_on(data: &Path, further: &[&str]) -> (Option<i32>, String) {
     let peers = format!("1=127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let data = data.to_string_lossy();
@@ -34,7 +34,7 @@ struct Mounted {
 }
 
 impl Mounted {
-    /// `mount ARGUMENTS... AT`; nothing, with the reason printed, where that is not allowed.
+    /// Runs `mount ARGUMENTS... AT`. If that is not allowed, prints the reason and returns `None`.
     fn new(at: &Path, arguments: &[&str]) -> Option<Self> {
         fs::create_dir_all(at).expect("a mount point");
         let output = Command::new("mount").args(arguments).arg(at).stdin(Stdio::null()).output();

@@ -1,4 +1,4 @@
-//! Nodes in an environment that does not allow everything: they say what is missing, or do with what there is.
+//! Nodes in a restricted environment either report what is missing or work within the limits.
 
 use std::net::TcpStream;
 use std::process::{Command, Output, Stdio};
@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, binary, eventually, exclusive, folder};
 
-/// Runs a program to which the kernel answers one system call with an error, as a container's seccomp profile does.
+/// Runs a program with one system call set to fail, as under a container's seccomp profile.
 const REFUSING: &str = r#"
 import ctypes, os, struct, sys
 call, errno = int(sys.argv[1]), int(sys.argv[2])
@@ -76,7 +76,7 @@ fn a_forbidden_core_is_named() {
     cannot_start(libc::SYS_sched_setaffinity, libc::EINVAL, &["--cpus=0"], "cpus names core 0");
 }
 
-/// So that a few files of the log and some connections fit, and no more.
+/// Just enough for a few log files and some connections.
 const OPEN_FILES: usize = 200;
 
 #[test]
@@ -96,7 +96,7 @@ fn idle_connections_leave_descriptors_to_the_log() {
         .into_iter()
         .flat_map(|address| (0..OPEN_FILES).map(|_| TcpStream::connect(address.as_str())))
         .collect();
-    // Twice what a file of the log holds: new ones are made meanwhile.
+    // Write twice the size of a log file, so that new files must be created.
     let written: Vec<_> = (0..64).map(|_| session.put("key", &value).map_err(|error| format!("{error:#}"))).collect();
     let ended = node.try_wait().expect("a child");
     if ended.is_none() {

@@ -8,7 +8,7 @@ use crate::client::Session;
 use crate::harness::{TestCluster, eventually, shape};
 use crate::load::{self, Load};
 
-/// What is asked of a new leader at the default timers, from the kill to its first answer.
+/// The time limit from the kill to the new leader's first reply, with the default timers.
 const NEW_LEADER_WITHIN: Duration = Duration::from_secs(20);
 const PATIENCE: Duration = Duration::from_secs(30);
 const WRITERS: usize = 8;
@@ -56,7 +56,7 @@ fn the_log_of_a_node_tells_who_leads_and_who_is_missing() {
 #[test]
 fn a_killed_follower_is_not_noticed_by_writers() {
     let mut shape = shape(3);
-    // However slow the machine is, nobody else has a reason to lead.
+    // Long election timeouts prevent a leader change, however slow the machine is.
     shape.node_arguments.extend(["--election-ticks-min=800", "--election-ticks-max=1600"].map(String::from));
     let mut cluster = TestCluster::start(&shape);
     let endpoints = cluster.file().endpoints();
@@ -78,7 +78,7 @@ fn a_killed_follower_is_not_noticed_by_writers() {
 fn all_nodes_killed_at_once_come_back_with_every_acknowledged_write() {
     let mut cluster = TestCluster::start(&shape(3));
     let endpoints = cluster.file().endpoints();
-    // Calls end soon, as nothing answers for a while; each writer may be left with one unanswered step.
+    // Use a short timeout, because all nodes will be down. Each writer may be left with one unanswered step.
     let load = Load::start(&endpoints, WRITERS, Duration::from_secs(1));
     load.wait_for_more(400, PATIENCE);
     for id in 1..=3 {
@@ -105,7 +105,7 @@ fn a_single_node_keeps_what_it_acknowledged() {
     cluster.start().expect("it starts again");
     cluster.serve();
     load::check(&endpoints, &promises);
-    // A graceful stop and a start keep it as well.
+    // The data also survives a graceful stop and a restart.
     cluster.stop(Duration::from_secs(10)).expect("it stops");
     assert_eq!(
         cluster.exit_status(1).and_then(|status| status.code()),

@@ -1,4 +1,4 @@
-//! The nodes a cluster is made of, and one of them that comes back with an empty disk.
+//! The founding of a cluster, and founders that come back with an empty disk.
 
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -11,7 +11,8 @@ use crate::harness::{TestCluster, binary, eventually, folder, ringraft_within, s
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Nodes 1 and 2 acknowledge writes; node 2 loses its disk and is started as a new one, node 3 was away, node 1 is gone.
+/// Nodes 1 and 2 acknowledge writes while node 3 is down. Then node 1 goes down, and node 2 restarts wiped as a new
+/// node.
 #[test]
 fn a_wiped_founder_does_not_help_to_forget_what_it_acknowledged() {
     let mut cluster = TestCluster::start(&shape(3));
@@ -41,7 +42,7 @@ fn a_wiped_founder_does_not_help_to_forget_what_it_acknowledged() {
     }
 }
 
-/// A member that lost its disk is told to found a cluster, and of itself alone: it would serve an empty one under its id.
+/// A wiped member is told to found a single-node cluster. If it did, it would serve empty data under its old id.
 #[test]
 fn a_wiped_node_does_not_found_a_cluster_alone_while_others_know_it() {
     let mut cluster = TestCluster::start(&shape(3));
@@ -58,7 +59,7 @@ fn a_wiped_node_does_not_found_a_cluster_alone_while_others_know_it() {
     assert!(said.contains("join --replace 3") && !said.contains("it starts to serve"), "{said}");
 }
 
-/// The only founder of a cluster that grew loses its disk while all are down, and serves an empty cluster under its name.
+/// The sole founder of a grown cluster is wiped while all nodes are down, and serves an empty cluster under its old id.
 #[test]
 fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     let mut cluster = TestCluster::start(&shape(1));
@@ -102,8 +103,8 @@ fn a_wiped_founder_that_serves_alone_ends_when_a_member_comes_back() {
     assert_eq!(ended.and_then(|status| status.code()), Some(exit::IDENTITY_MISMATCH), "{}", cluster.log_tail(1));
 }
 
-/// Three machines are set up one after the other: nothing begins with two, since nobody knows then whether the third one ran
-/// before.
+/// Three machines are set up in turn. The cluster must not start with two, because they cannot know whether the third
+/// has run before.
 #[test]
 fn a_new_cluster_begins_when_its_founders_have_met() {
     let mut cluster = TestCluster::prepare(&shape(3));
@@ -115,7 +116,7 @@ fn a_new_cluster_begins_when_its_founders_have_met() {
     let status = ringraft_tools::status::cluster(&cluster.addresses_without(&[3]));
     assert!(status.leaders().is_empty());
     assert_eq!(status.newcomers().get(&1), Some(&vec![3]));
-    // Whoever starts a node again repeats the command that made it.
+    // Operators tend to restart a node with the same command that created it.
     cluster.kill(1).expect("it is killed");
     cluster.add_arguments(1, &["--init"]).expect("a node of the cluster");
     for id in [1, 3] {

@@ -1,4 +1,4 @@
-//! gRPC of a live cluster, by the client that is generated from the same files as the service.
+//! Tests gRPC against a live cluster, with a client generated from the same files as the service.
 
 use std::fs;
 use std::future::Future;
@@ -28,7 +28,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(future)
 }
 
-/// A cluster whose nodes all know the leaders, what is committed, and each other, and their gateways the cluster.
+/// Starts a cluster and waits until all nodes know the leaders, the commits and each other, and the gateways are ready.
 fn start(groups: u32) -> TestCluster {
     start_with(groups, &[])
 }
@@ -228,7 +228,7 @@ async fn events(watch: &mut Streaming<WatchResponse>, count: usize) -> Vec<Event
     events
 }
 
-/// The leader of a group gives way to another node; the balancer may be at it too, then once more.
+/// Transfers a group's leadership to another node. Retries, because the balancer may be moving it too.
 async fn hand_over(node: &mut AdminServiceClient<Channel>, group: u32) -> bool {
     let start = Instant::now();
     while start.elapsed() < START_PATIENCE {
@@ -280,7 +280,7 @@ fn operators_ask_any_node() {
         let nobody = JoinRequest { node_id: "node".into(), address: "127.0.0.1:1".into(), instance: 0 };
         assert_eq!(code(node.join(nobody).await), Code::InvalidArgument);
 
-        // A node that is not there yet: it joins, holds nothing, and can be removed again.
+        // A node that is not running yet can join. It holds nothing and can be removed again.
         let joining = JoinRequest { node_id: "node-4".into(), address: "127.0.0.1:1".into(), instance: 0 };
         let joined = node.join(joining).await.expect("an answer").into_inner();
         assert_eq!((joined.id, joined.nodes.len()), (4, 4));
@@ -292,7 +292,7 @@ fn operators_ask_any_node() {
 
 #[test]
 fn errors_say_whether_to_try_again() {
-    // It leads on without a majority, so that it takes what it cannot commit.
+    // With long timeouts, the leader stays in office without a majority and accepts writes that it cannot commit.
     let mut cluster = start_with(1, &["--election-ticks-min=600", "--election-ticks-max=1200"]);
     let leader = cluster.leader(0);
     block_on(async {
@@ -318,7 +318,7 @@ fn errors_say_whether_to_try_again() {
             let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
             stat.contains(" (ringraft) T ").then_some(())
         };
-        // On a busy machine threads go on until the one that takes the signal has its turn.
+        // On a busy machine, threads keep running until the one that handles the signal is scheduled.
         eventually(START_PATIENCE, is_stopped).expect("a node that is stopped");
     }
     block_on(async {

@@ -1,4 +1,4 @@
-//! Clusters for tests: folders of their own, one at a time, gone when the test ends, also when it fails.
+//! Test clusters: each has its own folder, only one runs at a time, and all are cleaned up even if the test fails.
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
@@ -46,7 +46,7 @@ pub(crate) fn shape(nodes: u64) -> Shape {
     }
 }
 
-/// A running cluster, its folder, and the right to run one.
+/// A running cluster, its folder, and the lock that keeps other test clusters from running.
 pub(crate) struct TestCluster {
     cluster: LocalCluster,
     // Dropped after the cluster, in this order.
@@ -63,7 +63,7 @@ impl TestCluster {
         cluster
     }
 
-    /// A cluster of which nothing runs yet.
+    /// Creates a cluster without starting it.
     pub(crate) fn prepare(shape: &Shape) -> Self {
         let exclusive = exclusive();
         let folder = folder();
@@ -96,7 +96,7 @@ impl TestCluster {
         self.serve().leaders()[&group].0
     }
 
-    /// Waits until another node than `old` leads group 0, asking the others only. Returns it and the time it took.
+    /// Polls the nodes other than `old` until one leads group 0. Returns that node and the time it took.
     pub(crate) fn wait_for_new_leader(&self, old: u64) -> (u64, Duration) {
         let addresses = self.addresses_without(&[old]);
         let start = Instant::now();
@@ -107,7 +107,7 @@ impl TestCluster {
         (found.expect("no new leader"), start.elapsed())
     }
 
-    /// Waits until all replicas have applied the same and says so; panics with the status if they do not.
+    /// Waits until all replicas have applied the same entries, and returns the status. Panics on timeout.
     pub(crate) fn wait_for_equal_replicas(&mut self, patience: Duration) -> ClusterStatus {
         let addresses = self.cluster.file().addresses();
         let groups = self.cluster.file().groups;
@@ -144,7 +144,7 @@ impl DerefMut for TestCluster {
     }
 }
 
-/// Asks until there is an answer or patience ends.
+/// Polls until `ask` returns a value or the timeout expires.
 pub(crate) fn eventually<T>(patience: Duration, mut ask: impl FnMut() -> Option<T>) -> Option<T> {
     let deadline = Instant::now() + patience;
     loop {
@@ -165,7 +165,7 @@ pub(crate) fn ringraft(arguments: &[&str]) -> Output {
     command.output().expect("the binary runs")
 }
 
-/// Runs the binary, kills it if it does not end in time; (exit code, both outputs).
+/// Runs the binary, killing it on timeout. Returns the exit code and both outputs.
 pub(crate) fn ringraft_within(patience: Duration, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(binary());
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());

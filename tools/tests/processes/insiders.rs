@@ -1,7 +1,6 @@
-//! Users with few rights who speak the protocol by themselves, and somebody between a user and the cluster: what they must not
-//! get.
+//! Attacks by users with few rights who send raw protocol frames, and by a man in the middle.
 //!
-//! Each test runs the real binary; what is protected is in `tools/SECURITY.md`.
+//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -20,13 +19,13 @@ use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// From now on this process connects as somebody else.
+/// Makes this process connect as another user from now on.
 fn become_user(secured: &Secured, name: &str) {
     let credentials = secured.certificates.join(format!("{name}.json"));
     credentials::take_for(secured.cluster.file().endpoints(), &credentials).expect("credentials");
 }
 
-/// The first answer to one question that is not a follower's, from a new connection to each node.
+/// Sends a request to each node on a new connection, and returns the first reply that is not from a follower.
 fn ask_leader<T>(secured: &Secured, ask: impl Fn(&mut ShardConnection) -> Option<T>) -> T {
     let endpoints = secured.cluster.file().endpoints();
     let answered = eventually(PATIENCE, || {
@@ -51,7 +50,7 @@ fn few_rights_get_nobody_further_by_raw_frames() {
     let mut victim = Session::open(&endpoints, 0).expect("a session");
     victim.put("shop/secret", "1").expect("a right");
 
-    // sideways_reads: by what a write tells, by a range that begins where it may, behind something allowed.
+    // sideways_reads: through a write's result, a range with an allowed start, or after an allowed operation.
     become_user(&secured, "thief");
     let (key, own) = (b"shop/secret".to_vec(), b"thief/1".to_vec());
     let put = Operation::Put { key: own.clone(), value: b"x".to_vec() };
@@ -78,7 +77,7 @@ fn few_rights_get_nobody_further_by_raw_frames() {
     let reply = Session::without(&endpoints).call(vec![Operation::Get { key: own }]).expect("a right");
     assert_eq!(done(&reply).expect("a value"), [OperationResult::Value(None)], "nothing of a refused request is done");
 
-    // stolen_sequence: sessions whose ids are places in the log, as those of an open cluster, do not exist here.
+    // stolen_sequence: unlike in an open cluster, session ids cannot be guessed from log positions.
     let stolen = |client, sequence| {
         let consistency = Consistency::Linearizable;
         Request { client, sequence, acknowledged: 0, consistency, operations: vec![put.clone()] }
@@ -120,7 +119,7 @@ fn change_nodes_without_rights(secured: &Secured) {
 
 #[test]
 fn stripped_tls() {
-    // Somebody between the user and the cluster answers as a node without TLS would.
+    // A man in the middle replies like a node without TLS.
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
     let thief = thread::spawn(move || {
@@ -130,7 +129,7 @@ fn stripped_tls() {
             stream.set_read_timeout(Some(Duration::from_millis(200))).expect("a time");
             while let Ok(count @ 1..) = stream.read(&mut chunk) {
                 received.extend_from_slice(&chunk[..count]);
-                let _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n"); // he may be gone
+                let _ = stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n"); // the client may be gone
             }
             if received.ends_with(b"the end") {
                 return received;

@@ -106,7 +106,7 @@ fn a_node_joins_a_cluster_that_is_just_starting() {
     let mut cluster = TestCluster::prepare(&shape(3));
     let (place, seed) = (folder(), cluster.address(1));
     let joining = preparing(place.path(), &seed, &[]).spawn().expect("it runs");
-    // It has no leader before all three have met.
+    // The cluster has no leader until all three founders have met.
     cluster.start_node(1).expect("it starts");
     let waits = eventually(PATIENCE, || cluster.log_tail(1).contains("missing=[2, 3]").then_some(()));
     assert!(waits.is_some(), "{}", cluster.log_tail(1));

@@ -1,8 +1,8 @@
-//! A load that records what it was promised: chains that break when a write is lost or done twice.
+//! A load that records its acknowledged writes, and detects any that are lost or applied twice.
 //!
-//! Each writer counts one key up by compare-and-set, from what it was last told. If an acknowledged step is lost, the
-//! next one finds an older value; if a step is done twice, its retry finds a newer one. Both answer "not swapped".
-//! Besides, each step puts a key of its own, which must be there at the end.
+//! Each writer increments one key by compare-and-set from its last acknowledged value. If a step is lost, the next step
+//! finds an older value. If a step is executed twice, the retry finds a newer one. Both give "not swapped".
+//! Each step also puts a unique key, which must exist at the end.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -11,18 +11,18 @@ use std::time::{Duration, Instant};
 
 use crate::client::Session;
 
-/// What one writer was promised.
+/// The acknowledged progress of one writer.
 #[derive(Clone, Debug)]
 pub(crate) struct Promised {
     /// Its number.
     pub(crate) writer: usize,
     /// Steps of its chain that were acknowledged.
     pub(crate) steps: u64,
-    /// Why it ended before it was told to.
+    /// The error that ended the writer early, if any.
     pub(crate) error: Option<String>,
 }
 
-/// Writers at work.
+/// The running writers.
 pub(crate) struct Load {
     stop: Arc<AtomicBool>,
     acknowledged: Arc<AtomicU64>,
@@ -47,7 +47,7 @@ impl Load {
         self.acknowledged.load(Ordering::Relaxed)
     }
 
-    /// Waits until so many more steps are acknowledged; panics if that takes too long.
+    /// Waits until `steps` more steps are acknowledged; panics on timeout.
     pub(crate) fn wait_for_more(&self, steps: u64, patience: Duration) {
         let (start, deadline) = (self.acknowledged(), Instant::now() + patience);
         while self.acknowledged() < start + steps {
@@ -100,7 +100,7 @@ fn step(session: &mut Session, writer: usize, steps: u64) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Reads everything back. What is one step ahead of the promise was sent and never answered: it may be there.
+/// Reads everything back. A chain may be one step ahead, if that step was sent but never answered.
 pub(crate) fn check(endpoints: &[String], promises: &[Promised]) {
     let mut session = Session::without(endpoints);
     for Promised { writer, steps, error } in promises {
@@ -119,7 +119,7 @@ pub(crate) fn check(endpoints: &[String], promises: &[Promised]) {
     }
 }
 
-/// Nobody gave up, and everybody got something done.
+/// Asserts that every writer made progress and none failed.
 pub(crate) fn assert_all_went_on(promises: &[Promised]) {
     for promised in promises {
         assert!(promised.error.is_none() && promised.steps > 0, "{promised:?}");

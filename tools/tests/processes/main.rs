@@ -1,6 +1,6 @@
-//! Tests with real processes: what a cluster promises while nodes are killed, stopped, damaged or lied to.
+//! Tests with real processes: a cluster's guarantees while nodes are killed, stopped, damaged or attacked.
 //!
-//! Invariant: clusters run one at a time (`harness::exclusive`), so that a test's time limits are its own.
+//! Invariant: clusters run one at a time (`harness::exclusive`), so tests do not disturb each other's timing.
 
 mod attacks;
 mod backup;

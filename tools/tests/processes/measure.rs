@@ -1,4 +1,4 @@
-//! The way from "it is slower" to the function, as `bench/METHODOLOGY.md` has it.
+//! Tests the steps in `bench/METHODOLOGY.md` that trace a slowdown to a function.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -85,7 +85,7 @@ fn a_running_node_gives_profiles() {
     assert!(reply.status == 200 && text.contains("inuse_space") && text.contains("ringraft_wal::"), "{text}");
 }
 
-/// Whether `perf` is there and may look into the kernel.
+/// Whether `perf` is installed and may profile the kernel.
 fn may_look() -> bool {
     let look = ["record", "-q", "-e", "cs:k", "-o", "/dev/null", "--", "true"];
     Command::new("perf").args(look).output().is_ok_and(|perf| perf.status.success())
@@ -107,7 +107,7 @@ fn the_way_of_the_document_ends_at_functions() {
             let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
             (output.status.code(), text.concat())
         };
-        // Its rounds would take a minute: it comes to the first.
+        // All rounds would take a minute, so check only that it reaches the first.
         let (code, text) = run(&compared, "--no-such-flag");
         assert!(code == Some(1) && text.contains("round 1") && text.contains("--no-such-flag"), "{code:?}: {text}");
         let load = "--rate 300 --warmup 200ms --duration 1s";

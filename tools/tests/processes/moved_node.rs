@@ -9,7 +9,7 @@ use crate::backup::{does, fails};
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, ringraft_within, shape};
 
-/// A process that ends with this.
+/// A node process that stops when this is dropped.
 struct Node(Child);
 
 impl Node {
@@ -31,7 +31,7 @@ fn free_address() -> String {
     format!("127.0.0.1:{}", ports::free_run(1).expect("a port"))
 }
 
-/// Waits until all of them have applied the same.
+/// Waits until all these nodes have the same applied index and leader.
 fn are_equal(addresses: &[String]) -> bool {
     let equal = eventually(START_PATIENCE, || {
         let status = status::cluster(addresses);
@@ -62,7 +62,7 @@ fn a_node_moves_to_another_address() {
     let (code, said) = to(&new, &[]);
     assert!(code == Some(0) && said.contains("node 3 answers"), "{said}");
     assert!(are_equal(&[&others[..], std::slice::from_ref(&new)].concat()), "the moved node follows at {new}");
-    // Its peers are still told the old address.
+    // The moved node's peers still have its old address in their configuration.
     cluster.kill(1).expect("it ends");
     cluster.start_node(1).expect("it starts");
     let log = cluster.log_path(1);

@@ -1,4 +1,4 @@
-//! Commands of an operator on a running cluster: batches, the shell, the dashboard, configuration that is read again.
+//! Operator commands on a running cluster: batches, the shell, the dashboard, configuration reloads.
 
 use std::fs;
 use std::io::Write;
@@ -76,7 +76,7 @@ fn batches(addresses: &str) {
     assert_eq!(deleted["missing"], 500, "{deleted}");
 }
 
-/// What `list` and `get-batch` print is what `put-batch` reads, whatever the bytes are.
+/// `put-batch` can import the output of `list` and `get-batch`, for any bytes.
 fn exports_are_imports(addresses: &str) {
     let to = |command: &'static str| [command, "--addr", addresses];
     expect(&fed(&to("put-batch"), "{user:7}name=ada\n"), 0);

@@ -32,7 +32,7 @@ pub(crate) struct RawConnection {
     correlation: u32,
 }
 
-/// What a client says that takes any cluster, node and shard.
+/// The hello of a client that accepts any cluster, node and shard.
 #[must_use]
 pub(crate) fn client_hello() -> Hello {
     Hello {
@@ -48,10 +48,10 @@ pub(crate) fn client_hello() -> Hello {
 }
 
 impl RawConnection {
-    /// Connects, without a handshake; to the first of the name's addresses where somebody listens.
+    /// Connects to the first resolved address that accepts, without sending a hello.
     ///
     /// # Errors
-    /// When nobody listens there.
+    /// When no address accepts.
     pub(crate) fn connect(address: &str) -> Result<Self> {
         let stream = BlockingStream::connect(address, &credentials::tls(address), PATIENCE)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
@@ -67,10 +67,10 @@ impl RawConnection {
         Ok((connection, welcome))
     }
 
-    /// Says hello.
+    /// Sends a hello and waits for the welcome.
     ///
     /// # Errors
-    /// When the shard refuses; the error is what it said.
+    /// When the shard refuses; the error contains its message.
     pub(crate) fn greet(&mut self, hello: &Hello) -> Result<Welcome> {
         self.greet_as(hello, None)
     }
@@ -103,15 +103,15 @@ impl RawConnection {
     /// Waits for the next frame.
     ///
     /// # Errors
-    /// When the connection ends, nothing comes in time, or what comes is no frame.
+    /// When the connection ends, the read times out, or the data is not a valid frame.
     pub(crate) fn receive(&mut self) -> Result<OwnedFrame> {
         self.receive_or_end()?.context("the connection was closed")
     }
 
-    /// Waits for the next frame; `None` when the other side closed the connection in order.
+    /// Waits for the next frame. Returns `None` if the other side closed the connection cleanly.
     ///
     /// # Errors
-    /// When nothing comes in time, the connection breaks, or what comes is no frame.
+    /// When the read times out, the connection breaks, or the data is not a valid frame.
     pub(crate) fn receive_or_end(&mut self) -> Result<Option<OwnedFrame>> {
         loop {
             if let Some(frame) = frame::parse(self.received.filled(), &Limits::CLIENT)? {
@@ -127,10 +127,10 @@ impl RawConnection {
         }
     }
 
-    /// Asks and waits for the answer.
+    /// Sends a request and waits for the reply.
     ///
     /// # Errors
-    /// When none comes; what became of the request is unknown then.
+    /// When no reply arrives. The outcome of the request is then unknown.
     pub(crate) fn request(&mut self, request: &Request) -> Result<Reply> {
         self.correlation += 1;
         let mut bytes = Vec::new();

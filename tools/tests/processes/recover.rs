@@ -1,4 +1,4 @@
-//! A majority that is lost for good: what the surviving disks hold goes to a new cluster.
+//! Recovers a new cluster from the surviving disks after a majority is lost for good.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::harness::{START_PATIENCE, TestCluster, folder, shape};
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
 
-/// Where things are, and the nodes that are lost.
+/// The cluster that loses its majority, and a folder for the recovery files.
 struct Disaster {
     place: tempfile::TempDir,
     cluster: TestCluster,
@@ -29,7 +29,7 @@ impl Disaster {
         self.cluster.data_directory(node).display().to_string()
     }
 
-    /// The groups that only lost nodes had.
+    /// Makes the recovery plan. Returns the groups that only lost nodes had.
     fn plan(&self) -> Vec<u32> {
         let reports = SURVIVORS.map(|node| self.path(&format!("{node}.report")));
         let plan = |more: &[&str]| {

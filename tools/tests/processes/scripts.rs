@@ -18,7 +18,7 @@ fn script(name: &str) -> PathBuf {
 fn run(folder: &Path, name: &str, arguments: &[&str]) -> Output {
     let mut command = Command::new(script(name));
     command.args(arguments).env("RINGRAFT", binary()).current_dir(folder).stdin(Stdio::null());
-    // Whoever runs the tests may have set them.
+    // The developer's environment may set these.
     command.env_remove("CLUSTER_DIR").env_remove("RESULTS").env_remove("CLIENTS");
     command.output().expect("the script runs")
 }

@@ -1,6 +1,6 @@
-//! Secured clusters: who has no certificate of the cluster, or another one than he needs, gets nothing.
+//! Secured clusters refuse clients and peers without the right certificate.
 //!
-//! Each test runs the real binary; what is protected is in `tools/SECURITY.md`.
+//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ use crate::raw::{RawConnection, client_hello};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What a command without `--dir` is told, with or without credentials.
+/// Runs a get without `--dir`, with or without credentials. Returns the exit code and the output.
 fn get(address: &str, credentials: Option<&Path>) -> (Option<i32>, String) {
     let given = credentials.map(|path| path.display().to_string());
     let given = given.iter().flat_map(|path| ["--credentials", path.as_str()]);
@@ -35,7 +35,7 @@ fn get(address: &str, credentials: Option<&Path>) -> (Option<i32>, String) {
     (output.status.code(), text(&output).trim_end().to_owned() + &String::from_utf8_lossy(&output.stderr))
 }
 
-/// The status of what curl asked with these credentials, following where it is sent.
+/// Runs curl with these credentials, following redirects, and returns the HTTP status.
 fn curl(credentials: &Path, arguments: &[&str]) -> String {
     let file = |name: &str| credentials.with_file_name(name).display().to_string();
     let given = ["-sSL", "-o", "/dev/null", "-w", "%{http_code}", "--cacert", &file("authority.pem")];
@@ -67,7 +67,7 @@ fn a_secured_cluster_serves_its_users_and_nobody_else() {
     let plain = plain.expect("an answer");
     assert!(plain.status == 400 && plain.text().contains("takes HTTPS"), "{}", plain.text());
 
-    // A user's certificate makes no node, and that of a node no other one.
+    // A user's certificate cannot authenticate a peer node.
     let cluster_id = u128::from_str_radix(&id, 16).expect("an id").to_be_bytes();
     for (node, to) in [(2, 1), (3, 1), (1, 2)] {
         let mut connection = RawConnection::connect(&cluster.address(to)).expect("a user may connect");
@@ -77,7 +77,7 @@ fn a_secured_cluster_serves_its_users_and_nobody_else() {
         let refused = connection.greet(&hello).expect_err("it is no node").to_string();
         assert!(refused.contains("needs a certificate of its own"), "{refused}");
     }
-    // A follower sends clients on to the leader, by TLS again.
+    // A follower's redirect to the leader also uses TLS.
     for node in cluster.file().nodes.clone() {
         let url = format!("https://{}/kv/way", node.http.expect("HTTP"));
         assert_eq!(curl(&own, &["-X", "PUT", "-H", "content-type: text/plain", "-d", "there", &url]), "200", "{url}");
@@ -127,7 +127,7 @@ fn a_cluster_whose_certificates_have_ended_starts_again() {
     assert!(text(&shown).contains("next: renew the certificate of node 1, which"), "{}", text(&shown));
 }
 
-/// The settings of a node for TLS, as its configuration file has them.
+/// Writes a node's TLS settings to its configuration file.
 fn write_settings(file: &Path, mode: &str, certificates: &Path, node: u64) {
     let path = |name: String| certificates.join(name).display().to_string();
     let text = format!(
@@ -139,7 +139,7 @@ fn write_settings(file: &Path, mode: &str, certificates: &Path, node: u64) {
     fs::write(file, text).expect("it is written");
 }
 
-/// Writes again and again until told to stop; how often, and what failed.
+/// Writes in a loop until stopped. The thread returns the number of writes and the errors.
 fn write_on(endpoints: Vec<String>, stop: Arc<AtomicBool>) -> thread::JoinHandle<(u32, Vec<String>)> {
     thread::spawn(move || {
         let (mut count, mut failed) = (0, Vec::new());
@@ -152,7 +152,7 @@ fn write_on(endpoints: Vec<String>, stop: Arc<AtomicBool>) -> thread::JoinHandle
     })
 }
 
-/// What the node tells Prometheus, without TLS.
+/// Reads one of the node's metrics, without TLS.
 fn metric(address: &str, name: &str) -> u64 {
     let reported = http::exchange(address, b"GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
     let text = reported.expect("an answer").text();
@@ -192,7 +192,7 @@ impl Prepared {
         Self { cluster, certificates, endpoints, watched, ada }
     }
 
-    /// One node after the other gets another mode.
+    /// Restarts the nodes one by one with another TLS mode.
     fn roll(&mut self, mode: &str) {
         for node in 1..=3 {
             let file = self.certificates.path().join(format!("node-{node}.toml"));
@@ -204,7 +204,7 @@ impl Prepared {
         }
     }
 
-    /// Ada runs a command, and it succeeds.
+    /// Runs a command as the user ada; it must succeed.
     fn does(&self, arguments: &str) -> String {
         let (endpoints, ada) = (self.endpoints.join(","), self.ada.display().to_string());
         let given = ["--endpoints", &endpoints, "--credentials", &ada];
@@ -213,7 +213,7 @@ impl Prepared {
         text(&output)
     }
 
-    /// Node 1 reads its certificate again, and says this of it.
+    /// Makes node 1 reload its certificate, and waits for this text in its log.
     fn reload(&mut self, said: &str) {
         self.cluster.signal(1, Signal::HUP).expect("it runs");
         let reported = eventually(PATIENCE, || self.cluster.log_tail(1).contains(said).then_some(()));
@@ -241,7 +241,7 @@ fn an_open_cluster_is_secured_and_opened_again_while_it_serves() {
     }
     renew(&mut own);
     revoke(&own);
-    // Back again: clients first, before nodes stop to understand them.
+    // Roll back: clients must drop TLS before the nodes stop accepting it.
     own.roll("prefer");
     own.roll("accept");
     credentials::take_none_for(own.endpoints.clone(), &own.cluster.file().cluster_id);
@@ -252,7 +252,7 @@ fn an_open_cluster_is_secured_and_opened_again_while_it_serves() {
     assert!(count > 10 && failed.is_empty(), "{count} writes: {failed:?}");
 }
 
-/// New certificates are taken while the node runs, and a file that cannot be used changes nothing.
+/// A running node loads new certificates, and keeps the old ones if a file is unusable.
 fn renew(own: &mut Prepared) {
     let watched = own.watched.clone();
     let ends = || metric(&watched, "ringraft_certificate_expiry_seconds");
@@ -273,7 +273,7 @@ fn renew(own: &mut Prepared) {
     assert_eq!(get(&own.endpoints[0], Some(&own.ada)).0, Some(0));
 }
 
-/// The certificate of somebody who left counts for nothing when the command ends.
+/// A removed user's certificate stops working by the time the command returns.
 fn revoke(own: &Prepared) {
     let authority = Authority::open(own.certificates.path()).expect("an authority");
     let eve = authority.user("eve", 90).expect("a user");

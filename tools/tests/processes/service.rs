@@ -1,4 +1,4 @@
-//! A node as a service: made apart from its first start, ready when it listens, alive until it stops.
+//! A node as a service: it is formatted before its first start, and reports readiness and liveness to its manager.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;

@@ -1,4 +1,4 @@
-//! A leader that was stopped (SIGSTOP) and wakes must not answer a read from before its successor's writes.
+//! A leader that resumes after SIGSTOP must not serve reads that miss its successor's writes.
 
 use std::thread;
 use std::time::Duration;
@@ -29,7 +29,7 @@ fn a_leader_that_slept_through_an_election_serves_no_stale_read() {
         let (new, took) = cluster.wait_for_new_leader(old);
         println!("round {round}: node {old} stopped, node {new} leads after {took:?}");
         Session::without(&cluster.addresses_without(&[old])).put(KEY, &new_value).expect("a write to the new leader");
-        // These lie in the sleeper's sockets when it wakes: it still believes to lead.
+        // These reads wait in the paused node's sockets. When it resumes, it still believes that it leads.
         readers.iter_mut().for_each(ask);
         cluster.signal(old, Signal::CONT).expect("the old leader wakes");
         let answers: Vec<Option<Outcome>> = readers.iter_mut().map(answer).collect();
@@ -57,7 +57,7 @@ fn ask(reader: &mut RawConnection) {
     reader.send(&bytes).expect("the socket takes a request");
 }
 
-/// What came; nothing when the connection was closed or stays silent.
+/// The reply; `None` if the connection was closed or timed out.
 fn answer(reader: &mut RawConnection) -> Option<Outcome> {
     let frame = reader.receive().ok()?;
     (frame.kind == FrameKind::Reply).then(|| wire::view_reply(&frame.head).expect("a reply").to_owned_reply().outcome)

@@ -1,4 +1,4 @@
-//! Starts after a crash: of a node that was just being made, and over a disk that still writes what the last process wrote.
+//! Restarts after a crash: during a node's creation, and while the previous process's writes are still in flight.
 
 use std::fs::File;
 use std::thread::sleep;

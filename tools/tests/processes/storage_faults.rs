@@ -1,7 +1,7 @@
-//! Damage on the disks of real processes, case by case: the node recovers with everything, or stops and names the file.
+//! Damages the files of real nodes, case by case. A node must either recover all data, or stop and name the file.
 //!
-//! A sample of the matrix in `ringraft_sim::matrix`, which tries every case in memory: here the files, the folders and the
-//! exit codes are real. After each case the disks are put back as they were when the cluster was killed.
+//! This is a sample of `ringraft_sim::matrix`, which tries every case in memory; here files, folders and exit codes are
+//! real. After each case, the disks are restored to their state when the cluster was killed.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -20,10 +20,10 @@ use crate::harness::{TestCluster, eventually, shape};
 const PATIENCE: Duration = Duration::from_secs(20);
 const BLOCK: usize = 4096;
 const KEYS: usize = 40;
-/// What a restart can have written to a segment is in here.
+/// A restart writes only within this prefix of a segment.
 const KEPT_BYTES: u64 = 2 << 20;
 
-/// One file as it was.
+/// The saved state of one file.
 struct Saved {
     path: PathBuf,
     length: u64,
@@ -65,7 +65,7 @@ impl Snapshot {
     }
 }
 
-/// Where the batches of `0000.segment` stand: the first block of those that hold something, then of the marks behind them.
+/// The first block of each batch in `0000.segment`: the batches with content, and the marks after them.
 fn batches(segment: &Path) -> (Vec<usize>, Vec<usize>) {
     let mut image = Vec::new();
     File::open(segment).expect("a segment").take(KEPT_BYTES).read_to_end(&mut image).expect("its start");
@@ -93,11 +93,11 @@ fn flip(path: &Path, offset: usize) {
     change(path, offset, &[byte[0] ^ 0x20]);
 }
 
-/// What must come of a damage.
+/// The expected result of a fault.
 enum Expected {
-    /// The node starts, and the cluster with it has everything.
+    /// The node starts, and the cluster has all data.
     Serves,
-    /// The node ends with this code and says this.
+    /// The node exits with this code and message.
     Stops(i32, &'static str),
 }
 
@@ -149,7 +149,7 @@ fn block_cases(content: &[usize], marks: &[usize]) -> Vec<Case> {
         change(&segment(data, 0), middle * BLOCK, &block);
     };
     cases.push(case("middle batch: misdirected", Expected::Stops(65, "0000.segment at byte"), misdirected));
-    // A short batch ends in its first sector: nothing of it is behind a tear there.
+    // Tear a batch that extends past its first sector; a shorter one would not be damaged.
     let from_middle: Vec<usize> = content[last / 2..].to_vec();
     let torn = move |data: &Path| {
         let file = File::open(segment(data, 0)).expect("a segment");
@@ -233,7 +233,7 @@ fn assert_everything_is_there(cluster: &TestCluster, name: &str) {
     }
 }
 
-/// Ends what runs and puts all disks back.
+/// Kills the running nodes and restores all disks.
 fn restore(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
     for id in 1..=3 {
         if cluster.running_pid(id).is_some() {
@@ -243,7 +243,7 @@ fn restore(cluster: &mut TestCluster, snapshots: &[Snapshot]) {
     snapshots.iter().for_each(Snapshot::restore);
 }
 
-/// The code the node ended with, or nothing once it answers.
+/// Starts a node. Returns its exit code, or `None` once it answers.
 fn start_alone(cluster: &mut TestCluster, id: u64) -> Option<i32> {
     cluster.start_node(id).expect("the process starts");
     let address = cluster.address(id);

@@ -1,7 +1,7 @@
-//! Clients without a certificate: a token is its user, by each protocol, until it ends or is removed; whoever guesses gets nowhere
-//! and holds up nobody.
+//! A token authenticates its user on every protocol until it expires or is removed. Guessing tokens fails and does not
+//! delay other clients.
 //!
-//! Each test runs the real binary; what is protected is in `tools/SECURITY.md`.
+//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A cluster with a user `shop`, who has rights below `shop/`; `enforced` or not yet.
+/// A cluster with a user `shop`, who has rights below `shop/`.
 fn with_shop() -> Secured {
     let secured = Secured::start();
     assert_eq!(curl(&secured, 1, "x: y", "GET", "/livez"), "000", "without users nobody can have a token");
@@ -49,7 +49,7 @@ fn with_token(credentials: &Path, token: &Token) -> PathBuf {
     path
 }
 
-/// The status of a request at one node, which curl does not follow elsewhere.
+/// The HTTP status of a request to one node, without following redirects.
 fn curl(secured: &Secured, node: usize, header: &str, method: &str, path: &str) -> String {
     let address = secured.cluster.file().nodes[node - 1].http.clone().expect("HTTP");
     let authority = secured.certificates.join("authority.pem").display().to_string();
@@ -87,7 +87,7 @@ fn a_token_is_its_user_in_every_protocol() {
         assert_eq!(curl(&secured, node, "x: y", "GET", "/livez"), "200");
     }
 
-    // Nobody becomes a node by a token.
+    // A token cannot authenticate a peer node.
     credentials::take_for(secured.cluster.file().endpoints(), &shop).expect("credentials");
     let cluster = u128::from_str_radix(&secured.cluster.file().cluster_id, 16).expect("an id").to_be_bytes();
     let protocol = PROTOCOL_VERSION_BEFORE;
@@ -122,7 +122,7 @@ fn a_token_that_is_removed_or_has_ended_counts_for_nothing() {
     assert_eq!(ended.expect("the watch ends").code(), Some(1));
 }
 
-/// Begins a TLS connection from an address that is none of the cluster's, without a certificate; whether it was answered.
+/// Starts a TLS handshake without a certificate from outside the cluster's addresses. Returns whether the node replied.
 fn knock(address: &str, dialing: &Dialing) -> bool {
     let (mut session, mut hello) = (Session::dialing(dialing, None).expect("a session"), Vec::new());
     session.take_sealed(&mut hello).expect("it begins");

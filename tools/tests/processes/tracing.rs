@@ -1,4 +1,4 @@
-//! Spans of a live cluster at a collector: an OTLP/gRPC service on a socket, which the nodes' processes send to.
+//! Checks the spans that a live cluster sends to a test collector over OTLP/gRPC.
 
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
@@ -60,14 +60,14 @@ fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
-/// Takes what is sent to it, until the test ends.
+/// Collects spans until the test ends.
 #[derive(Clone, Default)]
 struct Collector {
     exported: Arc<Mutex<Vec<ExportedSpan>>>,
 }
 
 impl Collector {
-    /// One that listens, and where.
+    /// Starts a collector and returns it with its address.
     fn start() -> (Self, String) {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a socket");
         let address = listener.local_addr().expect("an address").to_string();
@@ -83,12 +83,12 @@ impl Collector {
         (collector, address)
     }
 
-    /// What came up to now and is so.
+    /// The spans received so far that match `wanted`.
     fn exported(&self, wanted: impl Fn(&ExportedSpan) -> bool) -> Vec<ExportedSpan> {
         self.exported.lock().expect("no panic").iter().filter(|exported| wanted(exported)).cloned().collect()
     }
 
-    /// Spans of a trace, when they are there.
+    /// Waits for `count` spans of a trace.
     fn wait_for(&self, trace: &str, count: usize) -> Vec<ExportedSpan> {
         let found = eventually(START_PATIENCE, || {
             let exported = self.exported(|exported| hex(&exported.span.trace_id) == trace);
@@ -150,7 +150,7 @@ fn call(address: &str, traceparent: &str) {
 #[test]
 fn requests_and_elections_reach_a_collector() {
     let (collector, endpoint) = Collector::start();
-    // Only what its caller has sampled.
+    // With ratio 0, a request is traced only if its caller sampled it.
     let mut cluster = TestCluster::start(&traced(3, &format!("http://{endpoint}"), "0"));
     let leader = cluster.leader(0);
     let (address, node) = (http::http(&cluster, leader), leader.to_string());
@@ -184,7 +184,7 @@ fn requests_and_elections_reach_a_collector() {
 
     elections_are_reported(&collector, leader);
 
-    // What is under way is sent before the end.
+    // Pending spans are exported before the node exits.
     assert_eq!(put(&address, Some(&sampled(&last_trace))), 200);
     cluster.signal(leader, Signal::TERM).expect("a node that runs");
     assert!(cluster.wait_gone(leader, START_PATIENCE) && cluster.exit_status(leader).is_some_and(|end| end.success()));
@@ -199,7 +199,7 @@ fn requests_and_elections_reach_a_collector() {
     }
 }
 
-/// Every node told how the first leader came to be.
+/// Every node reported its role changes in the first election.
 fn elections_are_reported(collector: &Collector, leader: u64) {
     let of_node = |id: u64| {
         let is_wanted = |exported: &ExportedSpan| {

@@ -9,7 +9,7 @@ use crate::harness::{TestCluster, eventually, ringraft, shape, text};
 use crate::load::{self, Load};
 
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Far below the election timeouts that go with it: whoever waited for one was not handed anything.
+/// Far below the election timeouts used here, so an ordinary election cannot pass for a transfer.
 const HANDED_OVER_WITHIN: Duration = Duration::from_secs(10);
 const LONG_ELECTIONS: [&str; 2] = ["--election-ticks-min=800", "--election-ticks-max=1600"];
 
@@ -61,11 +61,11 @@ fn what_cannot_be_done_is_said_and_leadership_stays() {
     cluster.signal(to, Signal::STOP).expect("a node stands still");
     let (code, answer) = transfer(&cluster, &["--to", &to.to_string()]);
     cluster.signal(to, Signal::CONT).expect("it goes on");
-    // On a slow machine the link to a node that stands still may have been given up.
+    // On a slow machine, the link to the paused node may already have timed out.
     let reported = ["TimedOut", "Unreachable"].map(Value::from);
     assert!(code == Some(1) && reported.contains(&answer["error"]), "{answer}");
     cluster.kill(to).expect("a node is killed");
-    // Once the leader has noticed.
+    // Retry until the leader has noticed the kill.
     let refused = eventually(PATIENCE, || {
         let (code, answer) = transfer(&cluster, &["--to", &to.to_string()]);
         (code == Some(1) && answer["error"] == "Unreachable").then_some(())

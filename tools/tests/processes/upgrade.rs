@@ -1,4 +1,4 @@
-//! From the release before to this one, and one node back, while clients of both write.
+//! Upgrades from the previous release and rolls one node back, while clients of both releases write.
 
 use std::env;
 use std::process::Command;

@@ -1,6 +1,6 @@
-//! Users of a secured cluster do what their roles allow, by each protocol and at every node, and nothing else.
+//! Users of a secured cluster can do only what their roles allow, on every protocol and every node.
 //!
-//! Each test runs the real binary; what is protected is in `tools/SECURITY.md`.
+//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
@@ -37,12 +37,12 @@ impl Secured {
         Self { cluster, certificates }
     }
 
-    /// Makes the certificate of somebody.
+    /// Issues a certificate for this name.
     pub(crate) fn certificate(&self, name: &str) {
         Authority::open(&self.certificates).and_then(|authority| authority.user(name, 30)).expect("a certificate");
     }
 
-    /// What a command says to somebody, and its exit code; `arguments` are its words.
+    /// Runs a command as this user, and returns its exit code and output. `arguments` is split into words.
     fn says(&self, name: &str, arguments: &str) -> (i32, String) {
         let credentials = self.certificates.join(format!("{name}.json")).display().to_string();
         self.says_to(Path::new(&credentials), arguments)
@@ -70,8 +70,7 @@ impl Secured {
         assert!(code == 1 && said.contains(why), "{name}: {arguments}: {code} {said}");
     }
 
-    /// The statuses that curl gets with somebody's certificate for the same request, asked again and again; it follows where it is
-    /// sent.
+    /// Repeats a request with curl and this user's certificate, following redirects. Returns the HTTP statuses.
     fn curl_at(&self, node: usize, name: &str, method: &str, path: &str, times: usize) -> Vec<String> {
         let file = |name: &str| self.certificates.join(name).display().to_string();
         let address = self.cluster.file().nodes[node - 1].http.clone().expect("HTTP");
@@ -130,7 +129,7 @@ fn users_do_what_their_roles_allow_and_nothing_else() {
     ] {
         secured.denies("shop", arguments, why);
     }
-    // Who has a certificate and is no user is nobody.
+    // A valid certificate without a matching user grants nothing.
     secured.denies("bob", "get shop/1", "only users of this cluster may connect");
     for (name, method, path, status) in [
         ("shop", "PUT", "/kv/shop%2F2", "200"),
@@ -151,7 +150,7 @@ fn users_do_what_their_roles_allow_and_nothing_else() {
     ] {
         assert_eq!(secured.curl(name, method, path), status, "{name} {method} {path}");
     }
-    // Two limits: for HTTP, and for the native protocol, whose client waits by itself.
+    // HTTP and the native protocol have separate limits. The native client backs off automatically.
     secured.allows("admin", "access user shop --role shop --operations-per-second 5");
     let answers = secured.curl_at(1, "shop", "GET", "/kv/shop%2F1", 40);
     let count = |status: &str| answers.iter().filter(|answer| *answer == status).count();
@@ -209,7 +208,7 @@ fn rights_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
     secured.allows("ada", "access user shop --remove");
     secured.denies("shop", "get shop/1", "only users of this cluster may connect");
 
-    // All administrators are lost: whoever can read the key of a node helps out.
+    // If all administrators are lost, a node's key can restore access.
     secured.denies("ada", "access user ada --remove", "you could not change the users any more");
     let node = secured.certificates.join("node.toml");
     let path = |name: &str| secured.certificates.join(name).display().to_string();
@@ -232,7 +231,7 @@ fn rights_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
     check_audit_log(&secured);
 }
 
-/// It has all of that, and nobody else can read it.
+/// The audit log records all these events, and only its owner can read it.
 fn check_audit_log(secured: &Secured) {
     let read = |node| {
         let file = audit_file(&secured.cluster, node);
@@ -267,7 +266,7 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     assert!(secured.cluster.wait_gone(away, PATIENCE));
     secured.allows("admin", "access user temp --remove");
     secured.cluster.start_node(away).expect("it starts");
-    // From its first moment on, also by its HTTP server, which may do everything itself.
+    // The node must refuse from the start, even through its HTTP server, which itself has full rights.
     let mut seen = Vec::new();
     let refused = eventually(PATIENCE, || {
         seen.extend(secured.curl_at(away as usize, "temp", "GET", "/kv/key", 5));
@@ -278,7 +277,7 @@ fn a_node_that_was_away_lets_nobody_in_by_rights_that_are_gone() {
     secured.denies("temp", "get key", "only users of this cluster may connect");
     secured.cluster.serve();
 
-    // A change that only a minority has may still be made: nobody is told that it was not.
+    // A change that only a minority has may still commit, so it must not be reported as failed.
     let leader = secured.cluster.leader(0);
     let others: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::STOP).expect("it runs"));

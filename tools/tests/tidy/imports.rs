@@ -1,23 +1,23 @@
-//! Which file of a crate names something of which other one, and whether that runs in circles or against the layers.
+//! Builds the import graph of a crate's files, and checks it for cycles and layer violations.
 //!
-//! Invariants: a name is followed to the file that defines it, through every `use` on the way, so that a re-export neither
-//! hides an import nor makes one up; tests are not looked at.
-//! A part of a module may name what the module above it defines: that is how an `impl` is spread over several files.
-//! What it does not do: see what macros make, or calls of methods whose type is not named.
+//! Invariants: a name is followed through every `use` to the file that defines it, so re-exports neither hide nor add
+//! imports. Tests are ignored.
+//! A submodule may use items of its parent module, so that an `impl` can span several files.
+//! Macro expansions, and method calls on a type that is not named, are not detected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::rules::SourceFile;
 use crate::scan;
 
-/// One file names something of another one.
+/// An edge of the graph: one file uses an item of another.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Import<'a> {
     pub(crate) from: &'a str,
     pub(crate) to: &'a str,
 }
 
-/// A path and the name by which a module knows what it leads to.
+/// An imported path and its local name.
 struct Used {
     path: Vec<String>,
     name: String,
@@ -26,14 +26,14 @@ struct Used {
 struct Module<'a> {
     file: &'a str,
     uses: Vec<Used>,
-    /// Paths that stand anywhere else.
+    /// Paths outside of `use` items.
     named: Vec<Vec<String>>,
 }
 
 /// The modules of one crate by their path from its root.
 struct Modules<'a>(BTreeMap<Vec<String>, Module<'a>>);
 
-/// `a` imports `b`: every pair of the crate whose sources lie in `folder`, sorted.
+/// All imports between the files of the crate in `folder`, sorted.
 pub(crate) fn imports<'a>(files: &'a [SourceFile], folder: &str) -> Vec<Import<'a>> {
     let modules = Modules::of(files, folder);
     let mut found = BTreeSet::new();
@@ -57,7 +57,7 @@ impl<'a> Modules<'a> {
         Self(modules.collect())
     }
 
-    /// The module that defines what `named` leads to from the module `from`; `None`: it is of another crate.
+    /// The module that defines the path `named`, resolved from the module `from`; `None` if it is in another crate.
     fn home_of(&self, from: &[String], named: &[String], depth: usize) -> Option<Vec<String>> {
         let mut at = from.to_vec();
         for (place, name) in named.iter().enumerate() {
@@ -87,14 +87,14 @@ impl<'a> Modules<'a> {
     }
 }
 
-/// `shard/mod.rs` is `shard`, `lib.rs` the root; `None`: it is no module, or one of tests.
+/// Maps `shard/mod.rs` to `shard` and `lib.rs` to the root; `None` for test modules and other files.
 fn module_path(file: &str) -> Option<Vec<String>> {
     let mut path: Vec<String> = file.strip_suffix(".rs")?.split('/').map(String::from).collect();
     path.pop_if(|last| matches!(last.as_str(), "mod" | "lib"));
     (!path.iter().any(|name| name == "tests" || name.ends_with("_tests"))).then_some(path)
 }
 
-/// What the `use` items of a file bring, and the code without them.
+/// The imports of a file's `use` items, and the code without those items.
 fn uses(code: &str) -> (Vec<Used>, String) {
     let (mut found, mut rest) = (Vec::new(), String::new());
     for statement in code.split_inclusive(';') {
@@ -110,7 +110,7 @@ fn uses(code: &str) -> (Vec<Used>, String) {
     (found, rest)
 }
 
-/// `a::{b, c as d}` is `a::b` by the name `b` and `a::c` by the name `d`.
+/// Expands `a::{b, c as d}` into `a::b` named `b` and `a::c` named `d`.
 fn expand(tree: &str, before: &[String], found: &mut Vec<Used>) {
     let (path, inner) = match tree.split_once('{') {
         Some((path, inner)) => (path, inner.rsplit_once('}').map(|(inner, _)| inner)),
@@ -129,7 +129,7 @@ fn expand(tree: &str, before: &[String], found: &mut Vec<Used>) {
     }
 }
 
-/// At the commas that stand in no inner braces.
+/// Splits at the commas outside of nested braces.
 fn split(list: &str) -> Vec<&str> {
     let (mut depth, mut start, mut parts) = (0_i32, 0, Vec::new());
     for (at, byte) in list.bytes().enumerate() {
@@ -147,7 +147,7 @@ fn split(list: &str) -> Vec<&str> {
     parts
 }
 
-/// Every `a::b` of code without `use` items; who may see an item (`pub(in a::b)`) is none.
+/// Every `a::b` in code without `use` items, except in visibilities (`pub(in a::b)`).
 fn paths(code: &str) -> Vec<Vec<String>> {
     let is_path = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':');
     let words = code.split(|c: char| !is_path(c)).scan("", |before, word| {
@@ -159,17 +159,17 @@ fn paths(code: &str) -> Vec<Vec<String>> {
     named.map(|(_, word)| word.split("::").filter(|name| !name.is_empty()).map(String::from).collect()).collect()
 }
 
-/// What `folder` holds that imports itself by way of others.
+/// Reports the imports in `folder` that are part of a cycle.
 pub(crate) fn circles(files: &[SourceFile], folder: &str) -> Vec<String> {
     let found = in_circles(&imports(files, folder));
     found.iter().map(|import| format!("{} -> {}: part of a circle", import.from, import.to)).collect()
 }
 
-/// Those that lead back to where they come from.
+/// The imports that lie on a cycle.
 fn in_circles<'a>(imports: &[Import<'a>]) -> Vec<Import<'a>> {
     let mut left = imports.to_vec();
     loop {
-        // What nobody imports, or what imports nobody, is in no circle.
+        // A file without incoming or without outgoing imports is on no cycle.
         let (from, to): (BTreeSet<_>, BTreeSet<_>) = left.iter().map(|import| (import.from, import.to)).unzip();
         let before = left.len();
         left.retain(|import| to.contains(import.from) && from.contains(import.to));
@@ -179,7 +179,7 @@ fn in_circles<'a>(imports: &[Import<'a>]) -> Vec<Import<'a>> {
     }
 }
 
-/// Every file that `from` imports, by way of others or not.
+/// Every file that `from` imports, directly or indirectly.
 fn reached<'a>(imports: &[Import<'a>], from: &'a str) -> BTreeSet<&'a str> {
     let (mut seen, mut next) = (BTreeSet::from([from]), vec![from]);
     while let Some(at) = next.pop() {
@@ -193,7 +193,7 @@ fn reached<'a>(imports: &[Import<'a>], from: &'a str) -> BTreeSet<&'a str> {
     seen
 }
 
-/// The modules of `folder` import downwards only: `layers` stand from the top, those of one layer do not know each other.
+/// Checks that the modules of `folder` import only from lower layers, not from their own. `layers` starts at the top.
 pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers: &[&[&str]]) -> Vec<String> {
     let layer = |module| layers.iter().position(|modules| modules.contains(&module));
     let mut broken = Vec::new();
@@ -215,7 +215,7 @@ pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers:
     broken
 }
 
-/// `shard` of `engine/src/shard/mod.rs`.
+/// The top-level module of a file: `shard` for `engine/src/shard/mod.rs`.
 fn module_of<'a>(file: &'a str, folder: &str) -> &'a str {
     let inner = file.strip_prefix(folder).unwrap_or(file);
     inner.split(['/', '.']).next().unwrap_or(inner)
@@ -229,7 +229,7 @@ mod tests {
         texts.iter().map(|(path, text)| SourceFile::new(path, text)).collect()
     }
 
-    /// What `a/src/x.rs` imports, if the crate has `y.rs`, which defines `Y`, and `z/mod.rs`, which passes on `z::inner::Z`.
+    /// The imports of `a/src/x.rs` in a crate where `y.rs` defines `Y` and `z/mod.rs` re-exports `z::inner::Z`.
     fn imported(text: &str) -> Vec<String> {
         let files = files(&[
             ("a/src/lib.rs", "mod x; mod y; mod z; pub struct Root;"),

@@ -1,12 +1,12 @@
-//! The links of the documents: each that stays in the repository leads to a file, and to a heading where it names one.
+//! Checks that each relative link in the documents points to an existing file and, if it names one, heading.
 //!
-//! What it does not do: ask other hosts, or look at code blocks.
+//! External links and code blocks are ignored.
 
 use std::collections::BTreeSet;
 
 use crate::rules::SourceFile;
 
-/// Every relative link of every document; `exists` says whether a path from the root does.
+/// Reports the broken relative links of all documents. `exists` tests a path relative to the repository's root.
 pub(crate) fn links_lead_somewhere(files: &[SourceFile], exists: impl Fn(&str) -> bool) -> Vec<String> {
     let mut broken = Vec::new();
     for file in files.iter().filter(|file| file.path.ends_with(".md")) {
@@ -57,7 +57,7 @@ fn problem(files: &[SourceFile], from: &str, link: &str, exists: impl Fn(&str) -
     (!headed).then_some("the document has no such heading")
 }
 
-/// A path from the root; what leads out of it names no file.
+/// Resolves a link to a path from the root. A link that leaves the repository gives `../`.
 fn resolved(from: &str, path: &str) -> Option<String> {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
@@ -81,7 +81,7 @@ fn prose(text: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// Targets of `[text](target)` with their lines; what stands in backticks is none.
+/// The targets of `[text](target)` with their line numbers. Text in backticks is ignored.
 fn links(text: &str) -> Vec<(usize, String)> {
     let mut found = Vec::new();
     for (number, line) in prose(text) {
@@ -102,7 +102,7 @@ fn has_heading(text: &str, heading: &str) -> bool {
     prose(text).filter_map(|(_, line)| line.strip_prefix('#')).any(|line| anchor(line) == heading)
 }
 
-/// What a heading is linked to by: lower case, hyphens for spaces, no punctuation.
+/// The anchor of a heading: lower case, hyphens for spaces, no punctuation.
 fn anchor(heading: &str) -> String {
     let letters = heading.trim_start_matches('#').trim().to_lowercase();
     let kept = letters.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));

@@ -1,7 +1,7 @@
-//! The tidy test: what the design calls invariants of the source is checked by reading the source.
+//! The tidy test: scans the source code to check the design's rules for it.
 //!
-//! Invariant: an exception that is no longer needed fails, so that the lists below only shrink.
-//! What it does not do: judge prose, formatting (rustfmt does) or anything that clippy sees.
+//! Invariant: an exception that is no longer needed fails the test, so the lists below only shrink.
+//! It does not check prose, formatting (rustfmt does) or anything that clippy covers.
 
 mod client;
 mod imports;
@@ -26,7 +26,7 @@ const UNSAFE_FILES: [&str; 4] =
 const LONG_FILES: [(&str, usize); 0] = [];
 /// Functions longer than the rule: (path, function, lines).
 const LONG_FUNCTIONS: [(&str, &str, usize); 0] = [];
-/// The modules of the engine from the top: each imports only what stands below it.
+/// The layers of the engine, from the top. Each module imports only from lower layers.
 const ENGINE_LAYERS: [&[&str]; 10] = [
     &["host", "recover"],
     &["identity"],
@@ -42,7 +42,7 @@ const ENGINE_LAYERS: [&[&str]; 10] = [
 /// The folders of the command line, from the top. Each imports only from the layers below it.
 const COMMAND_LAYERS: [&[&str]; 4] =
     [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
-/// The one file that enters archived bytes.
+/// The only file that may access rkyv archives directly.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
 /// The files that run the simulator with one mutant after the other.
 const MUTANT_RUNNERS: [&str; 2] = ["engine/sim/src/mutation.rs", "tools/src/command/experiment/sim.rs"];

@@ -1,13 +1,13 @@
-//! The names under which structs are shown as JSON: scripts and dashboards read them.
+//! Keeps the JSON keys of serialized structs stable, because scripts and dashboards read them.
 //!
-//! What it does not do: look at enums, or at objects that `json!` makes. What travels between nodes has no names (`net/`).
+//! Enums and objects built with `json!` are not checked. Neither is `net/`, whose wire format has no field names.
 
 use std::collections::BTreeSet;
 
 use crate::rules::SourceFile;
 use crate::scan;
 
-/// Each field of a struct that is serialized stands in `known` (`Struct.field`, one a line), and nothing else does.
+/// Checks that `known` lists exactly the fields of serialized structs, one `Struct.field` per line.
 pub(crate) fn json_keys_stay(files: &[SourceFile], known: &str) -> Vec<String> {
     let shown = files.iter().filter(|file| !file.path.starts_with("net/"));
     let found: BTreeSet<String> = shown.flat_map(|file| fields(&scan::without_tests(&file.code))).collect();

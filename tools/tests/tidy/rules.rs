@@ -1,17 +1,17 @@
-//! The rules of the repository, each a function from its files to what breaks it.
+//! The rules of the repository. Each is a function that takes the files and returns the violations.
 //!
-//! Invariant: a rule about code sees it blanked, so that prose and string literals cannot break it.
-//! What it does not do: name exceptions. They stand in `main.rs`.
+//! Invariant: rules about code see it with comments and literals blanked, so those cannot trigger them.
+//! The exceptions are listed in `main.rs`.
 
 use crate::scan::{self, Place};
 
 /// One file, read and blanked.
 pub(crate) struct SourceFile {
-    /// From the root of the repository, with `/`.
+    /// The path from the root of the repository, with `/`.
     pub(crate) path: String,
-    /// As it is on disk.
+    /// The contents as on disk.
     pub(crate) text: String,
-    /// Without comments and literals; empty unless it is Rust.
+    /// The contents without comments and literals; empty unless the file is Rust.
     pub(crate) code: String,
 }
 
@@ -39,7 +39,7 @@ impl SourceFile {
     }
 }
 
-/// Which crate stands on which: package, its folder, what it may depend on, what its tests and benches may besides.
+/// The crates: package, folder, allowed dependencies, and further dependencies allowed in tests and benches.
 pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
@@ -148,7 +148,7 @@ pub(crate) fn raft_stands_alone(files: &[SourceFile]) -> Vec<String> {
     broken
 }
 
-/// glommio is named only where hosts live.
+/// Only host code uses glommio.
 pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
     let folders = [
         "engine/src/host/",
@@ -196,7 +196,7 @@ fn crate_only_where(files: &[SourceFile], name: &str, allowed: impl Fn(&SourceFi
     broken
 }
 
-/// Archived bytes are entered through `door` alone, which others call as `archive::...`.
+/// Only the file `door` accesses rkyv archives; other files call it as `archive::...`.
 pub(crate) fn one_door_to_archives(files: &[SourceFile], door: &str) -> Vec<String> {
     let ways_in = [
         "access",
@@ -219,7 +219,7 @@ pub(crate) fn one_door_to_archives(files: &[SourceFile], door: &str) -> Vec<Stri
     broken
 }
 
-/// What decides has no clock, no lock, no thread, no map of random order.
+/// Code that decides uses no clock, lock, thread, or map with a random order.
 pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
     let deciders = [
         "engine/raft/src/",
@@ -256,7 +256,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
     broken
 }
 
-/// `unsafe` stands only in files of the list, and each of the list needs it.
+/// `unsafe` appears only in the listed files, and each of them still needs it.
 pub(crate) fn unsafe_only_in_named_files(files: &[SourceFile], named: &[&str]) -> Vec<String> {
     let mut broken = Vec::new();
     for file in files {
@@ -278,10 +278,10 @@ pub(crate) fn every_file_has_its_head(files: &[SourceFile]) -> Vec<String> {
     headless.map(|file| format!("{}:1: must begin with `//! ` and what the file is", file.path)).collect()
 }
 
-/// Files of the engine that a write passes.
+/// The maximum number of engine files on the path of a write.
 const PASSED_MAX: usize = 20;
 
-/// Whoever follows a write through the engine has few files to read.
+/// A reader can follow a write through the engine in few files.
 pub(crate) fn a_write_passes_few_files(files: &[SourceFile]) -> Vec<String> {
     let is_step = |line: &str| {
         line.strip_prefix("//! Data path ").is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
@@ -292,7 +292,7 @@ pub(crate) fn a_write_passes_few_files(files: &[SourceFile]) -> Vec<String> {
     (passed.is_empty() || passed.len() > PASSED_MAX).then(problem).into_iter().collect()
 }
 
-/// Only files on the data path say their place on it; the others say nothing of it.
+/// Only files on the data path mention it in their head.
 pub(crate) fn heads_leave_out_what_they_are_not(files: &[SourceFile]) -> Vec<String> {
     let says_so = |file: &&SourceFile| {
         let mut head = file.text.lines().take_while(|line| line.starts_with("//!"));
@@ -302,7 +302,7 @@ pub(crate) fn heads_leave_out_what_they_are_not(files: &[SourceFile]) -> Vec<Str
     telling.map(|file| format!("{}: leave \"Off the data path\" out of its head", file.path)).collect()
 }
 
-/// No macro that stands for work undone or left behind.
+/// No `todo!`, `unimplemented!` or `dbg!` remains.
 pub(crate) fn nothing_left_undone(files: &[SourceFile]) -> Vec<String> {
     let mut broken = Vec::new();
     for file in files {
@@ -319,7 +319,7 @@ pub(crate) fn nothing_left_undone(files: &[SourceFile]) -> Vec<String> {
 pub(crate) const FILE_LINES_MAX: usize = 600;
 /// See [`FILE_LINES_MAX`].
 pub(crate) const FUNCTION_LINES_MAX: usize = 70;
-/// An exception must not allow more lines than this beyond what is there: it shrinks with the code.
+/// An exception may exceed the actual length by at most this many lines, so that it shrinks with the code.
 const SLACK_LINES: usize = 20;
 
 /// Files are short. Exceptions are (path, lines).

@@ -1,9 +1,9 @@
-//! Looks at Rust source as text: what is code, which words it names, how long its functions are.
+//! Scans Rust source as text: strips comments and literals, finds words, and measures functions.
 //!
-//! Invariant: `code` keeps every line where it is, so that line numbers stay true.
-//! What it does not do: parse. Macros that make functions are not expanded.
+//! Invariant: `code` preserves line breaks, so line numbers stay correct.
+//! This is not a parser: macros that generate functions are not expanded.
 
-/// What a source says once comments, strings and characters are blanked out; line breaks stay.
+/// The source with comments, strings and character literals blanked out. Line breaks stay.
 pub(crate) fn code(source: &str) -> String {
     blank(source, |_| true)
 }
@@ -120,7 +120,7 @@ fn is_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_'
 }
 
-/// One place where a word stands in code.
+/// One occurrence of a word in code.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     /// Counted from 1.
@@ -131,7 +131,7 @@ pub(crate) struct Place {
     pub(crate) after: String,
 }
 
-/// Every place where `word` stands as a whole word in blanked `code`.
+/// Every whole-word occurrence of `word` in blanked `code`.
 pub(crate) fn word(code: &str, word: &str) -> Vec<Place> {
     if !code.contains(word) {
         return Vec::new();
@@ -172,7 +172,7 @@ pub(crate) fn word_starts<'a>(code: &'a str, word: &'a str) -> impl Iterator<Ite
     code.match_indices(word).map(|(at, _)| at).filter(is_whole)
 }
 
-/// Blanked `code` without the items that are there for tests alone.
+/// Blanked `code` without its `#[cfg(test)]` items.
 pub(crate) fn without_tests(code: &str) -> String {
     const MARK: &str = "#[cfg(test)]";
     let (mut kept, mut rest) = (String::new(), code);
@@ -192,7 +192,7 @@ pub(crate) fn without_tests(code: &str) -> String {
 pub(crate) struct Function {
     /// Its name alone.
     pub(crate) name: String,
-    /// Where `fn` stands, from 1.
+    /// The line of `fn`, from 1.
     pub(crate) line: usize,
     /// From the line of `fn` to the line of its closing brace.
     pub(crate) lines: usize,

@@ -1,11 +1,11 @@
-//! What goes wrong with a disk: switches that the scenario turns and every request passes.
+//! The fault switches of a disk: a scenario sets them, and every request is checked against them.
 //!
-//! Invariant: a request is let through, held or refused by the switches as they stand when its turn comes.
+//! Invariant: a request passes, waits or fails according to the switches at the time when its turn comes.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What a request does.
+/// The type of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum IoKind {
     Read,
@@ -13,14 +13,14 @@ pub(super) enum IoKind {
     Flush,
 }
 
-/// What a request meets.
+/// The fault that hits a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     /// It ends with `EIO` and has no effect.
     Error,
-    /// The power went while it was on its way: a write may be torn.
+    /// The power failed while it was in flight: a write may be torn.
     PowerLoss,
-    /// It ends well, and nothing it wrote or flushed is durable.
+    /// It reports success, but nothing that it wrote or flushed is durable.
     Lie,
 }
 
@@ -35,11 +35,11 @@ pub struct Settings {
     pub fail_reads: bool,
     /// Writes end with `EIO`.
     pub fail_writes: bool,
-    /// Flushes end with `EIO`, and lose what they should have covered.
+    /// Flushes fail with `EIO`, and the unflushed data is lost.
     pub fail_flushes: bool,
-    /// Flushes end well and do nothing: a disk that lies, which nobody can stand.
+    /// Flushes report success but do nothing. No system can tolerate such a lying disk.
     pub lie: bool,
-    /// New writes are set aside: they are done and answered at [`super::FaultyDisk::land`], whatever came after them.
+    /// New writes are set aside until [`super::FaultyDisk::land`]. Later requests overtake them.
     pub late_writes: bool,
 }
 
@@ -81,7 +81,7 @@ impl Faults {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Turns the switches.
+    /// Sets the switches.
     pub(super) fn set(&self, settings: Settings) {
         let mut state = self.lock();
         state.settings = settings;
@@ -103,18 +103,18 @@ impl Faults {
         aside
     }
 
-    /// Lets the writes that were set aside be done.
+    /// Releases the writes that were set aside.
     pub(super) fn land(&self) {
         self.lock().landing = true;
     }
 
-    /// Whether the writes that were set aside are to be done now; a loss of power ends them too.
+    /// Whether the writes that were set aside may run now. A power loss also releases them.
     pub(super) fn is_landing(&self) -> bool {
         let state = self.lock();
         state.landing || state.off
     }
 
-    /// Ends every request, those that are held included, as a loss of power does.
+    /// Fails every request, including the held ones, as a power loss does.
     pub(super) fn switch_off(&self) {
         let mut state = self.lock();
         state.settings = Settings::default();
@@ -127,8 +127,8 @@ impl Faults {
         self.lock().hit
     }
 
-    /// Waits until a request may go on and does it; it gets the fault it meets. The switches do not turn meanwhile: a
-    /// request is done wholly before or wholly behind a turn.
+    /// Waits until a request may proceed, then calls `work` with its fault, if any. The switches cannot change while
+    /// `work` runs.
     pub(super) fn pass(&self, kind: IoKind, arrived: Instant, work: impl FnOnce(Result<(), Fault>)) {
         let mut state = self.lock();
         let mut met = false;

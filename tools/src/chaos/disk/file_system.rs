@@ -1,7 +1,7 @@
-//! The FUSE side of a disk: requests of the kernel to files and back.
+//! The FUSE side of a disk: translates the kernel's requests into file operations.
 //!
-//! Invariant: reads, writes and flushes go through the queue, where faults wait for them; names and attributes do not,
-//! as a kernel has them in memory. Nothing is cached by the kernel, so that what a fault changed is seen.
+//! Invariant: reads, writes and flushes go through the queue, where faults are injected. Names and attributes bypass
+//! it, as a real kernel has them in memory. The kernel caches nothing, so the effects of a fault are visible.
 
 use std::ffi::OsStr;
 use std::fs::{self, Metadata};
@@ -102,7 +102,7 @@ fn attributes(inode: u64, length: u64, metadata: &Metadata) -> FileAttr {
     }
 }
 
-/// The number of an error; one that has none is an I/O error.
+/// The errno of an error; `EIO` by default.
 fn errno(error: &io::Error) -> Errno {
     match (error.raw_os_error(), error.kind()) {
         (Some(number), _) => Errno::from_i32(number),
@@ -111,7 +111,7 @@ fn errno(error: &io::Error) -> Errno {
     }
 }
 
-/// What a request that met a fault is told.
+/// The error for a request that hit a fault.
 fn refused<T>(_fault: Fault) -> io::Result<T> {
     Err(rustix::io::Errno::IO.into())
 }
@@ -140,7 +140,7 @@ fn answer_attributes(reply: ReplyAttr, result: io::Result<FileAttr>) {
 
 impl Filesystem for FileSystem {
     fn init(&mut self, _request: &Request, config: &mut KernelConfig) -> io::Result<()> {
-        // Both take what the kernel allows: less is slower, not wrong.
+        // The kernel may allow less than this, which is slower but still correct.
         let _ = config.set_max_write(WRITE_BYTES_MAX);
         let _ = config.set_max_background(BACKGROUND_MAX);
         let _ = config.add_capabilities(InitFlags::FUSE_ASYNC_DIO);

@@ -1,6 +1,6 @@
-//! The files of a disk: names, open handles and unsynced writes over the folder that holds what is durable.
+//! The files of a disk: names, open handles and unsynced writes, layered over a folder that holds the durable data.
 //!
-//! Invariant: an inode number is never given to another file. Handles of a file that was removed stay usable.
+//! Invariant: inode numbers are never reused. Handles of a removed file stay usable.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -24,16 +24,16 @@ pub(super) const ROOT: u64 = 1;
 #[derive(Debug)]
 struct FilesState {
     names: NameChanges,
-    /// Below the folder, of each inode that has a name.
+    /// The path of each inode that has a name, relative to the folder.
     paths: BTreeMap<u64, PathBuf>,
     inodes: BTreeMap<PathBuf, u64>,
     inode_last: u64,
     handles: BTreeMap<u64, (u64, Arc<File>)>,
     handle_last: u64,
     unsynced: BTreeMap<u64, Unsynced>,
-    /// Of the last loss of power: which sectors it spares; none: no sector.
+    /// Decides which sectors survive the last power loss; with `None`, none do.
     chance: Option<SmallRng>,
-    /// What it cost.
+    /// The damage done by that power loss.
     lost: Lost,
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// The files of `folder`; what is removed is kept in `aside` for as long as a loss of power could bring it back.
+    /// Serves the files of `folder`. Removed files stay in `aside` as long as a power loss could bring them back.
     pub(super) fn over(folder: &Path, aside: &Path) -> io::Result<Self> {
         let state = FilesState {
             names: NameChanges::keeping_in(aside)?,
@@ -81,19 +81,19 @@ impl Files {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where an inode is in the folder.
+    /// The backing path of an inode.
     pub(super) fn path(&self, inode: u64) -> io::Result<PathBuf> {
         let state = self.lock();
         let path = state.paths.get(&inode).ok_or(io::ErrorKind::NotFound)?;
         Ok(self.folder.join(path))
     }
 
-    /// Where a name in a folder is.
+    /// The backing path of a name in a directory.
     pub(super) fn child(&self, parent: u64, name: &OsStr) -> io::Result<PathBuf> {
         Ok(self.path(parent)?.join(name))
     }
 
-    /// The inode of a path that exists, and what is known about it.
+    /// The inode and metadata of an existing path.
     pub(super) fn look_up(&self, path: &Path) -> io::Result<(u64, Metadata)> {
         let metadata = fs::symlink_metadata(path)?;
         let name = self.below(path)?.to_owned();
@@ -108,7 +108,7 @@ impl Files {
         Ok((inode, metadata))
     }
 
-    /// How long a file is for its readers, of which `durable` bytes are in the folder.
+    /// The length of a file including unsynced writes. `durable` is its length in the backing folder.
     pub(super) fn length(&self, inode: u64, durable: u64) -> u64 {
         self.lock().unsynced.get(&inode).map_or(0, Unsynced::end).max(durable)
     }
@@ -160,14 +160,14 @@ impl Files {
         apply(&file, &flushed)
     }
 
-    /// A flush that works.
+    /// A successful flush.
     pub(super) fn flush(&self, inode: u64, handle: u64) -> io::Result<()> {
         let file = self.file(handle)?;
         let mut state = self.lock();
         state.unsynced.remove(&inode).map_or(Ok(()), |mut unsynced| apply(&file, &unsynced.flush()))
     }
 
-    /// A flush that fails: what it should have covered is gone.
+    /// A failed flush: discards the file's unsynced writes.
     pub(super) fn drop_unsynced(&self, inode: u64) {
         self.lock().unsynced.remove(&inode);
     }
@@ -212,7 +212,7 @@ impl Files {
         Ok(())
     }
 
-    /// Gives a file (not a folder, which nobody here renames) another name.
+    /// Renames a file. Folders are never renamed here.
     pub(super) fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.lock();
         state.names.rename(from, to)?;
@@ -223,7 +223,7 @@ impl Files {
     /// A flush of a folder.
     pub(super) fn flush_names(&self, inode: u64) -> io::Result<()> {
         let folder = self.path(inode)?;
-        // Without the separator at the end that joining the empty path of the root gives.
+        // Strip the trailing separator that comes from joining the root's empty path.
         self.lock().names.flush(&folder.components().collect::<PathBuf>())
     }
 
@@ -254,7 +254,7 @@ impl Files {
         Ok(())
     }
 
-    /// A write that was on its way when power was lost.
+    /// Tears a write that was in flight when power was lost.
     pub(super) fn tear(&self, inode: u64, offset: u64, bytes: &[u8]) -> Result<()> {
         let mut unsynced = Unsynced::default();
         unsynced.push(offset, bytes, false);
@@ -274,7 +274,7 @@ impl Files {
         written.with_context(|| format!("cannot write {}", path.display()))
     }
 
-    /// What the last loss of power cost.
+    /// The damage done by the last power loss.
     pub(super) fn lost(&self) -> Lost {
         self.lock().lost
     }

@@ -1,10 +1,10 @@
-//! A disk that fails on demand: a file system of ours (FUSE) over a folder.
+//! A disk that fails on demand: our own FUSE file system over a folder.
 //!
-//! Invariants: a write that no flush covered is kept in memory only, so that losing power loses it; a flush that fails
-//! loses what it covered, as the page caches of ext4, XFS and Btrfs do (Rebello et al., ATC 2020); what a flush covered is
-//! in the folder. Relations: `O_DIRECT` and `O_DSYNC` are taken; a write on an `O_DSYNC` handle is its own flush.
-//! A name that was made, changed or removed lasts when its folder was flushed after it.
-//! What it does not do: lose preallocated space. The length that it gives to a file lasts at once.
+//! Invariants: unflushed writes are kept only in memory, so a power loss loses them. A failed flush discards its data,
+//! like the page caches of ext4, XFS and Btrfs (Rebello et al., ATC 2020). Flushed data is in the folder.
+//! `O_DIRECT` and `O_DSYNC` are supported; a write on an `O_DSYNC` handle flushes itself. Creating, renaming or
+//! removing a name becomes durable when its folder is flushed.
+//! Preallocated space is never lost: the new file length is durable at once.
 //!
 //! ```text
 //!   node ── kernel ── FUSE ──▶ FileSystem ──▶ Queue (stall, delay, errors) ──▶ Files: unsynced writes │ folder
@@ -33,24 +33,23 @@ use files::Files;
 
 const UNMOUNT_PATIENCE: Duration = Duration::from_secs(10);
 
-/// What becomes of writes that no flush covered when power is lost.
+/// The effect of a power loss on unflushed writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
     /// All are lost, and all changes of names with them.
     All,
-    /// Each sector of 512 bytes is lost or kept by chance, from this seed: torn writes. Of the changes of names the oldest
-    /// are kept.
+    /// Torn writes: this seed decides for each 512-byte sector whether it survives. The oldest name changes are kept.
     SomeSectors(u64),
 }
 
-/// What a loss of power cost.
+/// The damage done by a power loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lost {
     /// Sectors that are gone.
     pub sectors: u64,
-    /// Unsynced sectors that the disk had written all the same.
+    /// Unsynced sectors that survived anyway.
     pub kept: u64,
-    /// Names made, changed or removed that are as they were before.
+    /// Creations, renames and removals that were undone.
     pub names: u64,
 }
 
@@ -83,27 +82,27 @@ impl FaultyDisk {
         Ok(Self { mounted_at: at.to_owned(), faults, files, session: Some(session) })
     }
 
-    /// What goes wrong from now on.
+    /// Sets the faults that apply from now on.
     pub fn set(&self, settings: Settings) {
         self.faults.set(settings);
     }
 
-    /// Cuts the power: nothing is answered any more, and nothing that no flush covered survives but by `loss`.
-    /// The node must be killed next, then [`Self::switch_off`].
+    /// Cuts the power: all requests are held, and `loss` decides which unflushed data survives. Kill the node next,
+    /// then call [`Self::switch_off`].
     ///
     /// # Errors
-    /// When what survives cannot be written to the folder.
+    /// When the surviving data cannot be written to the folder.
     pub fn cut_power(&self, loss: Loss) -> Result<()> {
         self.faults.hold_all();
         self.files.lose(loss)
     }
 
-    /// Ends what the dead node asked for, so that the kernel can let go of it. Writes among it may be torn.
+    /// Fails the dead node's pending requests, so that the kernel can release it. Pending writes may be torn.
     pub fn switch_off(&self) {
         self.faults.switch_off();
     }
 
-    /// What the last loss of power cost; known when the node is gone.
+    /// The damage done by the last power loss; complete once the node is gone.
     #[must_use]
     pub fn lost(&self) -> Lost {
         self.files.lost()
@@ -123,7 +122,7 @@ impl FaultyDisk {
     /// Switches the power on, without faults.
     pub fn power_on(&self) {
         self.faults.set(Settings::default());
-        self.faults.land(); // after it: a write that is set aside in between would stay there
+        self.faults.land(); // last, or a write set aside in between would never land
     }
 }
 
@@ -135,7 +134,7 @@ impl Drop for FaultyDisk {
         let deadline = Instant::now() + UNMOUNT_PATIENCE;
         while let Err(error) = unmount(&self.mounted_at) {
             if Instant::now() > deadline {
-                // The session stays: what still uses the mount gets its answers until this process ends.
+                // Keep the session: remaining users of the mount are served until this process ends.
                 eprintln!("ringraft: cannot unmount {}: {error}", self.mounted_at.display());
                 return;
             }

@@ -1,7 +1,7 @@
-//! Names that were made, changed or removed and not flushed: what a loss of power undoes.
+//! Unflushed creations, renames and removals, which a power loss undoes.
 //!
-//! Invariants: a change lasts when its folder was flushed after it, no earlier; what a loss undoes is the end of the list
-//! of changes, in reverse order. What a change removed or replaced is kept aside until then.
+//! Invariants: a change becomes durable only when its folder is flushed. A power loss undoes a suffix of the list of
+//! changes, in reverse order. Removed and replaced files are kept aside until then.
 
 use std::fs;
 use std::io;
@@ -15,7 +15,7 @@ enum NameChange {
 }
 
 impl NameChange {
-    /// The folder whose flush makes it last.
+    /// The folder whose flush makes the change durable.
     fn folder(&self) -> Option<&Path> {
         match self {
             Self::Made { path } | Self::Removed { path, .. } => path.parent(),
@@ -23,7 +23,7 @@ impl NameChange {
         }
     }
 
-    /// What it keeps.
+    /// The file that is kept aside to undo the change.
     fn aside(&self) -> Option<&Path> {
         match self {
             Self::Made { .. } => None,
@@ -96,7 +96,7 @@ impl NameChanges {
         self.pending.len()
     }
 
-    /// Power is lost; the oldest `kept` of the pending changes had reached the disk all the same.
+    /// Simulates a power loss in which only the oldest `kept` pending changes survive.
     pub(super) fn lose(&mut self, kept: usize) -> io::Result<Vec<Undone>> {
         let mut undone = Vec::new();
         for change in self.pending.drain(..).collect::<Vec<_>>().into_iter().enumerate().rev() {

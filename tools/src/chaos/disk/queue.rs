@@ -1,7 +1,7 @@
-//! The queue of one disk: requests in the order they came, each when the switches let it go.
+//! The request queue of one disk. Each request runs when the fault switches allow it.
 //!
-//! Invariant: requests take effect in the order they arrived, but for writes that are set aside. A delay is counted from the
-//! arrival, so it makes each request slower and not the disk narrower.
+//! Invariant: requests take effect in arrival order, except for writes that are set aside. A delay counts from the
+//! arrival, so it adds latency without reducing throughput.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -20,7 +20,7 @@ struct Job {
     work: QueuedIo,
 }
 
-/// The way into the queue. The thread behind it ends with it.
+/// The sending end of the queue. Dropping it ends the worker thread.
 #[derive(Debug)]
 pub(super) struct Queue {
     jobs: Sender<Job>,
@@ -38,12 +38,12 @@ impl Queue {
     /// Adds a request; `work` gets the fault it meets, if any, and answers.
     pub(super) fn push(&self, kind: IoKind, work: impl FnOnce(Result<(), Fault>) + Send + 'static) {
         let job = Job { kind, arrived: Instant::now(), work: Box::new(work) };
-        // The thread lives as long as `self`; a request dropped all the same is answered with EIO by its drop.
+        // The thread lives as long as `self`. If a request is dropped anyway, its drop replies with EIO.
         let _ = self.jobs.send(job);
     }
 }
 
-/// So often is looked whether writes that were set aside may land.
+/// The interval for polling whether writes that were set aside may land.
 const LANDING_PAUSE: Duration = Duration::from_millis(10);
 
 fn serve(queued: &Receiver<Job>, faults: &Faults) {

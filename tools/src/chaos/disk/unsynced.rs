@@ -1,16 +1,16 @@
-//! The writes of one file that no flush has covered.
+//! The unflushed writes of one file.
 //!
-//! Invariant: later writes lie over earlier ones, in reads, in flushes and in what survives a loss of power.
+//! Invariant: later writes override earlier ones in reads, in flushes and after a power loss.
 
 /// A sector is written whole or not at all.
 const SECTOR_BYTES: usize = 512;
 
-/// Bytes at a place.
+/// Bytes at an offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct UnsyncedWrite {
     pub(super) offset: u64,
     pub(super) bytes: Vec<u8>,
-    /// Made by a write that was its own flush.
+    /// The write was synchronous.
     durable: bool,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct Unsynced {
 }
 
 impl Unsynced {
-    /// Adds a write. Returns what may go to the folder at once: everything, when nothing is unsynced any more.
+    /// Adds a write. If all writes are now durable, returns them to be applied to the folder.
     pub(super) fn push(&mut self, offset: u64, bytes: &[u8], durable: bool) -> Vec<UnsyncedWrite> {
         self.writes.push(UnsyncedWrite { offset, bytes: bytes.to_vec(), durable });
         if self.writes.iter().all(|write| write.durable) { self.flush() } else { Vec::new() }
@@ -46,17 +46,17 @@ impl Unsynced {
         }
     }
 
-    /// How far the writes reach.
+    /// The highest end offset of the writes.
     pub(super) fn end(&self) -> u64 {
         self.writes.iter().map(UnsyncedWrite::end).max().unwrap_or(0)
     }
 
-    /// Everything goes to the folder.
+    /// Takes all writes, to be applied to the folder.
     pub(super) fn flush(&mut self) -> Vec<UnsyncedWrite> {
         std::mem::take(&mut self.writes)
     }
 
-    /// The file now ends there.
+    /// Cuts the writes off at `length`.
     pub(super) fn truncate(&mut self, length: u64) {
         for write in &mut self.writes {
             write.bytes.truncate(length.saturating_sub(write.offset) as usize);
@@ -64,7 +64,7 @@ impl Unsynced {
         self.writes.retain(|write| !write.bytes.is_empty());
     }
 
-    /// Power is lost: what survives, in order, and (sectors lost, unsynced sectors kept).
+    /// Simulates a power loss. Returns the surviving writes in order, the sectors lost, and the unsynced sectors kept.
     pub(super) fn lose(&mut self, mut keep: impl FnMut() -> bool) -> (Vec<UnsyncedWrite>, u64, u64) {
         let (mut survivors, mut lost, mut kept) = (Vec::new(), 0, 0);
         for write in self.flush() {

@@ -14,7 +14,7 @@ use crate::chaos::stage::{ChaosStage, PATIENCE};
 const WRITES: u64 = 100;
 const VERY_SLOW: Duration = Duration::from_millis(100);
 const SLOWER: Duration = Duration::from_millis(10);
-/// Longer than a leader's patience with its disk.
+/// Longer than a leader's disk stall timeout.
 const STALL: Duration = Duration::from_secs(8);
 
 pub(super) fn slow_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
@@ -108,7 +108,7 @@ pub(super) fn write_failure(stage: &mut ChaosStage<'_>) -> Result<()> {
     poison(stage, "the leader", "a write", Settings { fail_writes: true, ..Settings::default() })
 }
 
-/// A node whose disk failed must end, and come back with all it had promised.
+/// A node whose disk failed must exit, and restart with all the data that it had acknowledged.
 fn poison(stage: &mut ChaosStage<'_>, role: &str, what: &str, fault: Settings) -> Result<()> {
     let leader = stage.leader()?;
     let node = if role == "the leader" { leader } else { stage.others(&[leader])[0] };
@@ -180,10 +180,10 @@ pub(super) fn lying(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 const GROWING_BYTES: usize = 64 << 10;
-/// More than the rest of one file of the log takes.
+/// More values than fit into the rest of one log file.
 const GROWING_MAX: u64 = 2_000;
 
-/// Power is lost while files of the log are made: zeros, lengths and names are on their way, not only records.
+/// Cuts the power while log files are being created, so that zero-fill, lengths and names are in flight too.
 pub(super) fn growing(stage: &mut ChaosStage<'_>) -> Result<()> {
     let mut random = SmallRng::seed_from_u64(stage.seed());
     let mut written = 0;
@@ -262,7 +262,7 @@ pub(super) fn slow_recovery(stage: &mut ChaosStage<'_>) -> Result<()> {
         let committed = status.replicas(0).map(|(_, replica)| replica.commit_index).max().unwrap_or(0);
         let applied =
             status.replicas(0).find(|(node, _)| *node == follower).map_or(0, |(_, replica)| replica.last_applied);
-        // Close behind is caught up: the load goes on.
+        // The load continues, so a small lag counts as caught up.
         Ok((applied > 0 && applied + WRITES >= committed).then_some(()))
     })?;
     let took = Duration::from_nanos(stage.load()?.now() - start);

@@ -1,4 +1,4 @@
-//! Scenarios of disks that fill up: what is refused, what goes on, and that service resumes by itself.
+//! Scenarios of full disks: which requests are refused, which still work, and whether service resumes by itself.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ const WRITES: u64 = 100;
 /// Too little for one more file of the log.
 const LEFT_BYTES: u64 = 2 << 20;
 const VALUE_BYTES: usize = 64 << 10;
-/// Values that surely fill the files a node has ready.
+/// Enough values to fill a node's preallocated files.
 const VALUES: u64 = 1_600;
 const VALUES_AT_ONCE: u64 = 64;
 
@@ -48,7 +48,7 @@ pub(super) fn follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.progress(WRITES)
 }
 
-/// Writes values until the log of the node has no place left; how many were acknowledged.
+/// Writes values until the node's log is full. Returns the number of acknowledged values.
 fn write_until_full(stage: &mut ChaosStage<'_>, node: u64) -> Result<u64> {
     let console = stage.short_console()?;
     let mut written = 0;

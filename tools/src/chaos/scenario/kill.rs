@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use crate::chaos::stage::{ChaosStage, PATIENCE};
 
 const KEYS: u64 = 100;
-/// Less than the patience of a node that stops with what it has to finish.
+/// Less than a node's timeout for a graceful stop.
 const STOP_WITHIN: Duration = Duration::from_millis(2_500);
 const VALUE_BYTES: usize = 64;
 
@@ -90,7 +90,7 @@ pub(super) fn rolling(stage: &mut ChaosStage<'_>) -> Result<()> {
     order.push(leader);
     for id in order {
         let took = stage.stop_in_order(id)?;
-        // Else it gave up waiting for something.
+        // A longer stop means that the node ran into its timeout.
         ensure!(took < STOP_WITHIN, "node {id} took {took:.2?} to stop in order");
         stage.progress(KEYS)?;
         stage.start(id)?;

@@ -1,7 +1,7 @@
-//! A disk that goes on with the writes of a process that was killed.
+//! A disk that completes the writes of a killed process late.
 //!
-//! The kernel does not wait for asynchronous writes when a process ends. Where the next process reads the log before they
-//! land, and writes to the same blocks, a late write takes the place of acknowledged ones.
+//! The kernel does not wait for asynchronous writes when a process ends. If the next process reads the log before they
+//! land and then writes to the same blocks, a late write overwrites acknowledged data.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use crate::chaos::disk::Settings;
 use crate::chaos::stage::ChaosStage;
 
 const WRITES: u64 = 100;
-/// So many writes are on their way when a node is killed.
+/// How long writes are held back before the node is killed.
 const ON_THEIR_WAY: Duration = Duration::from_millis(300);
-/// A node that does not wait for late writes serves sooner.
+/// Long enough for a node to start serving if it did not wait for late writes.
 const LATE: Duration = Duration::from_secs(4);
 
 pub(super) fn writes(stage: &mut ChaosStage<'_>) -> Result<()> {

@@ -1,6 +1,6 @@
 //! Scenarios in which nodes join and leave.
 //!
-//! Replicas are compared at the end on all nodes, so there are as many then as a group has replicas.
+//! The final check compares replicas on all nodes, so a scenario must end with as many nodes as a group has replicas.
 
 use std::fs;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::super::stage::ChaosStage;
 
 /// Longest a change may take.
 const CHANGE_PATIENCE: Duration = Duration::from_secs(120);
-/// Clients that begin at the end know only founding nodes: one of them stays.
+/// This founder stays, because the clients of the final read-back know only the founders.
 const STAYS: u64 = 3;
 /// Writes acknowledged between two changes.
 const WRITES: u64 = 200;

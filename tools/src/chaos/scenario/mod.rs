@@ -1,7 +1,7 @@
-//! The scenarios: what each does, what it needs, whether it is in the short set.
+//! The list of scenarios, with their descriptions, requirements and membership in the short set.
 //!
-//! Relation: a scenario's function has only the steps. Before it the cluster serves under load; after it everything is
-//! mended and checked (`verdict`).
+//! A scenario's function contains only the steps. Before it runs, the cluster serves under load. Afterwards `verdict`
+//! heals all faults and checks the result.
 
 mod disk;
 mod full_disk;
@@ -29,7 +29,7 @@ pub struct ChaosScenario {
     pub setup: Setup,
     /// Whether it is part of the short set.
     pub in_short_set: bool,
-    /// Whether acknowledged writes are lost on purpose: then the check must say so, or it is no check.
+    /// The scenario loses acknowledged writes on purpose, to prove that the check detects this.
     pub loses_writes: bool,
     /// The steps.
     pub steps: fn(&mut ChaosStage<'_>) -> Result<()>,
@@ -84,14 +84,14 @@ const NETWORK: &[Need] = &[Need::Network];
 const NETWORK_AND_DISK: &[Need] = &[Need::Network, Need::Disk];
 const DISK: &[Need] = &[Need::Disk];
 
-/// Nodes whose timers run 12 percent fast, right and 12 percent slow.
+/// Nodes whose timers run 12 percent fast, on time, and 12 percent slow.
 const SKEWED: &[&[&str]] = &[&["--tick-ms=22"], &["--tick-ms=25"], &["--tick-ms=28"]];
 
-/// A flush apart from the write, so that it can fail alone.
+/// Separates the flush from the write, so that the flush alone can fail.
 const FDATASYNC: &[&str] = &["--flush-method=fdatasync"];
-/// What a follower missed is read from the log, not from memory.
+/// Makes the leader read a follower's missing entries from disk instead of memory.
 const SMALL_CACHE: &[&str] = &["--cache-bytes-max=1MiB"];
-/// Every bound is met all the time.
+/// Limits so low that all of them are hit constantly.
 const TIGHT: &[&str] = &[
     "--cache-bytes-max=1MiB",
     "--batch-bytes-max=128KiB",
@@ -104,7 +104,7 @@ const TIGHT: &[&str] = &[
     "--session-window-max=1",
     "--flushes-in-flight-max=1",
 ];
-/// Both methods.
+/// A different flush method setting for each node.
 const FLUSH_METHODS: &[&[&str]] = &[&["--flush-method=fdatasync"], &["--flush-method=dsync"], &["--flush-method=auto"]];
 
 /// All scenarios, in the order in which `all` runs them.

@@ -1,6 +1,6 @@
-//! Everything at random: one fault upon another, and mending in between.
+//! Random, overlapping faults with occasional repairs.
 //!
-//! The seed decides what is done and in which order; what the cluster makes of it depends on the machine.
+//! The seed decides the faults and their order. The cluster's reaction also depends on the machine's timing.
 
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ pub(super) fn random(stage: &mut ChaosStage<'_>) -> Result<()> {
 fn fault(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     let (mut running, down) = (stage.running(&stage.ids()), stage.down());
     running.shuffle(random);
-    // Without a majority little happens: not for long.
+    // Little happens without a majority, so keep such phases short.
     let outnumbered = down.len() >= running.len();
     if running.is_empty() || outnumbered && random.random() {
         return start(stage, &down);
@@ -66,8 +66,8 @@ fn fault(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     }
 }
 
-/// Mends a majority by chance; the others stay as they are, and must not keep it from serving. But clients reach all:
-/// the leader may be another node that is fit to lead, and then only it can answer.
+/// Repairs a random majority, which must then serve despite the other nodes' faults. Clients can reach all nodes,
+/// because a healthy node outside that majority may be the leader.
 fn serve_with_a_majority(stage: &mut ChaosStage<'_>, random: &mut SmallRng) -> Result<String> {
     let mut ids = stage.ids();
     ids.shuffle(random);

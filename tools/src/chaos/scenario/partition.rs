@@ -12,7 +12,7 @@ use crate::chaos::stage::{ChaosStage, ELECTION_PATIENCE};
 const WRITES: u64 = 100;
 /// Several times the longest election timeout.
 const LONG: Duration = Duration::from_secs(5);
-/// After it a leader without followers has stepped down, whatever the timers drew.
+/// An isolated leader has stepped down by this time, whatever its random timeout.
 const STEP_DOWN: Duration = Duration::from_secs(4);
 
 pub(super) fn minority(stage: &mut ChaosStage<'_>) -> Result<()> {
@@ -110,7 +110,7 @@ pub(super) fn bridge(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.note(format!("node {bridge} is killed; nothing is acknowledged"));
     stage.start(bridge)?;
     stage.progress(WRITES)?;
-    // A leader must be found although the halves do not hear each other's candidates.
+    // A leader must be elected although the two sides cannot reach each other's candidates.
     for round in 1..=3 {
         let ids = stage.ids();
         for id in &ids {

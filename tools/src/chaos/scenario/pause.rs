@@ -1,8 +1,8 @@
-//! Scenarios of processes that sleep, and of clocks that differ.
+//! Scenarios of paused processes and of clock skew.
 //!
-//! A process that sleeps cannot tell that time passed: it wakes in the belief to lead, with requests in its sockets.
-//! A clock cannot be given another rate for one process here. What a node does with its clock is to count ticks, so a node
-//! whose ticks are longer or shorter is one whose clock is slow or fast.
+//! A paused process does not notice the pause: it resumes believing that it still leads, with requests in its sockets.
+//! We cannot change the clock rate of a single process. But a node counts time in ticks, so longer or shorter ticks act
+//! like a slow or fast clock.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ pub(super) fn clock_skew(stage: &mut ChaosStage<'_>) -> Result<()> {
     let after = stage.leader_and_term()?;
     ensure!(after == (leader, term), "clocks alone changed (leader, term) from ({leader}, {term}) to {after:?}");
     stage.note(format!("node {leader} leads in term {term} for {:?}", 2 * QUIET));
-    // Each in turn leads with its own clock, or votes with it.
+    // Restart each node in turn, so that each leads or votes with its own clock rate.
     for id in stage.ids() {
         let mark = stage.kill(id)?;
         let took = stage.first_write(mark)?;

@@ -1,7 +1,7 @@
-//! `ringraft access`: the users of a secured cluster, and what each of them may do.
+//! `ringraft access`: manages the users of a secured cluster and their rights.
 //!
-//! Invariants: exit code 0 of a change means that the cluster has it; a change is made to the newest users there are, and made
-//! again if somebody else was faster.
+//! Invariants: exit code 0 means that the cluster has stored the change. A change is applied to the newest access
+//! document, and retried if a concurrent change wins.
 
 mod token;
 
@@ -67,9 +67,9 @@ Examples:
   ringraft access off --dir ./cluster
   ringraft access off --endpoints 10.0.0.1:7100 --credentials /etc/ringraft/node.toml";
 
-/// Between two looks whether a change is in force.
+/// The interval for polling whether a change is in force.
 const PAUSE: Duration = Duration::from_millis(100);
-/// A node that does not answer is waited for so long.
+/// How long to wait for a node that does not answer.
 const SILENT_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Shows and changes the users of a secured cluster, and what they may do.
@@ -189,7 +189,7 @@ pub(crate) struct Off {
 }
 
 impl Access {
-    /// Whether something is another behind it.
+    /// Whether the subcommand changes anything.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::Show(_))
     }
@@ -215,7 +215,7 @@ pub(crate) fn run(arguments: &Access) -> Result<CommandOutcome> {
     }
 }
 
-/// Without certificates nobody could be told from others.
+/// Checks that all nodes require certificates: otherwise users cannot be identified.
 fn check_certificates(target: &ClusterArgs) -> Result<()> {
     let status = status::cluster(&target.all_addresses()?);
     if let Some(silent) = status.unreachable.first() {
@@ -290,8 +290,8 @@ fn ask(target: &ClusterArgs, request: &AdminRequest, deadline: Instant) -> Resul
     })
 }
 
-/// Lets the cluster have other users. `edit` is told whether it is called for the first time: later on, what it does may have
-/// been done by the time before.
+/// Edits the cluster's access document. The flag passed to `edit` is true on the first attempt. On a retry, the
+/// previous attempt may already have taken effect.
 fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>) -> Result<CommandOutcome> {
     let (deadline, mut is_first, mut may_be_made) = (Instant::now() + target.timeout(), true, false);
     let epoch = loop {
@@ -330,7 +330,7 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
     Ok(SUCCESS)
 }
 
-/// Waits until every shard goes by a change; those of which that is not known.
+/// Waits until every shard enforces a change. Returns the nodes and addresses that did not confirm it.
 fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> {
     let Ok(addresses) = target.all_addresses() else { return target.endpoints().unwrap_or_default() };
     let started = Instant::now();

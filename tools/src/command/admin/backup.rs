@@ -1,7 +1,7 @@
-//! `ringraft backup`: everything in a cluster as one file, while it serves; `ringraft backup verify` reads one.
+//! `ringraft backup`: copies all data of a running cluster into one file. `ringraft backup verify` checks such a file.
 //!
-//! Invariants: a backup has everything that was acknowledged before it was begun, each group as of one entry; a file has its name
-//! when it is whole, was read again, and is durable; memory does not grow with the cluster.
+//! Invariants: a backup contains all writes acknowledged before it started, with each group as of one log entry. The
+//! file gets its final name only when it is complete, verified and durable. Memory use does not grow with the cluster.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -44,18 +44,18 @@ Examples:
 
 Exit code 1: the backup is damaged or not complete.";
 
-/// A node that answers nothing for so long is given up. A replica that takes a snapshot of much answers late, but its node
-/// answers others.
+/// Give up on a node that answers nothing for this long. A replica that takes a large snapshot replies late, but its
+/// node still answers other requests.
 const SILENCE: Duration = Duration::from_secs(10);
-/// A replica that has not applied what is needed is waited for so long: another one has.
+/// How long to wait for a lagging replica before trying another.
 const LAG_PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
-/// Between two lines about the progress.
+/// The interval between progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
-/// How often a group is begun anew when a node fails.
+/// The number of attempts per group when nodes fail.
 const ATTEMPTS: usize = 5;
 const READ_BYTES: usize = 1 << 20;
-/// So much is written at once: a long flush in the end would hold up nodes on the same disk.
+/// Flush after this many bytes: one long flush at the end would stall nodes on the same disk.
 const SYNC_BYTES: u64 = 4 << 20;
 
 /// Writes a backup of everything in a running cluster.
@@ -99,7 +99,7 @@ pub(crate) fn run(arguments: &Backup) -> Result<CommandOutcome> {
     }
 }
 
-/// Reads all of a backup. Its keys are those of users: the cluster's own are not restored.
+/// Reads and checks a whole backup. The key counts exclude the cluster's own keys, which are not restored.
 fn verify(path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
     let mut file: Box<dyn Read> = match path == Path::new("-") {
         true => Box::new(io::stdin().lock()),
@@ -176,7 +176,7 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     Ok(SUCCESS)
 }
 
-/// Copies a group from the first node that has all of it; from another one if that fails. Nodes that `failed` come last.
+/// Copies a group from the first up-to-date node, or from another if that fails. Nodes in `failed` are tried last.
 async fn copy_group(
     client: &Client,
     topology: &Topology,
@@ -184,8 +184,8 @@ async fn copy_group(
     out: &mut BackupOutput,
     failed: &mut BTreeSet<u64>,
 ) -> Result<()> {
-    // Whatever was acknowledged so far is at this place in the log, or before it.
-    // Any key of the group tells; the first range of a group would hold it up, since keys are sorted for it.
+    // A linearizable read gives a log index that covers all writes acknowledged so far. Any key of the group will do.
+    // Avoid a range read: the first one stalls the group while its keys are sorted.
     let key = (0_u32..).map(|number| number.to_string().into_bytes());
     let key = key.into_iter().find(|key| slots::group_of_key(key, topology.groups) == group).unwrap_or_default();
     let answer = client.request_with(vec![Operation::Get { key }], Consistency::Linearizable, 0, None).await;
@@ -219,7 +219,7 @@ fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> 
         let asked = Instant::now();
         let answer = match connection.administrate(&AdminRequest::ReadSnapshot { group, index: 0, offset: needed }) {
             Err(_) if asked.elapsed() >= SILENCE => {
-                connection = connect()?; // whoever greets is alive, and at it still
+                connection = connect()?; // a handshake shows that the node is still alive
                 continue;
             }
             answer => answer?,
@@ -250,7 +250,7 @@ fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> 
     Ok(())
 }
 
-/// Where a backup is written. Every byte is looked at before.
+/// The output of a backup. Every byte is validated before it is written.
 pub(crate) struct BackupOutput {
     file: Option<File>,
     path: PathBuf,
@@ -294,7 +294,7 @@ impl BackupOutput {
         Ok(())
     }
 
-    /// Forgets what was written since.
+    /// Discards everything written after this checkpoint.
     fn go_back(&mut self, bytes: u64, reader: &BackupReader) -> Result<()> {
         self.reader = reader.clone();
         if self.bytes == bytes {
@@ -315,7 +315,7 @@ impl BackupOutput {
         }
     }
 
-    /// Gives the file its name when all of it can be read again.
+    /// Finishes the file, verifies it, and gives it its final name.
     pub(crate) fn finish(&mut self) -> Result<Option<(BackupHead, Vec<BackupGroup>)>> {
         let end = self.reader.end();
         self.write(&end)?;
@@ -326,7 +326,7 @@ impl BackupOutput {
         };
         file.sync_all().with_context(|| format!("cannot write {}", self.part.display()))?;
         let found = verify(&self.part)?;
-        // Unlike a rename this takes no other file's place.
+        // Unlike a rename, a link never replaces an existing file.
         fs::hard_link(&self.part, &self.path).with_context(|| format!("cannot make {}", self.path.display()))?;
         let folder = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
         File::open(folder).and_then(|folder| folder.sync_all()).with_context(|| folder.display().to_string())?;
@@ -335,7 +335,7 @@ impl BackupOutput {
 }
 
 impl Drop for BackupOutput {
-    /// What has no other name is not whole.
+    /// Removes the part file. A complete backup is already linked under its final name.
     fn drop(&mut self) {
         if self.file.is_some() {
             let _ = fs::remove_file(&self.part);

@@ -1,4 +1,4 @@
-//! What all commands that change the nodes of a cluster share: addresses, patience, and the answer of a cluster that refuses.
+//! Shared code of the membership commands: addresses, timeouts, and reporting a refusal.
 
 use std::net::IpAddr;
 
@@ -21,7 +21,7 @@ pub(crate) struct WaitArgs {
     pub(super) timeout: u64,
 }
 
-/// The address of each shard: given one by one, or port by port from the first.
+/// The address of each shard: either listed explicitly, or on consecutive ports from a single address.
 pub(crate) fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>> {
     let given = addresses(given).map_err(Usage::of)?;
     if let [first] = &given[..] {

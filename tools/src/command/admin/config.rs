@@ -1,4 +1,4 @@
-//! `ringraft config`: the configuration of a node as a file, checked, as it is in effect, and read again by running nodes.
+//! `ringraft config`: prints, checks and shows a node's configuration, and makes running nodes reload it.
 
 use std::path::PathBuf;
 
@@ -67,7 +67,7 @@ pub(crate) enum ConfigCommand {
 }
 
 impl ConfigCommand {
-    /// Whether running nodes have another configuration behind it.
+    /// Whether the subcommand changes the configuration of running nodes.
     pub(crate) fn makes_a_change(&self) -> bool {
         matches!(self, Self::Reload(_))
     }
@@ -241,7 +241,7 @@ fn reload(arguments: &Reload) -> Result<CommandOutcome> {
     Ok(outcome)
 }
 
-/// What came of it on one node, for people.
+/// The result of a reload on one node, as text.
 fn line(row: &Value) -> String {
     let list = |key: &str| {
         let texts: Vec<&str> = row[key].as_array().into_iter().flatten().filter_map(Value::as_str).collect();

@@ -1,7 +1,7 @@
-//! `ringraft node list|add|remove|replace|move`: the nodes of a cluster, and changes of them.
+//! `ringraft node list|add|remove|replace|move`: lists and changes the nodes of a cluster.
 //!
-//! Invariants: exit code 0 of a change means that it is complete, or with `--no-wait` that it is decided; asking again is
-//! safe, since a change that was made already changes nothing.
+//! Invariants: exit code 0 means that a change is complete or, with `--no-wait`, accepted. Changes are idempotent, so a
+//! retry is safe.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -68,7 +68,7 @@ pub(crate) enum MembersCommand {
 }
 
 impl MembersCommand {
-    /// Whether the nodes are others behind it.
+    /// Whether the subcommand changes the cluster's nodes.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::List(_))
     }
@@ -191,7 +191,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     Ok(outcome)
 }
 
-/// Nodes of which a shard does not answer.
+/// The nodes with at least one shard that does not answer.
 fn down(topology: &Topology) -> Vec<u64> {
     let answers = |node: &NodeRecord| node.addresses.iter().all(|address| admin::connect(address).is_ok());
     thread::scope(|scope| {

@@ -1,6 +1,7 @@
-//! `ringraft node move`: the cluster learns the new address of a node.
+//! `ringraft node move`: tells the cluster the new address of a node.
 //!
-//! Invariants: a node is known by the instance of its data directory, so that no other one can take its place; asking again is safe.
+//! Invariants: a node is identified by the instance of its data directory, so no other node can take its place. A retry
+//! is safe.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -26,7 +27,7 @@ there. tools/RUNBOOK.md, \"Move a node to another address\", also says what to d
 
 Exit code 1: the cluster refused the new address, or the node does not answer there yet.";
 
-/// Between two tries to reach the node.
+/// The pause between attempts to reach the node.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Gives a node a new address, and waits until it answers there.
@@ -63,7 +64,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
     let everywhere = [given, view.endpoints(), vec![addresses[0].clone()]].concat();
     let instance = instance(&everywhere, node)?;
     let deadline = Instant::now() + target.timeout();
-    // A new address is accepted only together with the instance, so the cluster first learns that.
+    // The cluster accepts a new address only for a known instance, so register the instance first.
     for addresses in [&known, &addresses] {
         let request = AdminRequest::AddNode { node, addresses: addresses.clone(), instance };
         if let Changed::Refused(reply) = admin::change_nodes_at(&everywhere, &request, deadline)? {
@@ -87,7 +88,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(answers || waiting.no_wait))
 }
 
-/// The node behind an address, with its cluster: `node 3 of cluster 0001...`.
+/// Identifies the node at an address: `node 3 of cluster 0001...`.
 fn who_answers(address: &str) -> Option<String> {
     let (_, welcome) = admin::connect(address).ok()?;
     let cluster: String = welcome.cluster.iter().map(|byte| format!("{byte:02x}")).collect();

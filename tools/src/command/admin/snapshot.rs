@@ -72,7 +72,7 @@ fn row(group: u32, node: u64, taken: &Result<u64>) -> Value {
     }
 }
 
-/// All replicas of a group at once: node and last entry covered.
+/// Snapshots all replicas of a group in parallel. Returns each node with the last entry that its snapshot covers.
 fn snapshots_of(view: &TopologyView, group: u32, target: &ClusterArgs) -> Vec<(u64, Result<u64>)> {
     let topology = &view.topology;
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));

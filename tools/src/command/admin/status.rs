@@ -1,4 +1,4 @@
-//! `ringraft status`: what every shard says, as a table or as JSON.
+//! `ringraft status`: prints the status of every shard, as a table or as JSON.
 
 use std::collections::BTreeSet;
 
@@ -59,7 +59,7 @@ fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
     Ok(status)
 }
 
-/// Prints a status and says by the exit code whether the cluster is whole.
+/// Prints a status. The exit code says whether the cluster is healthy.
 pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutcome> {
     if as_json {
         println!("{}", serde_json::to_string_pretty(status)?);
@@ -95,7 +95,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
     Ok(if is_whole(status) { SUCCESS } else { FAILURE })
 }
 
-/// What to say if these nodes are not of one cluster.
+/// The warning to print if these nodes belong to different clusters.
 fn two_clusters(status: &ClusterStatus) -> Option<String> {
     let clusters = status.clusters();
     let of = |(id, nodes): (&&str, &BTreeSet<u64>)| {

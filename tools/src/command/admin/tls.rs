@@ -1,4 +1,4 @@
-//! `ringraft tls`: certificates of a cluster's own authority, and how well a cluster is protected.
+//! `ringraft tls`: issues certificates from a cluster's own authority, and shows the cluster's TLS status.
 
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -60,7 +60,7 @@ pub(crate) enum TlsCommand {
 }
 
 impl TlsCommand {
-    /// See the method of `Command`.
+    /// Whether the subcommand changes anything.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::Status(_))
     }

@@ -1,7 +1,7 @@
 //! `ringraft transfer`: the leader of a group hands leadership to another node.
 //!
-//! Invariants: exit code 0 means that the printed node leads; asking again is safe; with `--json` every ending but wrong usage
-//! is one object.
+//! Invariants: exit code 0 means that the printed node leads. A retry is safe. With `--json`, every result except a
+//! usage error is printed as one object.
 
 use std::time::Instant;
 
@@ -23,7 +23,7 @@ Examples:
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
 answer came.";
 
-/// No node of those that were named answers.
+/// The error code for when none of the given nodes answers.
 const NO_ANSWER: &str = "NoAnswer";
 
 /// Hands the leadership of a group to another node; no request is lost.
@@ -40,7 +40,7 @@ pub(crate) struct TransferLeader {
     to: Option<u64>,
 }
 
-/// How it ended.
+/// The result of a transfer.
 struct TransferReport {
     outcome: CommandOutcome,
     object: Value,
@@ -48,7 +48,7 @@ struct TransferReport {
 }
 
 impl TransferReport {
-    /// It was not done, or nobody knows.
+    /// A transfer that failed or has an unknown outcome.
     fn not_done(outcome: CommandOutcome, error: &str, message: String, is_retryable: bool) -> Self {
         let object = json!({ "error": error, "message": message, "retryable": is_retryable });
         let text = if outcome == FAILURE { format!("not done: {message}") } else { message };
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     fn topology() -> Topology {
-        // Nobody is there.
+        // Nothing listens at this address.
         let node = NodeInfo { node: 1, addresses: vec!["127.0.0.1:1".to_owned()] };
         Topology { epoch: 1, groups: 2, shards: 1, nodes: vec![node], leaders: vec![None; 2] }
     }

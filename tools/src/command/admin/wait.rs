@@ -1,6 +1,6 @@
 //! `ringraft wait`: returns when a cluster is healthy, or when one of its nodes may be stopped.
 //!
-//! Invariant: exit code 0 means that at that moment nothing was known that speaks against it.
+//! Invariant: exit code 0 means that the last poll found no problem.
 
 use std::collections::BTreeMap;
 use std::thread;
@@ -25,7 +25,7 @@ A cluster of one or two nodes never stays healthy without one of them.
 Exit code 1: it was not so within --timeout-ms; the message says why. The command looks at least twice, and a look takes up \
 to 4 seconds while a node does not answer.";
 
-/// Between two looks: whoever keeps up has applied by then what was committed before.
+/// The polling interval. A replica that keeps up has applied the previous poll's commits by the next poll.
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// Waits until every node works and every replica has caught up: then the next node may be stopped.

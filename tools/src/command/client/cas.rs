@@ -62,7 +62,7 @@ pub(crate) fn run(arguments: Cas) -> Result<CommandOutcome> {
     Ok(if swapped { SUCCESS } else { COMPARE_FAILED })
 }
 
-/// Whether it was done, and what is said of that: to programs and to people.
+/// Whether the swap happened, and the result as JSON and as text.
 fn describe(answer: &OperationAnswer) -> Result<(bool, Value, String)> {
     match &answer.result {
         OperationResult::Compared { swapped: true, .. } => Ok(done(answer.version())),

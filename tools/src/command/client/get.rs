@@ -61,7 +61,7 @@ pub(crate) fn run(arguments: &Get) -> Result<CommandOutcome> {
     Ok(if value.is_some() { SUCCESS } else { NOT_FOUND })
 }
 
-/// One JSON object, the version of the key in it.
+/// Prints one JSON object that includes the key's version.
 fn with_version(arguments: &Get, max_staleness_ms: u32) -> Result<CommandOutcome> {
     let answer = client::with_client(&arguments.target, async |client| {
         let key = arguments.key.clone();

@@ -1,4 +1,4 @@
-//! `ringraft list`: the keys of all groups in their order.
+//! `ringraft list`: lists the keys of all groups in order.
 
 use anyhow::{Context, Result};
 use clap::Args;
@@ -105,7 +105,7 @@ fn object(item: &KeyValue, keys_only: bool) -> Value {
     object
 }
 
-/// The key, a tab and the value, as batches read them; what is no plain text of one line is an object.
+/// Formats key, tab and value, as the batch commands read them. Uses JSON unless both are plain one-line text.
 fn line(item: &KeyValue, keys_only: bool) -> Vec<u8> {
     let value = (!keys_only).then_some(&item.value[..]);
     let is_plain = [Some(&item.key[..]), value].into_iter().flatten().all(|bytes| plain(bytes).is_some());
@@ -119,7 +119,7 @@ fn plain(bytes: &[u8]) -> Option<&str> {
     std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control))
 }
 
-/// Bytes for a terminal.
+/// Escapes bytes for a terminal.
 pub(super) fn for_people(bytes: &[u8]) -> String {
     plain(bytes).map_or_else(|| bytes.escape_ascii().to_string(), str::to_owned)
 }

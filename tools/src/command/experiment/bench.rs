@@ -1,6 +1,6 @@
-//! `ringraft bench`: loads a cluster and reports; starts one for the run if none is given.
+//! `ringraft bench`: puts load on a cluster and reports the results. Starts a temporary cluster if none is given.
 //!
-//! Invariant: what was measured is printed whatever fails afterwards.
+//! Invariant: the measurements are printed even if a later step fails.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -88,7 +88,7 @@ impl Bench {
         let protocol = self.bench.protocol;
         let mut node_arguments = self.node_arguments.clone();
         if protocol == Protocol::Http {
-            // Connections are spread over all nodes, as those to other systems are.
+            // Proxying lets the load spread its connections over all nodes, as it does for other systems.
             node_arguments.splice(..0, ["--http-proxy", "on"].map(String::from));
         }
         Ok(Shape {
@@ -148,10 +148,10 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     Ok(tell(&arguments.bench, &ended, trouble.as_ref()))
 }
 
-/// Writes the report and prints it; one that cannot be written is printed all the same.
+/// Saves and prints the report. It is printed even if saving fails.
 fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> CommandOutcome {
     let written = bench.output.as_deref().map_or(Ok(()), |folder| ended.write(folder));
-    // Before the report is printed: whoever reads it may go away, which ends this process.
+    // Print errors first: if the reader closes the pipe, printing the report ends this process.
     if let Err(error) = &written {
         eprintln!("ringraft: {error}");
     }
@@ -162,8 +162,8 @@ fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> CommandOut
     CommandOutcome::of(written.is_ok() && trouble.is_none() && ended.report.ok())
 }
 
-/// A run in a cluster that is somebody's, which is left as it was; and what went wrong behind it. Keys that are deleted afterwards
-/// have numbers at random, so that they are hardly those of a user or of another run.
+/// Runs against an existing cluster and cleans up. Returns the result and any error after the run. Keys that will be
+/// deleted start at a random number, so they are unlikely to collide with those of a user or another run.
 fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
     let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
@@ -195,7 +195,7 @@ fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
     Ok(())
 }
 
-/// The run, and what went wrong behind it.
+/// Runs against a temporary cluster. Returns the result and any error after the run.
 fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let shape = arguments.shape()?;
     let mut local = LocalRun::start(arguments.dir.as_deref(), None, &shape)?;
@@ -232,7 +232,7 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
     Ok((ended, trouble.or(stopped.err())))
 }
 
-/// How often each node has flushed its logs; empty when a shard does not tell.
+/// The number of log flushes per node; empty if any shard does not report it.
 fn flushes_by_node(addresses: &[String]) -> BTreeMap<u64, u64> {
     let status = status::cluster(addresses);
     let mut by_node = BTreeMap::new();
@@ -244,7 +244,7 @@ fn flushes_by_node(addresses: &[String]) -> BTreeMap<u64, u64> {
     by_node
 }
 
-/// When the latest log entries of each shard took their steps; without the shards that do not tell.
+/// The step timings of each shard's latest log entries. Shards that do not report them are skipped.
 fn times_by_node(addresses: &[String]) -> Vec<(u64, Vec<EntryTimes>)> {
     let ask = |address: &String| match admin::ask_node(address, &AdminRequest::Times, PATIENCE) {
         Ok(AdminReply::Times { node, entries }) => Some((node, entries)),
@@ -253,7 +253,7 @@ fn times_by_node(addresses: &[String]) -> Vec<(u64, Vec<EntryTimes>)> {
     addresses.iter().filter_map(ask).collect()
 }
 
-/// Says on standard error which nodes ended by themselves during the run; the text for an error message.
+/// Reports nodes that exited during the run on standard error. Returns the text for use in an error message.
 fn report_ended(cluster: &mut LocalCluster) -> String {
     let ids: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
     let mut text = String::new();
@@ -284,7 +284,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let output = folder.path().to_str().expect("UTF-8").to_owned();
         std::fs::write(folder.path().join("report.json"), "kept").expect("a file");
-        // Nobody is there: a run that began would say so.
+        // Nothing listens at this address, so a run that started would fail with a different error.
         let refused = run(&parsed(&["--endpoints", "127.0.0.1:1", "--output", &output])).expect_err("it is refused");
         assert!(refused.to_string().contains("exists already"), "{refused}");
         assert_eq!(std::fs::read_to_string(folder.path().join("report.json")).expect("it is there"), "kept");

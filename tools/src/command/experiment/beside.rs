@@ -1,6 +1,6 @@
-//! Something that is done while a load runs: a step of a course, or a recording.
+//! Runs a step, such as a membership change or a profile recording, while a load is running.
 //!
-//! Invariant: it begins only when the load is measured, and the load ends behind it.
+//! Invariant: the step starts only after the measurement has started, and the load ends after the step.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use ringraft_bench::RunSignals;
 
-/// Between two looks at a load that begins.
+/// The interval for polling whether the load has started.
 const BEGIN_LOOK: Duration = Duration::from_millis(5);
-/// Nothing beside a load takes as long: the load ends with it.
+/// Longer than any step, so that the end of the step ends the load.
 pub(super) const LOAD_MAX: Duration = Duration::from_secs(86_400);
 
 /// Ends the load, also when the step panics.
@@ -23,8 +23,8 @@ impl Drop for StopOnDrop<'_> {
     }
 }
 
-/// Takes a step beside a load, `before` after the load's window has begun, and ends the load behind it. The load is given
-/// the flags that it raises when its window begins and that end it. `None`: stopped before the step was taken.
+/// Runs `step` once the load has been measured for `before`, and then ends the load. The load gets two flags: it sets
+/// the first when its measurement starts, and ends when the second is set. Returns `None` if stopped before the step.
 pub(super) fn beside<L: Send, S>(
     load: impl FnOnce(RunSignals<'_>) -> Result<L> + Send,
     before: Duration,
@@ -47,7 +47,7 @@ pub(super) fn beside<L: Send, S>(
         (loading.join().map_err(|_| anyhow!("the load panicked")), stepped)
     });
     match stepped {
-        // Why the step failed is the better reason: the load ended because of it.
+        // Report the step's error first: it is the reason why the load ended.
         Some(stepped) => {
             let stepped = stepped?;
             Ok(Some((loaded??, stepped)))

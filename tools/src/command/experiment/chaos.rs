@@ -1,6 +1,6 @@
-//! `ringraft chaos`: clusters of real processes under faults, and whether what they promise holds.
+//! `ringraft chaos`: injects faults into clusters of real processes and checks their guarantees.
 //!
-//! Invariant: processes, mounts and network namespaces are gone when it ends, also after ^C.
+//! Invariant: all processes, mounts and network namespaces are cleaned up at the end, even after ^C.
 
 use std::path::PathBuf;
 

@@ -1,8 +1,8 @@
 //! `ringraft bench compare`: whether one build of ringraft is faster or slower than another.
 //!
-//! Invariants: the builds take turns, and who begins changes from round to round; figures are compared within a round, since
-//! a machine changes its speed from one round to the next; a difference is one when chance alone would show it in fewer than
-//! one comparison of ten.
+//! Invariants: the builds take turns, and their order alternates between rounds. Figures are compared within a round,
+//! because a machine's speed varies over time. A difference counts only if chance alone would produce it in fewer than
+//! one in ten comparisons.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,9 +14,9 @@ use serde::Serialize;
 
 use super::reports::{self, System};
 
-/// The share of comparisons in which chance may show a difference that is none.
+/// The significance level: the accepted rate of false positives.
 const CHANCE_MAX: f64 = 0.1;
-/// Steal from which on latencies say more about the host than about the builds.
+/// Above this CPU steal, latencies say more about the host than about the builds.
 const STEAL_PERCENT: f64 = 5.0;
 
 const EXAMPLES: &str = "\
@@ -58,7 +58,7 @@ fn percent(text: &str) -> Result<f64, String> {
     if (0.0..=100.0).contains(&value) { Ok(value) } else { Err(String::from("it must be between 0 and 100")) }
 }
 
-/// A figure of a run. Of operations per second more is better, of the others less.
+/// A metric of a run. Higher is better for throughput, lower for all others.
 #[derive(Clone, Copy, Debug)]
 struct Figure {
     name: &'static str,
@@ -99,7 +99,7 @@ struct Compared {
     /// Medians over the rounds.
     before: f64,
     now: f64,
-    /// Median over the rounds of `now` divided by `before`, and the interval that the true median is in.
+    /// The median of `now / before` over the rounds, and its confidence interval.
     ratio: f64,
     ratio_low: f64,
     ratio_high: f64,
@@ -113,12 +113,12 @@ struct Comparison {
     bench_arguments: Vec<String>,
     rounds: usize,
     figures: Vec<Compared>,
-    /// Medians over the rounds; absent where the kernel does not tell.
+    /// Medians over the rounds; absent if the kernel does not report steal.
     steal_percent_before: Option<f64>,
     steal_percent_now: Option<f64>,
 }
 
-/// Whether `now` is no worse.
+/// Runs the comparison and returns whether `now` is no worse.
 pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     for binary in [&arguments.before, &arguments.now] {
         ensure!(binary.is_file(), "{} is no file: give the path of a ringraft binary", binary.display());
@@ -208,10 +208,10 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     })
 }
 
-/// How many of the sorted ratios lie outside the interval, at each end. By the sign test: each ratio is above the true median
-/// with a chance of one half, whatever the ratios look like.
+/// The number of sorted ratios outside the confidence interval at each end. Uses the sign test: each ratio exceeds the
+/// true median with probability one half, whatever the distribution.
 fn outside(rounds: usize) -> usize {
-    let mut chance = 2.0 * 0.5_f64.powi(rounds as i32); // of all on one side
+    let mut chance = 2.0 * 0.5_f64.powi(rounds as i32); // that all ratios fall on one side
     let (mut sum, mut outside) = (chance, 0);
     while outside < rounds / 2 {
         chance *= (rounds - outside) as f64 / (outside + 1) as f64;
@@ -291,7 +291,7 @@ mod tests {
         );
     }
 
-    /// The table of the sign test, for a chance of one in ten.
+    /// Matches the table of the sign test at a significance level of 0.1.
     #[test]
     fn more_rounds_leave_more_outside() {
         let expected = [(5, 0), (6, 0), (7, 0), (8, 1), (10, 1), (11, 2), (13, 3), (20, 5), (100, 41)];

@@ -1,9 +1,8 @@
-//! `ringraft bench --grow` and `--outage`: what a change of nodes, or a node that comes back, costs those who use the
-//! cluster meanwhile.
+//! `ringraft bench --grow` and `--outage`: measures how membership changes and node outages affect clients.
 //!
-//! Invariants: each step is measured by a load of its own that begins before the step and ends after it, so that latency
-//! from the intended start shows every stall the step made; a step that fails ends the run; each step has a folder of its
-//! own in that of `--output`.
+//! Invariants: each step has its own load, which starts before the step and ends after it. Latency counts from the
+//! intended start, so it shows every stall that the step causes. A failed step ends the run. Each step has its own
+//! folder under `--output`.
 //!
 //! ```text
 //!   --grow    3 nodes ── add, add ──▶ 5 ── add, add ──▶ 7 ── remove the oldest four ──▶ 3 ── wipe one, replace it ──▶ 3
@@ -28,18 +27,18 @@ use super::beside::{LOAD_MAX, beside};
 
 /// Longest a step may take.
 const STEP_PATIENCE: Duration = Duration::from_secs(300);
-/// Load without a step, for comparison.
+/// The duration of a baseline phase without any change.
 const STEADY: Duration = Duration::from_secs(10);
-/// Load without one of the nodes.
+/// The duration of a node's outage.
 const OUTAGE: Duration = Duration::from_secs(30);
-/// A replica that lacks no more entries of its group has caught up: some are always on their way.
+/// A node with at most this lag, in entries, has caught up: some entries are always in flight.
 const LAG_MAX: u64 = 2_000;
-/// Between two looks at a node that catches up.
+/// The interval for polling a node that catches up.
 const LOOK: Duration = Duration::from_millis(50);
-/// Load before a step: not measured, and then measured.
+/// The length of the warm-up, and also of the measured load before a step.
 const BEFORE: Duration = Duration::from_secs(1);
 
-/// One step and the load beside it.
+/// The measurements of one step.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Phase {
     step: String,
@@ -79,7 +78,7 @@ impl CourseStep {
     }
 }
 
-/// A course of a run.
+/// The sequence of steps to run.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Course {
     Grow,
@@ -138,7 +137,7 @@ pub(super) fn prepare_output(course: Course, bench: &BenchArgs) -> Result<()> {
     Ok(())
 }
 
-/// Runs all steps; whether no operation failed.
+/// Runs all steps and returns whether all operations succeeded.
 pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster, stop: &AtomicBool) -> Result<bool> {
     let steps = course.steps();
     let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, ..bench.clone() };
@@ -160,7 +159,7 @@ pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster,
     Ok(phases.len() == steps.len() && good && all_written)
 }
 
-/// A step and the load beside it; `None`: stopped before it was taken.
+/// Measures one step under load. Returns `None` if stopped before the step.
 fn measured(
     load: &BenchArgs,
     cluster: &mut LocalCluster,
@@ -192,7 +191,7 @@ fn measured(
     Ok(Some((phase, ended)))
 }
 
-/// Takes a step; its name.
+/// Executes a step and returns its name.
 fn take(cluster: &mut LocalCluster, step: CourseStep) -> Result<String> {
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
@@ -259,7 +258,7 @@ fn follower(cluster: &LocalCluster) -> Result<u64> {
     others.max().context("the cluster has one node")
 }
 
-/// Waits until a node has nearly all entries of its groups; how many it lacked when it was first seen.
+/// Waits until a node has caught up. Returns its lag, in entries, when it first answered.
 fn catch_up(cluster: &LocalCluster, id: u64, tell: impl Fn(&str)) -> Result<u64> {
     let deadline = Instant::now() + STEP_PATIENCE;
     let mut first = None;
@@ -277,7 +276,7 @@ fn catch_up(cluster: &LocalCluster, id: u64, tell: impl Fn(&str)) -> Result<u64>
     }
 }
 
-/// Entries that a node lacks of all groups; `None`: it does not answer.
+/// A node's lag in entries, summed over all groups; `None` if it does not answer.
 fn lag_of(status: &ClusterStatus, id: u64, groups: u32) -> Option<u64> {
     status.shards.iter().find(|shard| shard.node == id)?;
     let lag = |group| {

@@ -1,7 +1,7 @@
-//! `ringraft bench --idle`: what groups cost that nobody uses, and how soon all of them have a leader after a restart.
+//! `ringraft bench --idle`: measures the cost of idle groups, and how soon all have a leader after a restart.
 //!
-//! Invariants: nothing is asked of the nodes while their processor time is counted; what is counted is that of all node
-//! processes together, with their io_uring workers, against one core.
+//! Invariants: the nodes get no requests while their CPU time is measured. The figure is the sum over all node
+//! processes, including their io_uring workers, relative to one core.
 //!
 //! ```text
 //!   start ── all lead ── settle ── count ── stop all ── start ── all lead ── settle ── count
@@ -26,13 +26,13 @@ use super::local_run::{START_PATIENCE, STOP_PATIENCE, servers};
 /// How long a sleep may go on after ^C.
 const SLICE: Duration = Duration::from_millis(100);
 
-/// From a start of all nodes on.
+/// The measurements after one start of all nodes.
 #[derive(Clone, Debug, Serialize)]
 struct Phase {
     phase: &'static str,
     /// From the start of the processes until every group had a leader that serves.
     elected_ms: u64,
-    /// Groups each node led then.
+    /// The number of groups that each node led right after the elections.
     leaders_at_once: BTreeMap<u64, usize>,
     /// Processor time of all nodes in percent of one core.
     cpu_percent: f64,
@@ -42,7 +42,7 @@ struct Phase {
     rss_bytes: u64,
 }
 
-/// Measures a cluster that was just started: `started` is when its first process was.
+/// Measures a newly started cluster. `started` is the start time of its first process.
 pub(super) fn run(bench: &BenchArgs, cluster: &mut LocalCluster, started: Instant, stop: &AtomicBool) -> Result<bool> {
     let mut phases = Vec::new();
     let status = cluster.wait_until_serving(START_PATIENCE)?;
@@ -84,7 +84,7 @@ fn counted(
     })
 }
 
-/// Groups by the node that leads them.
+/// The number of groups that each node leads.
 fn led(status: &ClusterStatus) -> BTreeMap<u64, usize> {
     let mut led = BTreeMap::new();
     for (leader, _) in status.leaders().values() {

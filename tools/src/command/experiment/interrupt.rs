@@ -1,4 +1,4 @@
-//! What ^C does to commands that run for long: they end early and clean up.
+//! Handles ^C for long-running commands: they end early and clean up.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 
-/// What a shell reports of a process that ^C ended.
+/// The exit code that a shell reports for a process ended by ^C.
 const INTERRUPTED_EXIT_CODE: i32 = 130;
 
 /// Raised by the first ^C (or SIGTERM): the run ends early and everything is cleaned up. The second one ends the process.

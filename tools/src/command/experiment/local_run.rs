@@ -1,6 +1,6 @@
-//! A temporary cluster on this machine for the time of a measurement.
+//! A temporary local cluster for one measurement.
 //!
-//! Invariant: it is stopped and its folder removed, also after ^C; should this process be killed, its nodes stop by
+//! Invariant: it is stopped and its folder is removed, even after ^C. If this process is killed, the nodes stop by
 //! themselves.
 
 use std::path::Path;
@@ -22,7 +22,7 @@ pub(super) struct LocalRun {
 }
 
 impl LocalRun {
-    /// Starts it in a folder of its own in `parent`, by default on a real disk; its nodes are `binary`, by default this one.
+    /// Starts a cluster in a new folder under `parent` (default: on a real disk), running `binary` (default: this one).
     pub(super) fn start(parent: Option<&Path>, binary: Option<&Path>, shape: &Shape) -> Result<Self> {
         let parent = parent.map_or_else(real_folder, Path::to_owned);
         let folder = TempDir::with_prefix_in("ringraft-bench-", &parent);
@@ -44,7 +44,7 @@ impl LocalRun {
     }
 }
 
-/// Its processes that run.
+/// The running processes of a cluster.
 pub(super) fn servers(cluster: &mut LocalCluster) -> Vec<ServerProcess> {
     let ids: Vec<u64> = cluster.file().nodes.iter().map(|node| node.id).collect();
     ids.into_iter().filter_map(|node| cluster.running_pid(node).map(|pid| ServerProcess { pid, node })).collect()

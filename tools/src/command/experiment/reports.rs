@@ -1,6 +1,6 @@
-//! What `ringraft bench` of any build reports, as a process of its own.
+//! Runs `ringraft bench` of any build as a child process and parses its report.
 //!
-//! Invariant: of a report only what every release writes is read.
+//! Invariant: only fields that every release writes are read.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
-/// The first system of a run, and the others that had the same load.
+/// The results of the main system, and of its rivals under the same load.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct ParsedReport {
     #[serde(flatten)]

@@ -1,6 +1,6 @@
 //! `ringraft sim`: the deterministic simulator, from one seed to campaigns over all cores.
 //!
-//! Invariant: whatever fails is printed with the one command that shows it again.
+//! Invariant: every failure is printed with the command that reproduces it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
@@ -183,7 +183,7 @@ fn many(arguments: &Sim, scenario: Option<&Scenario>) -> Result<CommandOutcome> 
     Ok(CommandOutcome::of(summary.violations.is_empty()))
 }
 
-/// A start nobody has run before: the time, spread so that neighbouring starts do not overlap.
+/// An unused first seed: the current time, scaled so that campaigns started close together do not overlap.
 fn fresh_seed() -> Result<u64> {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).context("the clock is before 1970")?;
     Ok(now.as_secs() * 1_000_000)

@@ -55,7 +55,7 @@ pub(crate) struct Sweep {
 
 #[derive(Clone, Debug, Serialize)]
 struct Point {
-    /// Operations per second that were asked for.
+    /// The offered rate, in operations per second.
     rate: u64,
     systems: Vec<System>,
 }
@@ -70,7 +70,7 @@ impl Point {
 struct Curve<'a> {
     bench_arguments: &'a [String],
     p99_limit_us: u64,
-    /// The highest rate that each system answers within the limit; absent: none.
+    /// The highest rate that each system sustains within the limit; absent if there is none.
     highest_rate: BTreeMap<String, u64>,
     points: Vec<Point>,
 }

@@ -1,4 +1,4 @@
-//! Whose node a command looks at: the one of a configuration file, or any with a data directory and a number of shards.
+//! Selects the node that a command examines: by a configuration file, or by a data directory and a number of shards.
 
 use std::path::{Path, PathBuf};
 
@@ -30,7 +30,7 @@ impl NodeLocation {
     }
 }
 
-/// Reads the file of a node, in no environment.
+/// Reads a node's configuration file, ignoring environment variables.
 pub(crate) fn read(path: &Path) -> Result<ValidNodeConfig> {
     let arguments = NodeArgs { config: Some(path.to_owned()), ..NodeArgs::default() };
     Ok(arguments.resolve_file()?.config.validate()?)
@@ -56,7 +56,7 @@ pub(crate) struct Mount {
 /// The innermost mount that holds `folder`, by the text of `/proc/self/mountinfo`.
 pub(crate) fn mount_of(mountinfo: &str, folder: &Path) -> Option<Mount> {
     let mounts = mountinfo.lines().filter_map(mount);
-    // Of two at one place, the later one hides the other.
+    // Of two mounts at the same point, the later one hides the earlier.
     mounts.filter(|mount| folder.starts_with(&mount.at)).max_by_key(|mount| mount.at.len())
 }
 

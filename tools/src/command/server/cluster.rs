@@ -82,7 +82,7 @@ pub(crate) enum ClusterCommand {
 }
 
 impl ClusterCommand {
-    /// Whether nodes are started, stopped, added or removed by it.
+    /// Whether the subcommand starts, stops, adds or removes nodes.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
             Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
@@ -222,7 +222,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
 }
 
 const PAUSE: Duration = Duration::from_millis(100);
-/// A node that joins a restored cluster gets all of it.
+/// Long, because a node that joins a restored cluster must receive all the data.
 const JOIN_PATIENCE: Duration = Duration::from_secs(3_600);
 
 /// The number of groups of a new cluster.
@@ -301,7 +301,7 @@ fn start(arguments: Start) -> Result<CommandOutcome> {
     Ok(SUCCESS)
 }
 
-/// Waits until every group has as many replicas as it is to have: before that, a node that is lost may take data with it.
+/// Waits until every group is fully replicated. Before that, losing a node may lose data.
 fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     let (file, deadline) = (cluster.file(), Instant::now() + JOIN_PATIENCE);
     let shared = TopologyPoller::new(&file.endpoints()).look()?.shared.clone();

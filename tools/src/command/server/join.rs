@@ -1,8 +1,8 @@
-//! `ringraft join`: makes the data directory of a new node, lets the cluster know of it, and runs it.
+//! `ringraft join`: creates the data directory of a new node, adds the node to the cluster, and runs it.
 //!
-//! Invariants: what all nodes share is asked of the cluster, never guessed; the cluster is asked to take the node in only
-//! after its data directory is durable, so that an id never belongs to a node without one; a configuration file is written
-//! last, so that a node that has one has joined.
+//! Invariants: shared settings come from the cluster and are never guessed. The node is added only after its data
+//! directory is durable, so every id has a directory. The configuration file is written last, so a node that has one
+//! has joined.
 //!
 //! ```text
 //!   seeds ── topology, shared settings ──▶ id ──▶ data directory ──▶ leader of group 0: add or replace ──▶ runs the node
@@ -48,7 +48,7 @@ If the command was interrupted, run it again: it goes on with the node in the da
 Exit code 1: the cluster did not accept the node; the message says why. 5: it is not known whether it did; run the command \
 again. Other exit codes are those of `ringraft node`.";
 
-/// Between two attempts.
+/// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Joins a running cluster as a new node, and runs that node.
@@ -87,7 +87,7 @@ pub(crate) struct Join {
 }
 
 impl Join {
-    /// Whether it ends with a change that it tells of, and runs no node.
+    /// Whether the command only makes and reports a change, instead of running the node.
     pub(crate) fn makes_a_change(&self) -> bool {
         self.prepare.is_some()
     }
@@ -131,10 +131,10 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     Ok(node::serve(node, |config, tls, reload, observer| host::run_as(config, identity, tls, reload, observer)))
 }
 
-/// Makes the data directory and asks the cluster to take the node in; the answer if it does not.
+/// Creates the data directory and asks the cluster to admit the node. The inner error is the cluster's refusal.
 ///
-/// A node that was made before keeps its id, unless another one got it meanwhile: two that join at the same moment choose the
-/// same id, and the cluster gives it to one of them.
+/// An existing directory keeps its id, unless another node got that id meanwhile: two nodes that join at the same time
+/// choose the same id, and the cluster gives it to only one.
 fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
     let mut watch = TopologyPoller::new(seeds);
@@ -164,13 +164,13 @@ fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, Admin
     }
 }
 
-/// Whether a node can never get this id.
+/// Whether this id was removed or belongs to another instance.
 fn is_of_another(topology: &Topology, id: u64, instance: u64) -> bool {
     let is_taken = |node: &NodeRecord| node.id.0 == id && node.instance != instance;
     topology.removed().contains(&id) || topology.nodes().iter().any(is_taken)
 }
 
-/// Tries again while the cluster does not answer: it may be starting. Nothing is done twice by that.
+/// Retries while the cluster does not answer, because it may be starting. The attempts are idempotent.
 fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
     let (mut is_reported, mut unknown) = (false, None);
     loop {
@@ -193,7 +193,7 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
     }
 }
 
-/// Whether the node could link to the others: the cluster is not to count on one that cannot.
+/// Checks that the node's TLS settings let it connect to the others, before the cluster relies on it.
 fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
     config.tls_keys().map_err(Usage::of)?;
     let is_secured = credentials::tls_of(seeds).mode() == Mode::Require;
@@ -210,7 +210,7 @@ fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// What `ringraft node` is started with to run the node.
+/// The flags with which `ringraft node` runs this node.
 fn node_flags(arguments: &Join, id: u64, view: &TopologyView) -> Result<Vec<String>> {
     let data = std::path::absolute(&arguments.data_dir).context("no such directory")?;
     let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
@@ -227,7 +227,7 @@ fn flag(name: &str, value: String) -> [String; 2] {
     [name.to_owned(), value]
 }
 
-/// Flags of what all nodes share, as far as these are settings.
+/// Turns the cluster's shared values into flags, skipping those that are not settings.
 fn shared_flags(shared: &[(String, String)]) -> Vec<String> {
     let is_setting = |key: &str| SETTINGS.iter().any(|setting| setting.shared && setting.key == key);
     let given = shared.iter().filter(|(key, _)| is_setting(key));

@@ -1,4 +1,4 @@
-//! `ringraft node`: one node of a cluster; with a subcommand, the nodes of a running one.
+//! `ringraft node`: runs one node. Its subcommands manage the nodes of a running cluster.
 //!
 //! It reads the configuration and hands over to the engine's host.
 
@@ -98,14 +98,14 @@ fn configured(arguments: &NodeCommand) -> Result<Configured, NodeConfigError> {
     Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
 }
 
-/// The files this process may have open: as many as it is allowed to ask for.
+/// Raises the limit on open files to the hard limit, if possible, and returns the limit in effect.
 fn open_files() -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let is_raised = current != maximum && setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).is_ok();
     if is_raised { maximum } else { current }.unwrap_or(u64::MAX)
 }
 
-/// Runs a node by `host`.
+/// Runs a node with the given `host` function.
 pub(crate) fn serve(
     node: Configured,
     host: impl FnOnce(ValidNodeConfig, Tls, Reload, &Observer) -> Result<(), HostError>,
@@ -145,7 +145,7 @@ pub(crate) fn serve(
             exit_code(error.exit_code())
         }
     };
-    // Requests under way are answered by other nodes.
+    // Other nodes answer the requests that are still in flight.
     drop(services);
     code
 }
@@ -161,7 +161,7 @@ pub(crate) fn exit_code(code: i32) -> ExitCode {
     ExitCode::from(u8::try_from(code).unwrap_or(1))
 }
 
-/// Logs from now on; what is returned sets another level.
+/// Starts logging. Returns a function that changes the log level.
 fn log_to_standard_error(level: &str) -> impl Fn(&str) + Send + use<> {
     let log = tracing_subscriber::fmt().with_env_filter(level).with_writer(|| standard_error::LineWriter);
     let log = log.with_ansi(io::stderr().is_terminal()).with_target(false).with_filter_reloading();
@@ -174,7 +174,7 @@ fn log_to_standard_error(level: &str) -> impl Fn(&str) + Send + use<> {
     }
 }
 
-/// A thread that only reads and raises a signal: nothing of the executors is touched from it.
+/// Starts a thread that sends SIGTERM when standard input ends. It never touches the executors.
 fn stop_on_stdin_end() {
     thread::spawn(|| {
         let mut bytes = [0; 64];

@@ -1,8 +1,8 @@
-//! Waits until the addresses of a node are on its machine.
+//! Waits until the machine has the node's addresses.
 //!
-//! When the power of a site comes back, a node may start before its network and its name server.
-//! Once, before anything of the node starts. SIGTERM and SIGINT end the process, also in a container, where the kernel does not do
-//! that for the first process.
+//! After a power outage, a node may start before its network and its name server. The wait happens once, before any
+//! part of the node starts. SIGTERM and SIGINT end it, even for PID 1 in a container, where the kernel's default action
+//! does not apply.
 
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use signal_hook::flag;
 use tracing::{info, warn};
 
 const PAUSE: Duration = Duration::from_millis(200);
-/// Between two lines that say what is missing.
+/// The interval between warnings about a missing address.
 const LINE_PAUSE: Duration = Duration::from_secs(30);
 
-/// Returns when the node can listen on all of its addresses, as far as the machine is concerned.
+/// Returns when all of the node's listen addresses resolve and belong to this machine.
 pub(super) fn wait(config: &ValidNodeConfig) {
     let others = [
         ("http_address", &config.http_address),
@@ -32,7 +32,7 @@ pub(super) fn wait(config: &ValidNodeConfig) {
     let is_waiting = Arc::new(AtomicBool::new(true));
     if std::process::id() == 1 {
         for signal in [SIGTERM, SIGINT] {
-            // The node hears of signals by itself later on.
+            // The node installs its own signal handlers later.
             if let Err(error) = flag::register_conditional_shutdown(signal, 0, Arc::clone(&is_waiting)) {
                 warn!(%error, "signals do not end this process while it waits for its addresses");
             }
@@ -57,7 +57,7 @@ pub(super) fn wait(config: &ValidNodeConfig) {
     is_waiting.store(false, Ordering::Relaxed);
 }
 
-/// Why a node could not listen on this `host:port`, whatever the port is used for.
+/// Checks that `host:port` resolves to an address of this machine. Ignores whether the port is in use.
 fn check(address: &str) -> Result<(), String> {
     let mut found = address.to_socket_addrs().map_err(|error| format!("it cannot be resolved: {error}"))?;
     let mut found: SocketAddr = found.next().ok_or("it resolves to no address")?;
@@ -66,7 +66,7 @@ fn check(address: &str) -> Result<(), String> {
         Err(error) if error.kind() == std::io::ErrorKind::AddrNotAvailable => {
             Err(format!("{} is not an address of this machine", found.ip()))
         }
-        _ => Ok(()), // whatever else is wrong, the start says better
+        _ => Ok(()), // the node's start reports other errors better
     }
 }
 
@@ -79,7 +79,7 @@ mod tests {
         for address in ["127.0.0.1:7100", "0.0.0.0:7100", "localhost:7100"] {
             assert_eq!(check(address), Ok(()), "{address}");
         }
-        // Set aside for documents: RFC 5737, RFC 6761.
+        // Reserved for documentation and tests: RFC 5737, RFC 6761.
         assert!(check("192.0.2.7:7100").unwrap_err().contains("192.0.2.7 is not an address"));
         assert!(check("node.invalid:7100").unwrap_err().contains("resolved"));
     }

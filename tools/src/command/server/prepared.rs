@@ -1,6 +1,7 @@
 //! The configuration file that `ringraft join --prepare` writes.
 //!
-//! Invariants: a file that is there is never overwritten; one that has its name is whole and durable.
+//! Invariants: an existing file is never overwritten. The file gets its final name only when it is complete and
+//! durable.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -20,7 +21,7 @@ pub(super) struct NewFile {
 }
 
 impl NewFile {
-    /// Finds out now what would keep the file from being written later.
+    /// Checks in advance that the file can be written.
     pub(super) fn plan(path: &Path) -> Result<Self> {
         let shown = path.display();
         if Format::of(path) != Format::Toml {

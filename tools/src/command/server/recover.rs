@@ -1,6 +1,7 @@
-//! `ringraft recover`: a backup out of the disks of surviving machines, when a majority of the nodes is lost for good.
+//! `ringraft recover`: builds a backup from the surviving disks when a majority of the nodes is lost for good.
 //!
-//! Invariants: nothing is decided here but whether a lost node answers; a backup has its name only when all of it can be read.
+//! Invariants: this file decides only whether a lost node still answers. A backup gets its final name only when all of
+//! it can be read back.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -238,7 +239,7 @@ fn read<T>(path: &Path, decode: impl Fn(&str) -> Result<T, String>) -> Result<T>
     decode(&text).map_err(|problem| anyhow!("{}: {problem}", path.display()))
 }
 
-/// Writes a file that was not there.
+/// Writes a new file; fails if it exists.
 fn write_new(path: &Path, text: &str) -> Result<()> {
     let file = fs::OpenOptions::new().write(true).create_new(true).open(path);
     let mut file = file.map_err(|error| match error.kind() {

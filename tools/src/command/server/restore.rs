@@ -1,4 +1,4 @@
-//! `ringraft restore`: the first node of a new cluster, with everything that a backup holds.
+//! `ringraft restore`: creates the first node of a new cluster from a backup.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -22,7 +22,7 @@ Examples:
 Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
 new versions are higher. Users, roles and sessions are not restored.";
 
-/// Between two lines about the progress.
+/// The interval between progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 /// Creates the first node of a new cluster from a backup.
@@ -36,7 +36,7 @@ pub(crate) struct Restore {
     node: NodeArgs,
 }
 
-/// Without a setting the new cluster has the groups of the old one, so that keys that shared a group still do.
+/// By default the new cluster has as many groups as the old one, so keys that shared a group still do.
 fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError> {
     let config = load(&arguments.node)?;
     let is_set = arguments.node.resolve()?.origins.contains_key("groups");

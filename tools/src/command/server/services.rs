@@ -1,6 +1,6 @@
-//! HTTP, gRPC, metrics and spans of a node: from its configuration to the gateway's.
+//! Starts a node's gateway (HTTP, gRPC, metrics and spans) from the node's configuration.
 //!
-//! Invariant: without an address and without tracing nothing is started.
+//! Invariant: nothing starts unless an address or tracing is configured.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::os::fd::AsRawFd;
@@ -19,10 +19,10 @@ use ringraft_tools::perf::{self, Process, RecordMode};
 
 /// Bodies are longer than the requests in them: values in base64, texts with escapes.
 const BODY_FACTOR: usize = 2;
-/// Longest time for a body; less when a head may not take so long.
+/// The maximum time to receive a body. A shorter timeout for the head lowers it too.
 const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 
-/// Starts what the configuration asks for; `None`: nothing.
+/// Starts the configured services. Returns `None` if there are none.
 pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Result<Option<Running>> {
     let settings = settings(config, tls)?;
     if !settings.is_on() {
@@ -39,7 +39,7 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
     Ok(Some(running))
 }
 
-/// What the gateway is told by a node that an observer sees.
+/// The gateway's data sources, backed by the node's observer.
 pub(crate) fn sources(observer: &Observer) -> Sources {
     let (metrics, changes) = (observer.clone(), observer.clone());
     let (access, audit) = (observer.clone(), observer.clone());
@@ -52,11 +52,11 @@ pub(crate) fn sources(observer: &Observer) -> Sources {
     }
 }
 
-/// Records this process.
+/// Records a CPU profile of this process.
 fn profile(duration: Duration, stop: &AtomicBool) -> Result<CpuProfile> {
     perf::check()?;
     let pid = std::process::id();
-    // It has no name, so nothing is left of it, however this process ends.
+    // The file is unnamed, so it disappears however this process ends.
     let file = tempfile::tempfile().context("cannot make a file for the recording")?;
     let data = PathBuf::from(format!("/proc/{pid}/fd/{}", file.as_raw_fd()));
     let own = vec![Process { pid, name: String::from("ringraft") }];
@@ -112,7 +112,7 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
     })
 }
 
-/// Where the shards of the own node listen, and the other nodes as far as their names are known now.
+/// The listen address of this node, and the addresses of those other nodes whose names resolve now.
 fn endpoints(config: &ValidNodeConfig) -> Result<Vec<SocketAddr>> {
     let own = config.listen_address(0);
     let resolved = own.to_socket_addrs().with_context(|| format!("cannot resolve {own}"))?.next();

@@ -33,7 +33,7 @@ Examples:
 
 Exit code 1: a node could not start from one of the logs; the message names the file and the offset.";
 
-/// How deep below the given folder logs are looked for.
+/// The maximum folder depth of the search for logs.
 const DEPTH_MAX: usize = 3;
 
 /// Shows and checks write-ahead logs.

@@ -1,4 +1,4 @@
-//! Keys and values on the command line and in what is printed: any bytes, text or not.
+//! Reads and prints keys and values, which may be arbitrary bytes.
 
 use std::io::{Read, Write};
 
@@ -28,7 +28,7 @@ pub(crate) fn put_bytes(object: &mut Value, name: &str, bytes: Option<&[u8]>) {
     }
 }
 
-/// Bytes to standard output, as they are.
+/// Writes raw bytes to standard output.
 pub(crate) fn print_bytes(bytes: &[u8]) {
     let mut out = std::io::stdout().lock();
     output::checked(out.write_all(bytes).and_then(|()| out.flush()));

@@ -1,6 +1,6 @@
-//! What the client commands share: where the cluster is, one operation, its answer.
+//! Shared code of the client commands: finds the cluster, runs one operation and returns its reply.
 //!
-//! Invariant: a failure says whether the operation may have been done.
+//! Invariant: an error says whether the operation may have taken effect.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -37,7 +37,7 @@ pub(crate) struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    /// Some addresses to begin with.
+    /// The initial addresses to connect to.
     pub(crate) fn endpoints(&self) -> Result<Vec<String>> {
         match &self.dir {
             Some(directory) => Ok(ClusterFile::read(directory)?.endpoints()),
@@ -48,7 +48,7 @@ impl ClusterArgs {
         }
     }
 
-    /// Every address of the cluster, as one of its nodes tells.
+    /// All addresses of the cluster, from its folder or from one of its nodes.
     pub(crate) fn all_addresses(&self) -> Result<Vec<String>> {
         if let Some(directory) = &self.dir {
             return Ok(ClusterFile::read(directory)?.addresses());
@@ -56,7 +56,7 @@ impl ClusterArgs {
         Ok(self.topology()?.nodes.into_iter().flat_map(|node| node.addresses).collect())
     }
 
-    /// Where everything is, as one of the nodes tells.
+    /// The topology according to one of the nodes.
     pub(crate) fn topology(&self) -> Result<Topology> {
         admin::welcome(&self.endpoints()?)
     }
@@ -67,45 +67,45 @@ impl ClusterArgs {
     }
 }
 
-/// What became of one operation.
+/// The reply to one operation.
 #[derive(Debug)]
 pub(crate) struct OperationAnswer {
     /// Its result.
     pub(crate) result: OperationResult,
-    /// Where it stands in the history.
+    /// Its position in the log.
     position: Position,
 }
 
 impl OperationAnswer {
-    /// The object with the position in it.
+    /// Adds the position to a JSON object.
     pub(crate) fn with_position(&self, object: Value) -> Value {
         with_position(object, self.position)
     }
 
-    /// The version of what this write wrote.
+    /// The version of the value that this operation wrote.
     pub(crate) fn version(&self) -> u64 {
         items::version_at(self.position.index, self.position.position)
     }
 
-    /// The error for a result of another operation.
+    /// The error for a result that does not match the operation.
     pub(crate) fn unexpected(&self) -> anyhow::Error {
         anyhow!("the server answered another operation: {:?}", self.result)
     }
 }
 
-/// The object with a position in it.
+/// Adds a position to a JSON object.
 pub(crate) fn with_position(mut object: Value, position: Position) -> Value {
     let Position { group, index, position } = position;
     object["position"] = json!({ "group": group, "index": index, "position": position });
     object
 }
 
-/// One operation, linearizable.
+/// Runs one linearizable operation.
 pub(crate) fn execute(target: &ClusterArgs, operation: Operation) -> Result<OperationAnswer> {
     run(target, operation, Consistency::Linearizable, 0)
 }
 
-/// One operation as fresh as is asked for; `max_staleness_ms` bounds the age of a stale read, 0 does not.
+/// Runs one operation with the given consistency. `max_staleness_ms` bounds the age of a stale read; 0 is unbounded.
 pub(crate) fn run(
     target: &ClusterArgs,
     operation: Operation,
@@ -120,14 +120,14 @@ pub(crate) fn run(
     })
 }
 
-/// A runtime of this thread.
+/// A single-threaded tokio runtime.
 pub(crate) fn runtime() -> Result<Runtime> {
     Builder::new_current_thread().enable_all().build().context("cannot start a runtime")
 }
 
-/// A client that knows its cluster.
+/// Connects a client to the cluster.
 pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
-    let endpoints = target.endpoints()?; // of a local cluster: then the credentials are known too
+    let endpoints = target.endpoints()?; // for a local cluster, this also loads the credentials
     let options = Options {
         request_timeout: target.timeout(),
         seed: u64::from(std::process::id()),
@@ -137,7 +137,7 @@ pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
     Client::connect(&endpoints, options).await.context("not done")
 }
 
-/// One operation of a client, as fresh as is asked for.
+/// Sends one operation with the given consistency.
 pub(crate) async fn request(
     client: &Client,
     operation: Operation,
@@ -154,7 +154,7 @@ pub(crate) async fn request(
     Ok(OperationAnswer { result, position: answer.position })
 }
 
-/// Does something with a client of the cluster.
+/// Runs `work` with a connected client.
 pub(crate) fn with_client<T>(target: &ClusterArgs, work: impl AsyncFnOnce(Client) -> Result<T>) -> Result<T> {
     runtime()?.block_on(async { work(connect(target).await?).await })
 }

@@ -1,4 +1,4 @@
-//! How a command ends: the exit codes that the client commands share, and which one an error has.
+//! The exit codes that the client commands share, and the mapping from errors to exit codes.
 
 use std::process::ExitCode;
 
@@ -11,7 +11,7 @@ pub(crate) struct CommandOutcome(u8);
 
 /// Done.
 pub(crate) const SUCCESS: CommandOutcome = CommandOutcome(0);
-/// Ran, and the answer is no.
+/// The command ran, but failed or had a negative result.
 pub(crate) const FAILURE: CommandOutcome = CommandOutcome(1);
 /// The key has no value.
 pub(crate) const NOT_FOUND: CommandOutcome = CommandOutcome(3);
@@ -27,7 +27,7 @@ impl CommandOutcome {
     }
 }
 
-/// Wrong usage that only shows once the arguments are seen together.
+/// A usage error found after parsing, such as an invalid combination of arguments.
 #[derive(Debug)]
 pub(crate) struct Usage(String);
 
@@ -40,10 +40,10 @@ impl std::fmt::Display for Usage {
 }
 
 impl Usage {
-    /// The exit code, as that of arguments that are not understood.
+    /// The same exit code as for arguments that cannot be parsed.
     const EXIT_CODE: u8 = 2;
 
-    /// Says what is wrong and how it would be right.
+    /// `problem` should say what is wrong and how to fix it.
     pub(crate) fn of(problem: impl std::fmt::Display) -> Self {
         Self(problem.to_string())
     }

@@ -3,7 +3,7 @@
 use rustix::fs::Mode;
 use rustix::process::umask;
 
-/// What this process and those it starts create from now on is for their user alone: data, logs, configurations.
+/// Sets the umask, so that new data, log and configuration files of this process and its children are private.
 pub(crate) fn keep_files_private() {
     umask(Mode::RWXG | Mode::RWXO);
 }

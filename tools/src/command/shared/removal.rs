@@ -1,16 +1,16 @@
-//! Removes many keys of a cluster: all that a range has, as far as a caller wants them.
+//! Deletes all keys in a range that match a filter.
 //!
-//! Invariant: keys that come while it runs may stay; bounded requests are on their way at once.
+//! Invariant: the number of requests in flight is bounded. Keys written meanwhile may survive.
 
 use anyhow::{Context, Result};
 use ringraft_client::RangeQuery;
 use ringraft_client::tokio::Client;
 use tokio::task::JoinSet;
 
-/// Deletes on their way at once.
+/// The maximum number of deletes in flight.
 const IN_FLIGHT_MAX: usize = 256;
 
-/// Keys that were removed, and keys of which that is not known.
+/// Returns the number of keys removed, and the number whose delete failed or has an unknown outcome.
 pub(crate) async fn remove(
     client: &Client,
     range: RangeQuery,
@@ -39,7 +39,7 @@ pub(crate) async fn remove(
     }
 }
 
-/// Counts one answer: whether the key was there, or why it may be there still.
+/// Counts the result of one delete.
 fn count<E, F>(ended: Option<&Result<Result<bool, E>, F>>, removed: &mut u64, failed: &mut u64) {
     match ended {
         Some(Ok(Ok(existed))) => *removed += u64::from(*existed),

@@ -1,4 +1,4 @@
-//! Writes that are done once, however often they come, and changes as they happen.
+//! Idempotent writes and change streams over HTTP.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;

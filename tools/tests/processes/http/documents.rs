@@ -1,7 +1,7 @@
-//! Every example of the reference documents' API sections, as they write it, against a live cluster.
+//! Runs every API example of the reference documents against a live cluster.
 //!
-//! The commands are theirs, to the letter, and run by a shell; only their hosts and ports are replaced by those of the
-//! cluster. Where the answer differs from what a document shows, the row says so.
+//! A shell runs the commands verbatim, with only hosts and ports replaced. Where our reply differs from a document's, a
+//! comment on the row says so.
 
 use std::process::Command;
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{get, http, three};
 use crate::harness::TestCluster;
 
-/// Where the documents' addresses lead: their node 1 is ours, which leads.
+/// Maps the documents' addresses to our nodes. Their node 1 is our node 1, the leader.
 const HOSTS: [(&str, u64); 7] = [
     ("127.0.0.1:9101", 1),
     ("127.0.0.1:9102", 2),
@@ -21,14 +21,14 @@ const HOSTS: [(&str, u64); 7] = [
     ("localhost:8082", 2),
 ];
 
-/// What an answer must be.
+/// The expected body of a reply.
 #[derive(Debug)]
 enum Body {
-    /// This, to the byte.
+    /// Exactly this text.
     Is(&'static str),
-    /// A text that begins so.
+    /// A text with this prefix.
     Begins(&'static str),
-    /// JSON with these members of these values.
+    /// JSON with these members and values.
     Has(&'static [(&'static str, &'static str)]),
     /// Anything.
     Any,
@@ -78,11 +78,11 @@ const EXAMPLES: &[(&str, u16, Body)] = &[
     ("curl http://127.0.0.1:9103/kv/get?key=a", 404, Has(&[("code", "\"key_not_found\"")])),
     // Its stale follower reads are a mode here.
     ("curl 'http://127.0.0.1:9103/kv/get?key=a&consistency=stale'", 404, Has(&[("code", "\"key_not_found\"")])),
-    // Between nodes there is another protocol here: net/PROTOCOL.md.
+    // Our nodes use a different protocol among themselves: net/PROTOCOL.md.
     ("curl -X POST http://127.0.0.1:9101/raft/requestVote -d '{}'", 404, Has(&[("code", "\"not_found\"")])),
     ("curl -X POST http://127.0.0.1:9101/raft/appendEntries -d '{}'", 404, Has(&[("code", "\"not_found\"")])),
     ("curl -X POST http://127.0.0.1:9101/raft/installSnapshot -d '{}'", 404, Has(&[("code", "\"not_found\"")])),
-    // KVStore-raft-consensus. It answers a write before its commit and says so; here it is committed.
+    // KVStore-raft-consensus. It replies before a write is committed and says so; we reply after the commit.
     (
         "curl -X POST http://localhost:8001/kv/mykey \\\n  -H \"Content-Type: application/json\" \\\n  -d '{\"value\": \"myvalue\"}'",
         200,
@@ -121,14 +121,14 @@ const EXAMPLES: &[(&str, u16, Body)] = &[
     ("curl -X DELETE http://localhost:8080/kv/mykey", 200, Is("✓ Key deleted\n")),
     ("curl http://localhost:8080/admin/status", 200, Has(&[("leader", "1"), ("nodes", "*"), ("shards", "*")])),
     ("curl http://localhost:8080/metrics", 200, Any),
-    // Decided at once; the node joins when it is started.
+    // Accepted at once; the node joins when it is started.
     (
         r#"curl -X POST http://localhost:8080/admin/nodes -d '{"id": "node4", "address": "localhost:8084"}'"#,
         202,
         Has(&[("id", "4"), ("accepted", "true")]),
     ),
     ("curl -X DELETE http://localhost:8082/admin/nodes/node4", 202, Has(&[("id", "4"), ("accepted", "true")])),
-    // The keys `put`, `del` and `get` are keys when nothing names another one.
+    // `put`, `del` and `get` are ordinary keys if the request names no other key.
     (r#"curl -X PUT http://localhost:8080/kv/put -d '{"value": "v"}'"#, 200, Begins("✓ Committed SET put = v")),
     (r#"curl -X POST http://localhost:8080/kv/del -d '{"value": "w"}'"#, 200, Begins("✓ Committed SET del = w")),
     (r#"curl -X POST http://localhost:8080/kv/get -d '{"value": "x"}'"#, 200, Begins("✓ Committed SET get = x")),
@@ -143,7 +143,7 @@ fn run(cluster: &TestCluster, example: &str) -> (u16, String) {
     for (host, node) in HOSTS {
         command = command.replace(host, &http(cluster, node));
     }
-    // The shell takes `?` for a pattern when a file matches; it is run where none does.
+    // The shell expands `?` only if a file matches, and none does in the working folder.
     let command = command.replacen("curl", "curl -sS --max-time 20 -w '\\n%{http_code}'", 1);
     let output = Command::new("bash").args(["-c", &command]).output().expect("bash and curl");
     assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));

@@ -1,4 +1,4 @@
-//! A client that asks for far more than it takes: it holds up itself, and nobody else at the same node.
+//! A client that requests far more than it reads blocks only itself, not the node's other clients.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -10,7 +10,7 @@ use crate::harness::shape;
 const ASKED: u32 = 400;
 const LONG_BYTES: usize = 1 << 20;
 const SHORT_READS: usize = 200;
-/// So many times longer may short reads take beside it.
+/// The maximum slowdown factor for other clients' short reads.
 const SLOWER_MAX: u32 = 10;
 
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
@@ -18,7 +18,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
 }
 
-/// Asks for the same long value again and again by HTTP/2, and takes no byte of it.
+/// Requests the same long value many times over HTTP/2, and reads none of it.
 fn ask(address: &str, head: &[u8], message: Option<&[u8]>) -> TcpStream {
     let mut bytes = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
     bytes.extend(frame(4, 0, 0, &[0, 4, 0, 0, 0, 0]));
@@ -31,7 +31,7 @@ fn ask(address: &str, head: &[u8], message: Option<&[u8]>) -> TcpStream {
     stream
 }
 
-/// Without compression: a name of HPACK's table, or its own, and a value.
+/// An uncompressed HPACK header: an indexed or literal name, and a value.
 fn header(name: &[u8], value: &str) -> Vec<u8> {
     [name, &[value.len() as u8], value.as_bytes()].concat()
 }

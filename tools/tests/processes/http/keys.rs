@@ -1,4 +1,4 @@
-//! Keys over HTTP: bytes as they are, versions, comparisons, batches, listings, and where writes go.
+//! Keys over HTTP: raw bytes, versions, comparisons, batches, listings, and the routing of writes.
 
 use std::collections::BTreeSet;
 
@@ -61,7 +61,7 @@ fn writes_say_where_they_stand_and_versions_guard_them() {
     call(&address, "DELETE /kv/k", &[("If-Match", &newest)], b"").ok();
     let gone = get(&address, "/kv/k");
     assert_eq!((gone.status, gone.code().as_str()), (404, "key_not_found"));
-    // By value.
+    // Compare by value.
     let expect =
         |expected: Value, value: &str| send(&address, "PUT /kv/k", &json!({ "value": value, "expected": expected }));
     expect(Value::Null, "a").ok();
@@ -136,7 +136,7 @@ fn a_follower_names_the_leader_and_follows_a_change_of_leaders() {
         assert_eq!(call(&follower, "DELETE /kv/x", &[], b"").status, 307);
         send(&address, "PUT /kv/k%20ey", &body).ok();
         assert_eq!(get(&follower, "/kv/k%20ey").ok().text(), format!("by {leader}"));
-        // A batch may concern many leaders, and is carried out wherever it comes.
+        // A batch may involve several leaders, so any node executes it without a redirect.
         let batch = json!({ "operations": [{ "op": "put", "key": "b", "value": "1" }] });
         send(&follower, "POST /batch", &batch).ok();
     }
@@ -151,7 +151,7 @@ fn a_proxy_passes_writes_on_and_survives_the_leader() {
     let address = http(&cluster, 2);
     send(&address, "PUT /kv/k", &json!({ "value": "1" })).ok();
     cluster.kill(1).expect("it ran");
-    // In a session of the gateway's own: done once, whatever happens in between, or not at all.
+    // The gateway uses its own session, so the write takes effect at most once despite the failover.
     let written = eventually(PATIENCE, || {
         let reply = send(&address, "PUT /kv/k?timeout_ms=10000", &json!({ "value": "2" }));
         assert!(matches!(reply.status, 200 | 503 | 504), "{} {}", reply.status, reply.text());

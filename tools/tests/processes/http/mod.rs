@@ -1,4 +1,4 @@
-//! HTTP against a live cluster: a client of a few lines, so that tests may send what no library would.
+//! HTTP tests against a live cluster. A minimal client lets them send requests that no library would.
 //!
 //! Invariant: every wait has a deadline.
 
@@ -40,13 +40,13 @@ impl Reply {
         serde_json::from_slice(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.text()))
     }
 
-    /// The answer to a request that must have gone well.
+    /// Asserts that the request succeeded.
     pub(crate) fn ok(self) -> Self {
         assert!((200..300).contains(&self.status), "{} {}", self.status, self.text());
         self
     }
 
-    /// The code of an error; it must be one.
+    /// Asserts that the body is an error, and returns its code.
     pub(crate) fn code(&self) -> String {
         let body = self.json();
         assert!(body["message"].is_string() && body["retryable"].is_boolean(), "{body}");
@@ -59,7 +59,7 @@ impl Reply {
 
     fn read(stream: &mut TcpStream) -> Option<Self> {
         let mut bytes = Vec::new();
-        // A server that closes early may reset the connection behind its answer.
+        // A server that closes early may reset the connection after its reply.
         let _ = stream.read_to_end(&mut bytes);
         let end = bytes.windows(4).position(|window| window == b"\r\n\r\n")?;
         let head = String::from_utf8_lossy(&bytes[..end]).into_owned();
@@ -71,7 +71,7 @@ impl Reply {
     }
 }
 
-/// A connection that gives up in time.
+/// Opens a connection with read and write timeouts.
 pub(crate) fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).unwrap_or_else(|error| panic!("{address}: {error}"));
     stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
@@ -82,7 +82,7 @@ pub(crate) fn connect(address: &str) -> TcpStream {
 /// Sends bytes as they are; `None`: closed without an answer.
 pub(crate) fn exchange(address: &str, bytes: &[u8]) -> Option<Reply> {
     let mut stream = connect(address);
-    // The other side may have heard enough.
+    // The server may close before it has read everything.
     let _ = stream.write_all(bytes);
     Reply::read(&mut stream)
 }
@@ -127,7 +127,7 @@ pub(crate) fn http(cluster: &TestCluster, id: u64) -> String {
     node.and_then(|node| node.http.clone()).expect("a node with HTTP")
 }
 
-/// Makes a node lead a group, and all nodes know it.
+/// Makes a node the leader of a group, and waits until all nodes know.
 pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
     let any = http(cluster, id);
     let done = eventually(PATIENCE, || {
@@ -144,7 +144,7 @@ pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
         });
         known.unwrap_or_else(|| panic!("node {} does not know that node {id} leads", node.id));
     }
-    // The addresses of others come with their reports, once a second.
+    // Nodes learn each other's addresses from reports, which arrive once a second.
     let connected = eventually(PATIENCE, || {
         let all = cluster.file().nodes.iter().all(|node| {
             let nodes = get(&http(cluster, node.id), "/cluster/nodes").json();

@@ -1,4 +1,4 @@
-//! What operators see and do over HTTP, and what the description of the routes says of it.
+//! The HTTP routes for operators, and the OpenAPI description of the routes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -29,7 +29,7 @@ fn every_group_has_a_row_and_every_node_its_addresses() {
         assert_eq!(row["addresses"], json!(node.addresses));
         assert_eq!(row["grpcAddr"], row["httpAddr"], "one port");
     }
-    // The leaders find their places in the first seconds.
+    // Leadership is still being balanced in the first seconds.
     let all_led = eventually(PATIENCE, || {
         let nodes = get(&http(&cluster, 1), "/cluster/nodes").ok().json()["nodes"].clone();
         let led: u64 = nodes.as_array().unwrap().iter().filter_map(|row| row["groupsLed"].as_u64()).sum();
@@ -105,7 +105,7 @@ fn leaders_hand_over_and_replicas_take_snapshots() {
     }
 }
 
-/// The routes as a client meets them.
+/// Compares the description with the routes that a client really sees.
 #[test]
 fn the_description_names_every_route_and_no_other() {
     let cluster = cluster(&shape(1));
@@ -120,7 +120,7 @@ fn the_description_names_every_route_and_no_other() {
         let allowed: BTreeSet<_> = wrong.header("allow").split(',').map(|method| method.trim().to_owned()).collect();
         let missing: Vec<_> = described.difference(&allowed).collect();
         assert!(missing.is_empty(), "{path} does not take {missing:?}");
-        // What is beside the description: HEAD beside GET, and keys called put, del and get.
+        // The only undescribed methods are HEAD, and those for the keys named put, del and get.
         let more: BTreeSet<_> =
             allowed.difference(&described).map(String::as_str).filter(|method| *method != "HEAD").collect();
         assert!(more.is_empty() || matches!(path.as_str(), "/kv/put" | "/kv/del" | "/kv/get"), "{path}: {more:?}");

@@ -65,7 +65,7 @@ fn wrong_requests_get_the_right_status() {
         assert_eq!((reply.status, reply.code().as_str()), (*status, *code), "{line}: {}", reply.text());
         assert_eq!(reply.json()["retryable"], false, "{line}");
     }
-    // What is no HTTP at all.
+    // Input that is not HTTP at all.
     let long_head = format!("GET / HTTP/1.1\r\nX: {}\r\n\r\n", "x".repeat(200_000));
     for bytes in [
         b"\x00\x01\x02\x03\x04\r\n\r\n".as_slice(),
@@ -76,7 +76,7 @@ fn wrong_requests_get_the_right_status() {
         let status = exchange(&address, bytes).map(|reply| reply.status);
         assert!(matches!(status, None | Some(400 | 431)), "{status:?}");
     }
-    // A body that is longer than is allowed, of which nobody says how long it will be.
+    // An oversized body without a declared length.
     let head = b"PUT /kv/k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n".as_slice();
     let chunk = [b"100000\r\n".as_slice(), &[b'x'; 0x10_0000], b"\r\n"].concat();
     let mut stream = connect(&address);
@@ -143,10 +143,10 @@ fn clients_that_disconnect_leave_nothing_behind() {
     for turn in 0..100 {
         let mut stream = connect(&address);
         let whole = b"PUT /kv/gone HTTP/1.1\r\nHost: x\r\nContent-Length: 13\r\n\r\n{\"value\":\"v\"}";
-        // In the head, in the body, and before the answer.
+        // Disconnect in the head, in the body, or before the reply.
         stream.write_all(&whole[..[20, 60, whole.len()][turn % 3]]).unwrap();
     }
-    // All places are free again, soon: eight requests that take their time find one each.
+    // All request slots soon become free again: eight slow requests get one each.
     let all_free = eventually(PATIENCE, || {
         let mut slow: Vec<_> = (0..8).map(|_| connect(&address)).collect();
         for stream in &mut slow {
@@ -154,7 +154,7 @@ fn clients_that_disconnect_leave_nothing_behind() {
         }
         std::thread::sleep(Duration::from_millis(100));
         let statuses = slow.into_iter().map(|mut stream| {
-            // One that was refused may be closed already.
+            // A refused connection may already be closed.
             let _ = stream.write_all(b"{\"value\":\"v\"}");
             Reply::read(&mut stream).map(|reply| reply.status)
         });
@@ -175,7 +175,7 @@ fn resident_bytes(pid: u32) -> u64 {
 
 /// Idle connections.
 const IDLE: usize = 5_000;
-/// What one of them may cost.
+/// The memory limit per idle connection.
 const IDLE_BYTES_MAX: u64 = 24 << 10;
 
 #[test]
@@ -189,7 +189,7 @@ fn five_thousand_idle_connections_cost_little_and_hold_nobody_up() {
     let request = b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n";
     let mut idle = Vec::with_capacity(IDLE);
     for number in 0..IDLE {
-        // One address may have half of the connections that the limit of open files leaves.
+        // One source address may use only half of the connections that the open-file limit allows.
         let mut stream = socket_from(["127.0.0.2", "127.0.0.3"][number % 2], &address);
         stream.write_all(request).unwrap();
         idle.push(stream);

@@ -1,7 +1,7 @@
-//! `ringraft access token`: a user's way in without a certificate.
+//! `ringraft access token`: lets a user authenticate without a certificate.
 //!
-//! Invariants: the secret is in one file of its owner, and never on a terminal or in a log; a file that is left behind has a token
-//! that counts, or may count.
+//! Invariants: the secret is written to one private file, never to a terminal or a log. The file is kept only if its
+//! token is valid or may be valid.
 
 use std::cell::Cell;
 use std::fs;
@@ -102,7 +102,7 @@ impl SetToken {
         made
     }
 
-    /// Writes what the user needs; the file for `--credentials`.
+    /// Writes the user's files, and returns the path of the one for `--credentials`.
     fn write_files(&self, folder: &Path, own: &Credentials, token: &Token) -> Result<PathBuf> {
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         let (path, authorities) = (folder.join(format!("{}.json", self.user)), folder.join("authority.pem"));

@@ -1,11 +1,10 @@
 //! `ringraft dashboard`: a live view of the cluster in the terminal.
 //!
 //! ```text
-//!   looking thread ── status of all shards, once an interval ──▶ channel ──▶ model: rows and rates ──▶ frame
+//!   polling thread ── status of all shards, once an interval ──▶ channel ──▶ model: rows and rates ──▶ frame
 //!   keyboard ────────────────────────────────────────────────────────────▶ choice ───────────────────▶
 //! ```
-//! Invariants: a node that does not answer holds up the numbers, never the keyboard; the terminal is restored however it
-//! ends.
+//! Invariants: an unresponsive node delays the numbers but never the keyboard. The terminal is always restored on exit.
 
 mod model;
 mod view;
@@ -52,7 +51,7 @@ pub(crate) struct Dashboard {
     once: bool,
 }
 
-/// How long a key may wait to be seen.
+/// The timeout for polling the keyboard.
 const KEY_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
@@ -80,7 +79,7 @@ fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(super::status::is_whole(&now.status)))
 }
 
-/// A frame that everything fits in, as text.
+/// Renders the whole model as text.
 fn text(model: &Model) -> Result<String> {
     let mut terminal = Terminal::new(TestBackend::new(view::WIDTH, view::height(model)))?;
     terminal.draw(|frame| view::draw(frame, model, ViewSelection::default()))?;
@@ -90,7 +89,7 @@ fn text(model: &Model) -> Result<String> {
     Ok(lines.map(|line| format!("{}\n", line.trim_end())).collect())
 }
 
-/// A thread that looks at the cluster again and again, also at nodes that come; it ends when nobody listens.
+/// Starts a thread that polls the cluster, including nodes that join. It ends when the receiver is dropped.
 fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<StatusSample> {
     let (sender, samples) = mpsc::sync_channel(1);
     thread::spawn(move || {
@@ -135,7 +134,7 @@ fn show(terminal: &mut ratatui::DefaultTerminal, samples: &Receiver<StatusSample
     }
 }
 
-/// What a key does; `false`: it ends the dashboard.
+/// Handles a key press. Returns `false` to quit.
 fn press(key: KeyEvent, choice: &mut ViewSelection) -> bool {
     match key.code {
         KeyCode::Char('q') | KeyCode::Esc => return false,

@@ -1,7 +1,6 @@
-//! What the dashboard shows: rows of nodes and groups from two looks at the cluster.
+//! The dashboard's data: rows of nodes and groups, computed from two samples of the cluster.
 //!
-//! Invariant: a rate is the difference of two counts of the same run of a node over the time between them; what is not
-//! known is `None`, never 0.
+//! Invariant: a rate is computed only from two counts of the same node process. Unknown values are `None`, never 0.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,21 +8,21 @@ use std::time::Duration;
 use ringraft_tools::status::{ClusterStatus, GroupStatus, ShardStatus};
 use serde_json::Value;
 
-/// One look at the cluster.
+/// One sample of the cluster's status.
 #[derive(Clone, Debug)]
 pub(super) struct StatusSample {
-    /// When, since the dashboard began.
+    /// The time since the dashboard started.
     pub(super) at: Duration,
-    /// What every shard said.
+    /// The status of every shard.
     pub(super) status: ClusterStatus,
 }
 
 /// How long something takes.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct LatencyFigures {
-    /// Between the two looks, microseconds.
+    /// The mean between the two samples, in microseconds.
     pub(super) mean_us: Option<f64>,
-    /// The longest of the last minute, microseconds.
+    /// The maximum of the last minute, in microseconds.
     pub(super) max_us: Option<u64>,
 }
 
@@ -58,12 +57,12 @@ pub(super) struct GroupRow {
     pub(super) keys: u64,
     /// Role of each replica, by node.
     pub(super) roles: Vec<(u64, char)>,
-    /// Entries a follower lacks of what its leader has, by node.
+    /// The lag of each follower, in entries, by node.
     pub(super) lags: Vec<(u64, u64)>,
     pub(super) change: String,
 }
 
-/// Everything of one frame.
+/// The data of one frame.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Model {
     pub(super) nodes: Vec<NodeRow>,
@@ -109,7 +108,7 @@ fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&St
         let mut difference = 0_u64;
         for shard in shards {
             let same = before.status.shards.iter().find(|old| (old.node, old.shard) == (shard.node, shard.shard))?;
-            // A count that went back is of another run.
+            // A count that decreased means that the node restarted.
             difference += number(shard, path)?.checked_sub(number(same, path)?)?;
         }
         Some(difference)

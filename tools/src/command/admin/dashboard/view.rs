@@ -1,7 +1,7 @@
-//! The dashboard's frame: a line about the cluster, a table of nodes, a table of groups, the keys.
+//! Draws the dashboard: a summary line, a table of nodes, a table of groups, and the key bindings.
 //!
-//! Invariant: rows that do not fit are scrolled, columns that do not fit are left out, the least needed first; no cell is
-//! wrapped into another one.
+//! Invariant: rows that do not fit scroll. Columns that do not fit are dropped, least important first. Cells never
+//! wrap.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout};
@@ -11,16 +11,16 @@ use ratatui::widgets::{Block, Borders, Paragraph, Row, Table, TableState};
 
 use super::model::{GroupRow, LatencyFigures, Model, NodeRow};
 
-/// Columns that everything fits in.
+/// The terminal width that fits all columns.
 pub(super) const WIDTH: u16 = 128;
 
-/// Lines that everything of a model fits in.
+/// The terminal height that fits the whole model.
 pub(super) fn height(model: &Model) -> u16 {
     let rows = model.nodes.len() + model.groups.len();
     u16::try_from(rows).unwrap_or(u16::MAX - 8).saturating_add(8)
 }
 
-/// What the viewer chose.
+/// The view state that the user controls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ViewSelection {
     /// The group at the cursor.
@@ -69,7 +69,7 @@ fn title_line(model: &Model) -> Line<'static> {
 struct Column<R> {
     title: &'static str,
     width: u16,
-    /// Of the columns that do not fit those with the lowest rank go first.
+    /// When space is short, the columns with the lowest rank are dropped first.
     rank: u8,
     cell: fn(&R) -> String,
 }
@@ -106,7 +106,7 @@ const GROUP_COLUMNS: [Column<GroupRow>; 9] = [
     column("change", 12, 2, |group| group.change.clone()),
 ];
 
-/// The columns that fit into so many characters, with a border on either side.
+/// The columns that fit into `width` characters, including both borders.
 fn fitting<R>(columns: &[Column<R>], width: u16) -> Vec<&Column<R>> {
     let mut shown: Vec<_> = columns.iter().collect();
     while shown.iter().map(|column| column.width + 1).sum::<u16>() + 1 > width && shown.len() > 1 {
@@ -158,7 +158,7 @@ fn bytes(rate: Option<f64>) -> String {
     }
 }
 
-/// `0.41, 12.3 ms`: the mean since the last look, and the longest of the last minute.
+/// `0.41, 12.3 ms`: the mean since the last sample, and the maximum of the last minute.
 fn latency(latency: LatencyFigures) -> String {
     let ms = |us: f64| if us < 9_950.0 { format!("{:.2}", us / 1e3) } else { format!("{:.0}", us / 1e3) };
     match (latency.mean_us, latency.max_us) {

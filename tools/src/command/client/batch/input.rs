@@ -1,16 +1,16 @@
-//! Lines of keys and values: what batches read, one at a time, and what exports write.
+//! The line formats for keys and values, which batch commands read and exports write.
 //!
 //! | form | a pair | a key |
 //! |---|---|---|
-//! | `pairs` | `key=value`: the key ends at the first `=` | what stands before the first `=`, or the whole line |
-//! | `tsv` | `key<TAB>value`: the key ends at the first tab | what stands before the first tab, or the whole line |
+//! | `pairs` | `key=value`: the key ends at the first `=` | the text before the first `=`, or the whole line |
+//! | `tsv` | `key<TAB>value`: the key ends at the first tab | the text before the first tab, or the whole line |
 //! | `json` | `{"key": "k", "value": "v"}`, or `key_hex`, `value_hex` | the same, with or without a value |
 //! | `auto` | `{"` is JSON; the first other line decides for the rest: with a tab TSV, else pairs | the same, but without a tab the line is the key |
 //!
-//! A line of `tsv` without a tab that begins with `{"` is JSON too: so exports write what a line cannot hold as it is.
+//! In `tsv`, a line that begins with `{"` and has no tab is JSON too. Exports use this for bytes that TSV cannot hold.
 //!
-//! Invariants: a line is bounded before it is read to its end; an empty line is skipped; whatever is malformed is an error
-//! that names its line, nothing is guessed; what [`line_of`] and [`object_of`] write is read as the same bytes.
+//! Invariants: the length limit is enforced while a line is read. Empty lines are skipped. Malformed input is never
+//! guessed at: the error names its line. The output of [`line_of`] and [`object_of`] reads back as the same bytes.
 
 use std::io::{BufRead, Read};
 
@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 
 use crate::command::shared::bytes::put_bytes;
 
-/// Longest line: a value of a megabyte in hexadecimal, its key, and what JSON puts around them.
+/// The maximum line length: enough for a 1 MB value in hexadecimal, its key and the JSON syntax.
 const LINE_BYTES_MAX: u64 = 8 << 20;
 
 /// How lines are written.
@@ -49,7 +49,7 @@ pub(crate) struct Item {
     pub(crate) bytes: u64,
 }
 
-/// Lines, one at a time.
+/// An iterator over the parsed lines.
 pub(crate) struct Items<R> {
     source: R,
     form: Form,
@@ -86,7 +86,7 @@ impl<R: BufRead> Items<R> {
         }
     }
 
-    /// Key and value of a line; `None`: it says that there is nothing to do.
+    /// The key and value of a line; `None` if the line is to be skipped.
     fn split(&mut self, line: &[u8]) -> Result<Option<(Vec<u8>, Vec<u8>)>> {
         let has_tab = line.contains(&b'\t');
         let is_json = match self.form {
@@ -120,14 +120,14 @@ impl<R: BufRead> Items<R> {
             .context("it is no JSON object (if it is a key that begins so, say --format pairs or --format tsv)")?;
         let Some(key) = member(&object, "key")? else {
             ensure!(!object["keys"].is_array(), "it is a list of `ringraft list --json`: take one without --json");
-            // The summary behind the objects of `get-batch --json`.
+            // Skip the summary that follows the objects of `get-batch --json`.
             ensure!(object["done"].is_u64(), "there is no `key`");
             return Ok(None);
         };
         if !self.with_values {
             return Ok(Some((key, Vec::new())));
         }
-        // `get-batch --json` tells of keys without a value, too.
+        // `get-batch --json` also lists keys that were not found.
         if object["found"] == false {
             return Ok(None);
         }
@@ -135,20 +135,20 @@ impl<R: BufRead> Items<R> {
     }
 }
 
-/// Whether a line begins as an object of JSON does. A key that begins with a hash tag, `{user:7}name`, does not.
+/// Whether a line starts like a JSON object. A key with a leading hash tag, `{user:7}name`, does not.
 fn begins_object(line: &[u8]) -> bool {
     line.strip_prefix(b"{").is_some_and(|rest| rest.trim_ascii_start().first() == Some(&b'"'))
 }
 
-/// A key with its value, or alone, as a line without its end: the bytes as they are, or an object where they would be read
-/// as others.
+/// Formats a key and an optional value as a line without a newline. Uses the raw bytes, or a JSON object if those would
+/// not read back correctly.
 pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     let line = value.map_or_else(|| key.to_vec(), |value| [key, b"\t", value].concat());
     let is_read_so = !begins_object(key) && !key.contains(&b'\t') && !line.contains(&b'\n') && !line.ends_with(b"\r");
     if is_read_so { line } else { object_of(key, value) }
 }
 
-/// The same as an object of JSON, which holds all bytes and is plain text.
+/// Formats a key and an optional value as a JSON object, which can hold any bytes as plain text.
 pub(crate) fn object_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     let mut object = json!({});
     put_bytes(&mut object, "key", Some(key));
@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn what_is_exported_is_imported_whatever_the_bytes_are() {
-        // Whatever means something to a line, alone and beside each other; and every other byte.
+        // Test the special bytes alone and in pairs, and every other byte alone.
         let special = [b'\n', b'\r', b'\t', b'=', b'{', b'"', b'\\', b'a', 0, 0xff];
         let longer = |texts: &[Vec<u8>]| -> Vec<Vec<u8>> {
             texts.iter().flat_map(|text| special.map(|byte| [&text[..], &[byte]].concat())).collect()
@@ -245,7 +245,7 @@ mod tests {
         let values: Vec<Vec<u8>> = [Vec::new()].into_iter().chain(one).chain(two).chain(every).collect();
         let pairs: Vec<_> = keys.iter().flat_map(|key| values.iter().map(move |value| (key, value))).collect();
         for write in [line_of, object_of] {
-            // Each first line decides the form anew.
+            // Vary the first line, because it decides the format.
             for first in (0..pairs.len()).step_by(997) {
                 let pairs = &pairs[first..(first + 997).min(pairs.len())];
                 let file: Vec<u8> =

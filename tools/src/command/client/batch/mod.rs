@@ -1,10 +1,10 @@
-//! `ringraft put-batch|get-batch|delete-batch`: many keys from a file or standard input, many requests on their way.
+//! `ringraft put-batch|get-batch|delete-batch`: processes keys from a file or standard input, with many in flight.
 //!
 //! ```text
 //!   reader thread ── bounded channel ──▶ at most --in-flight requests, one at a time for a key ──▶ counts, progress bar
 //! ```
-//! Invariants: lines with the same key take effect in their order; memory is bounded by --in-flight lines; a malformed line
-//! ends the batch, what was before it is done; the summary counts every line that was sent.
+//! Invariants: lines with the same key take effect in order. --in-flight bounds the lines held in memory. A malformed
+//! line ends the batch, but the lines before it are executed. The summary counts every line that was sent.
 
 mod input;
 mod run;
@@ -103,7 +103,7 @@ struct BatchArgs {
     in_flight: u32,
 }
 
-/// What is done with every line.
+/// The operation to run for each line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum BatchAction {
     Put,

@@ -1,4 +1,4 @@
-//! Lines in, requests out, answers counted.
+//! Sends one request per input line and counts the replies.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -23,19 +23,19 @@ use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS};
 
-/// Failures that are told one by one.
+/// The number of failures that are reported individually.
 const REPORTED_MAX: u64 = 10;
 
-/// What became of a batch.
+/// The totals of a batch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct BatchSummary {
-    /// Done, with or without a value found.
+    /// Requests that succeeded, whether or not the key existed.
     done: u64,
     /// Of these, keys without a value.
     missing: u64,
-    /// Surely not done.
+    /// Requests that certainly had no effect.
     failed: u64,
-    /// May have been done.
+    /// Requests that may have taken effect.
     unknown: u64,
 }
 
@@ -91,7 +91,7 @@ fn open(path: &Path) -> Result<(Box<dyn Read + Send>, Option<u64>)> {
     Ok((Box::new(file), bytes))
 }
 
-/// On standard error, and only where that is a terminal.
+/// The bar is drawn on standard error, and only if that is a terminal.
 fn progress_bar(bytes: Option<u64>) -> ProgressBar {
     let (bar, template) = match bytes {
         Some(bytes) => (ProgressBar::new(bytes), "{bar:40} {percent}% {msg} {elapsed} (rest {eta})"),
@@ -100,7 +100,7 @@ fn progress_bar(bytes: Option<u64>) -> ProgressBar {
     bar.with_style(ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()))
 }
 
-/// Keeps requests on their way until the lines end. An error ends the batch when everything sent is answered.
+/// Keeps requests in flight until the input ends. After an error, it waits for the pending replies and then stops.
 async fn drive(
     client: &Client,
     mut lines: mpsc::Receiver<Result<Item>>,
@@ -147,7 +147,7 @@ async fn ask(client: Client, mut item: Item, work: BatchAction, timeout: std::ti
     (item, answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty)))
 }
 
-/// What is shown while it goes on.
+/// The progress display and the running totals.
 struct BatchProgress {
     work: BatchAction,
     json: bool,
@@ -191,7 +191,7 @@ impl BatchProgress {
         }
     }
 
-    /// So much fails that going on helps nobody.
+    /// Whether to abort, because many requests have failed and none has succeeded.
     fn is_fatal(&self) -> bool {
         self.summary.done == 0 && self.summary.failed + self.summary.unknown >= REPORTED_MAX
     }
@@ -209,7 +209,7 @@ impl BatchProgress {
             None => return Ok(()),
         }
         line.push(b'\n');
-        // The end of the command must not begin inside of the bar.
+        // A write error may end the command, so handle it outside of `suspend`.
         output::checked(self.bar.suspend(|| io::stdout().lock().write_all(&line)));
         Ok(())
     }

@@ -1,7 +1,7 @@
-//! `clean` in the shell: every key is removed.
+//! The shell's `clean` command, which deletes every key.
 //!
-//! Invariants: the cluster's own keys stay; nothing is removed before somebody who was asked said yes; keys that come while
-//! it runs may stay.
+//! Invariants: the cluster's own keys stay. Nothing is deleted without confirmation. Keys written meanwhile may
+//! survive.
 
 use anyhow::{Result, bail};
 use ringraft_client::RangeQuery;
@@ -13,7 +13,7 @@ use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
 use crate::command::shared::removal::remove;
 
 impl ShellSession<'_> {
-    /// Removes every key; `said`: yes was said already.
+    /// Deletes every key. `said` means that the user has already confirmed.
     pub(super) fn clean(&self, said: bool, mut sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {
         if !said && !sure("This deletes every key of the cluster for good. Are you sure?") {
             bail!("nothing was deleted: answer yes, or use `clean --yes` when commands come from a pipe");

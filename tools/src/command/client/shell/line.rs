@@ -1,10 +1,10 @@
-//! What is typed into the shell: its words, and what they ask for.
+//! Parses the lines typed into the shell.
 //!
-//! Invariant: a line is one command or an error that says how the command is written.
+//! Invariant: a line gives either one command or an error that shows the command's usage.
 
 use std::borrow::Cow;
 
-/// What a line asks for.
+/// A parsed shell command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ShellCommand {
     /// Nothing was typed.
@@ -31,7 +31,7 @@ pub(crate) enum ShellCommand {
         node: u64,
     },
     Status,
-    /// Of one command, or of all.
+    /// Show the help for one command or for all.
     Help {
         command: Option<String>,
     },
@@ -39,7 +39,7 @@ pub(crate) enum ShellCommand {
 }
 
 impl ShellCommand {
-    /// Whether something is another behind it.
+    /// Whether the command changes anything.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
             Self::Set { .. } | Self::Delete { .. } | Self::Clean { .. } => true,
@@ -49,7 +49,7 @@ impl ShellCommand {
     }
 }
 
-/// A command: its name, how it is written, what it does.
+/// The name, usage and description of a command.
 pub(crate) struct CommandHelp {
     pub(crate) name: &'static str,
     pub(crate) usage: &'static str,
@@ -77,10 +77,10 @@ pub(crate) const COMMANDS: [CommandHelp; 9] = [
     CommandHelp { name: "exit", usage: "exit", text: "leaves the shell; quit and Ctrl-D do too" },
 ];
 
-/// Reads a line.
+/// Parses a line.
 ///
 /// # Errors
-/// How the command is written, or that there is none of that name.
+/// The command's usage, or a message that the command is unknown.
 pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
     let line = line.trim();
     if line.starts_with('#') {

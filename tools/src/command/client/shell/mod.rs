@@ -1,7 +1,7 @@
-//! `ringraft shell`: commands typed one by one, or from a pipe.
+//! `ringraft shell`: runs commands interactively or from a pipe.
 //!
-//! Invariants: one client and one session for the whole shell; results go to standard output, everything else to standard
-//! error; from a pipe nothing is asked back and nothing is remembered.
+//! Invariants: the whole shell uses one client and one session. Results go to standard output, everything else to
+//! standard error. With a pipe, there are no prompts and no history.
 
 mod clean;
 mod line;
@@ -49,7 +49,7 @@ pub(crate) struct Shell {
     history: Option<PathBuf>,
 }
 
-/// Lines that are remembered.
+/// The length of the command history.
 const HISTORY_LINES: usize = 1_000;
 
 pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
@@ -57,7 +57,7 @@ pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
     if std::io::stdin().is_terminal() { typed(arguments, &session) } else { piped(&session) }
 }
 
-/// Commands from a pipe; all of them are tried, the first failure is the exit code.
+/// Runs all commands from a pipe. The first failure determines the exit code.
 fn piped(session: &ShellSession<'_>) -> Result<CommandOutcome> {
     let mut outcome = SUCCESS;
     for line in std::io::stdin().lock().lines() {

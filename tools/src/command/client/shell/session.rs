@@ -1,4 +1,4 @@
-//! What the shell does: one client, one command at a time.
+//! Executes the shell's commands, one at a time, with one client.
 
 use std::time::{Duration, Instant};
 
@@ -42,12 +42,12 @@ impl<'a> ShellSession<'a> {
         format!("A cluster of {} node(s) and {} group(s).", info.nodes.len(), info.groups)
     }
 
-    /// Tells a line that is no command.
+    /// Reports a line that is not a valid command.
     pub(super) fn mistake(&self, problem: &str) -> CommandOutcome {
         self.fail(&anyhow::anyhow!("{problem}"))
     }
 
-    /// Does what is asked for and prints what came of it; `sure` asks a question before keys are lost.
+    /// Runs a command and prints the result. `sure` prompts for confirmation before all keys are deleted.
     pub(super) fn run(&self, parsed: ShellCommand, sure: impl FnMut(&str) -> bool) -> CommandOutcome {
         let makes_a_change = parsed.makes_a_change();
         let run = || self.execute(parsed, sure).unwrap_or_else(|error| self.fail(&error));
@@ -112,17 +112,17 @@ impl<'a> ShellSession<'a> {
         ))
     }
 
-    /// The client, for whatever takes more than one request.
+    /// The client, for commands that need several requests.
     pub(super) fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Waits for it.
+    /// Runs a future to completion.
     pub(super) fn block_on<T>(&self, work: impl Future<Output = T>) -> T {
         self.runtime.block_on(work)
     }
 
-    /// One object, or a line of text.
+    /// Prints a JSON object or a line of text.
     pub(super) fn print(&self, object: impl FnOnce() -> Value, text: &str) {
         if self.target.json {
             println!("{}", object());

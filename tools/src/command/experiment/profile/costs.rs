@@ -1,7 +1,7 @@
-//! What functions cost, and which cost more than in another profile.
+//! Computes the CPU cost of functions and compares two profiles.
 //!
-//! Invariant: profiles are compared by the processor time of an operation if both had a load, and by that of a second if
-//! neither had: a faster build does more in the same time.
+//! Invariant: profiles with a load are compared by CPU time per operation, because a faster build does more in the same
+//! time. Profiles without a load are compared by CPU time per second.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use super::{ON_CPU, ProfileReport, REPORT};
 
-/// Share of whole stacks from which on a flame graph shows who called what.
+/// The minimum share of complete stacks for a flame graph to show callers reliably.
 const WHOLE_MIN_PERCENT: f64 = 50.0;
 
 /// With fewer samples, the time of a function with 5% of them is uncertain by more than a seventh.
@@ -23,7 +23,7 @@ pub(super) const SAMPLES_MIN: u64 = 1_000;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Costs {
     per: Per,
-    /// The load that they are of, as it was given.
+    /// The arguments of the profiled load.
     load: Vec<String>,
     /// Share of the stacks that are whole.
     whole_percent: f64,
@@ -32,7 +32,7 @@ pub(super) struct Costs {
     by_stack: BTreeMap<String, f64>,
 }
 
-/// What the time is for.
+/// The unit that CPU time is divided by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Per {
@@ -73,7 +73,7 @@ impl Costs {
         Self { per, load, whole_percent, samples: on_cpu.values().sum(), by_stack }
     }
 
-    /// Those of a profile that was made before, to be compared with one that is `per`.
+    /// Reads the costs of an earlier profile, for comparison with a profile in the unit `per`.
     pub(super) fn read(folder: &Path, per: Per) -> Result<Self> {
         let text = |name| {
             let path = folder.join(name);
@@ -97,7 +97,7 @@ impl Costs {
         Ok(costs)
     }
 
-    /// Why a comparison with `before` says less than it seems to.
+    /// Reasons why a comparison with `before` may be misleading.
     pub(super) fn doubts(&self, before: &Self) -> Vec<String> {
         let mut doubts = Vec::new();
         if self.load != before.load {
@@ -119,7 +119,7 @@ impl Costs {
         doubts
     }
 
-    /// Else functions seem to be called by nobody.
+    /// Whether enough stacks are complete. In truncated stacks, functions appear to have no caller.
     pub(super) fn has_whole_stacks(&self) -> bool {
         self.whole_percent >= WHOLE_MIN_PERCENT
     }
@@ -132,7 +132,7 @@ impl Costs {
         functions
     }
 
-    /// Compares with `self` as it was before; the `shown` largest differences.
+    /// Compares `self` with `before` and keeps the `shown` largest differences.
     pub(super) fn compare(&self, before: &Self, shown: usize) -> Comparison {
         let (old, new) = (before.by_function(), self.by_function());
         let names: BTreeSet<&str> = old.keys().chain(new.keys()).copied().collect();
@@ -147,7 +147,7 @@ impl Costs {
         Comparison { per: self.per, before_ns: old.values().sum(), now_ns: new.values().sum(), functions }
     }
 
-    /// The lines of a flame graph that shows both: stack, before, now, in picoseconds.
+    /// The input lines of a differential flame graph: stack, before, now, in picoseconds.
     pub(super) fn difference(&self, before: &Self) -> Vec<String> {
         let stacks: BTreeSet<&String> = self.by_stack.keys().chain(before.by_stack.keys()).collect();
         let of = |costs: &Self, stack| costs.by_stack.get(stack).copied().unwrap_or(0.0) * 1e3;
@@ -155,8 +155,8 @@ impl Costs {
     }
 }
 
-/// The stack without the number of its node: in another run another node leads. Of several groups each node leads some, and
-/// not always as many.
+/// Replaces the node in a stack by its role, because the leader differs between runs. A node that leads only some
+/// groups becomes just "node": their number varies too.
 fn anonymous(stack: &str) -> String {
     let (process, rest) = stack.split_once(';').unwrap_or((stack, ""));
     let role = process.split_once(" (").and_then(|(_, role)| role.strip_suffix(')'));

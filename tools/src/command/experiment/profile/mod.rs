@@ -1,6 +1,6 @@
 //! `ringraft profile`: flame graphs of running nodes, or of a temporary cluster under load.
 //!
-//! Invariant: nodes run as they always do; only `perf` looks at them from outside.
+//! Invariant: the nodes run unmodified; `perf` observes them from outside.
 
 mod costs;
 
@@ -44,14 +44,14 @@ const DURATION: Duration = Duration::from_secs(10);
 const DURATION_MAX: Duration = Duration::from_secs(600);
 /// Functions in the table.
 const SHOWN: usize = 15;
-/// The load has settled.
+/// The time for the load to settle before recording starts.
 const BEFORE: Duration = Duration::from_secs(1);
-/// Narrower functions are left out of a flame graph, in percent.
+/// Functions narrower than this percentage are left out of a flame graph.
 const WIDTH_MIN_PERCENT: f64 = 0.05;
 /// Threads that used less are left out of the table.
 const SHOWN_PERCENT_MIN: f64 = 0.1;
 
-/// Flags of `ringraft bench` that choose another run, and not a load.
+/// Flags of `ringraft bench` that select a different kind of run instead of describing a load.
 const NO_LOAD: [&str; 11] =
     ["operations", "repeat", "endpoints", "target", "etcd", "redis", "valkey", "output", "grow", "outage", "idle"];
 
@@ -119,14 +119,14 @@ impl Profile {
 #[derive(Debug, Serialize, Deserialize)]
 struct ProfileReport {
     duration_s: f64,
-    /// What the clients saw; absent without a load of our own.
+    /// The clients' measurements; absent if this command ran no load.
     load: Option<System>,
     /// The arguments for `ringraft bench` that described it.
     load_arguments: Vec<String>,
     threads: Vec<Thread>,
-    /// The widest by the time they used themselves, without the functions that they called.
+    /// The top functions by self time, which excludes their callees.
     functions: Vec<Function>,
-    /// Share of the stacks that reach the beginning of their thread.
+    /// The share of stacks that unwind to their thread's entry point.
     whole_stacks_percent: f64,
 }
 
@@ -134,7 +134,7 @@ struct ProfileReport {
 struct Thread {
     process: String,
     thread: String,
-    /// Of one core.
+    /// In percent of one core.
     cpu_percent: f64,
     /// The part of it in the kernel.
     kernel_percent: f64,
@@ -143,7 +143,7 @@ struct Thread {
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Function {
     name: String,
-    /// Of all processor time that was recorded.
+    /// Self time, in percent of all recorded CPU time.
     own_percent: f64,
 }
 
@@ -207,7 +207,7 @@ pub(crate) fn run(arguments: &Profile) -> Result<CommandOutcome> {
     Ok(SUCCESS)
 }
 
-/// The folder of a profile until all is in it, beside the one that it becomes.
+/// Creates a temporary folder next to `output`, which holds the profile until it is complete.
 fn unfinished(output: &Path) -> Result<TempDir> {
     let is_free = fs::read_dir(output).map_or(!output.exists(), |mut files| files.next().is_none());
     ensure!(is_free, "{} exists and is not an empty folder: give another --output", output.display());
@@ -240,7 +240,7 @@ fn under_load(
     Ok((recording, load))
 }
 
-/// The load that the arguments for `ringraft bench` describe, and how long they want it to last, if they say so.
+/// Parses the arguments for `ringraft bench` into a load and, if given, its duration.
 fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
     let command = <Bench as Args>::augment_args(Command::new("ringraft bench")).no_binary_name(true);
     let matches = command.try_get_matches_from(arguments).map_err(Usage::of)?;
@@ -259,7 +259,7 @@ fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
     Ok((bench, duration))
 }
 
-/// The running nodes, each with what it does.
+/// The running nodes, labelled with their roles.
 fn nodes(cluster: &mut LocalCluster) -> Result<Vec<Process>> {
     let leaders = status::cluster(&cluster.file().addresses()).leaders();
     let groups = cluster.file().groups as usize;

@@ -1,7 +1,7 @@
-//! `failover_time`: the leader is killed under load, again and again; how long nobody could write.
+//! `failover_time`: repeatedly kills the leader under load, and measures how long writes are unavailable.
 //!
-//! Invariant: a failover is over when a put that was meant to start after the old leader's process was gone is
-//! acknowledged; nothing the old leader did can be taken for it.
+//! Invariant: a failover ends with the first acknowledged put whose intended start is after the old leader's exit. So a
+//! reply from the old leader never counts.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use serde_json::json;
 use super::section::{self, Grid, Section};
 use super::testbed::{LoadContext, PATIENCE, Testbed};
 
-/// Load between two kills.
+/// The time between two kills.
 const CALM: Duration = Duration::from_secs(1);
 
 /// One kill.
@@ -26,14 +26,14 @@ struct Kill {
     new: u64,
     /// Just before the signal.
     killed_ns: u64,
-    /// The process is gone.
+    /// When the process was gone.
     gone_ns: u64,
-    /// Another node said that it leads and serves.
+    /// When another node reported that it leads and serves.
     elected_ns: u64,
     started_ns: u64,
 }
 
-/// What a kill cost.
+/// The measurements of one kill.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct FailoverRound {
     old_leader: u64,
@@ -44,7 +44,7 @@ struct FailoverRound {
     first_write_ms: Option<f64>,
 }
 
-/// Runs it.
+/// Runs the benchmark.
 pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let rounds = testbed.suite.rounds;
     let load = BenchArgs { timeout: Duration::from_secs(30), ..testbed.load()? };

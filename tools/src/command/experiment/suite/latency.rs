@@ -31,7 +31,7 @@ pub(super) fn read(testbed: &mut Testbed<'_>) -> Result<Section> {
 /// Deletes of keys that exist.
 pub(super) fn delete(testbed: &mut Testbed<'_>) -> Result<Section> {
     let load = testbed.load()?;
-    // One key for each operation that is meant to start.
+    // One key for each scheduled operation.
     let seconds = (load.warmup + load.duration).as_secs_f64();
     let keys = ((load.rate as f64 * seconds).ceil() as u64 + 1).max(1);
     let load = BenchArgs { deletes: true, keys, ..load };

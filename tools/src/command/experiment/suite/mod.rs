@@ -1,10 +1,10 @@
-//! `ringraft bench suite`: six benchmarks, each on a local cluster of its own, and one report of them all.
+//! `ringraft bench suite`: runs six benchmarks, each on its own local cluster, and writes one combined report.
 //!
-//! Invariants: loads are open loops, latency runs from the intended start; what was written to files before a later
-//! benchmark failed stays; a benchmark whose promises did not hold makes the exit code 1.
+//! Invariants: loads are open loops, and latency counts from the intended start. The files of earlier benchmarks are
+//! kept if a later one fails. The exit code is 1 if any benchmark's checks fail.
 //!
 //! ```text
-//!   for each name:  cluster ── load (+ what happens meanwhile) ── Section ──▶ DIR/NAME.txt
+//!   for each name:  cluster ── load (+ concurrent actions) ── Section ──▶ DIR/NAME.txt
 //!   at the end:     all sections ──▶ DIR/suite.json, DIR/suite.html, standard output
 //! ```
 
@@ -137,14 +137,14 @@ pub(crate) struct Suite {
 }
 
 impl Suite {
-    /// Those that were asked for, each once, in their order.
+    /// The selected benchmarks in run order, without duplicates.
     fn chosen(&self) -> Vec<Name> {
         let all = if self.names.is_empty() { Name::ALL.to_vec() } else { self.names.clone() };
         all.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
     }
 }
 
-/// What was run, when and where.
+/// The results, with command, time and machine.
 struct SuiteReport {
     generated_utc: String,
     command: String,
@@ -153,7 +153,7 @@ struct SuiteReport {
     sections: Vec<Section>,
 }
 
-/// What must be kept in mind with all figures.
+/// Caveats that apply to all figures.
 const CAVEATS: [&str; 5] = [
     "Latency runs from the moment an operation was meant to start, so that a stall shows in every operation it delayed \
      (no coordinated omission). Times are of the client, over loopback.",
@@ -165,7 +165,7 @@ const CAVEATS: [&str; 5] = [
     "Units: ops/s is operations per second, us microseconds (1e-6 s), ms milliseconds (1e-3 s), MiB 1,048,576 bytes.",
 ];
 
-/// Runs what was asked for; whether all promises held.
+/// Runs the selected benchmarks and returns whether all their checks passed.
 pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     ensure!(!suite.duration.is_zero() && !suite.absence.is_zero(), "--duration and --absence must be longer than zero");
     fs::create_dir_all(&suite.out).with_context(|| format!("cannot make {}", suite.out.display()))?;

@@ -1,4 +1,4 @@
-//! The report of the suite as one page: tables and drawings, nothing loaded from elsewhere.
+//! Renders the suite's report as one self-contained HTML page with tables and plots.
 
 use std::fmt::Write as _;
 
@@ -92,7 +92,7 @@ fn add_grid(body: &mut String, grid: &Grid) {
     body.push_str("</tbody></table></div>\n");
 }
 
-/// A drawing without the size it was drawn at: the page decides; `viewBox` keeps its proportions.
+/// Strips an SVG's fixed size, so that the page can scale it. `viewBox` keeps its proportions.
 fn scalable(svg: &str) -> String {
     let Some((head, rest)) = svg.split_once('>') else { return String::new() };
     let words = head.split(' ').filter(|word| !word.starts_with("width=") && !word.starts_with("height="));

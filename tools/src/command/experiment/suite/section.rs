@@ -1,4 +1,4 @@
-//! What one benchmark of the suite has to say: as text, as JSON, and as a part of the page.
+//! The results of one benchmark of the suite: as text, as JSON, and as part of the page.
 
 use comfy_table::{Cell, CellAlignment, Table, presets};
 use ringraft_bench::Sampled;
@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 
 use anyhow::Result;
 
-/// A drawing.
+/// A plot with its caption.
 pub(super) struct Plot {
     /// What it shows, in one sentence.
     pub(super) caption: String,
-    /// The drawing.
+    /// The SVG source.
     pub(super) svg: String,
 }
 
@@ -26,15 +26,15 @@ pub(super) struct Grid {
 
 /// One benchmark.
 pub(super) struct Section {
-    /// As on the command line.
+    /// The name used on the command line.
     pub(super) name: &'static str,
-    /// What was done.
+    /// A description of the benchmark.
     pub(super) about: String,
-    /// Promises that did not hold.
+    /// Failed checks.
     pub(super) problems: Vec<String>,
     pub(super) grids: Vec<Grid>,
     pub(super) plots: Vec<Plot>,
-    /// Figures for programs.
+    /// Machine-readable figures.
     pub(super) figures: Value,
 }
 
@@ -53,7 +53,7 @@ impl Section {
         all
     }
 
-    /// For people.
+    /// The results as text.
     pub(super) fn text(&self) -> String {
         let mut text = format!("{}\n{}\n", self.name, self.about);
         for grid in &self.grids {
@@ -65,7 +65,7 @@ impl Section {
         text.trim_end().to_owned()
     }
 
-    /// A problem, should operations have failed.
+    /// Records a problem if operations failed or none was measured.
     pub(super) fn expect_no_errors(&mut self, what: &str, sampled: &Sampled) {
         if sampled.report.errors > 0 {
             let kinds = &sampled.report.errors_by_kind;
@@ -144,7 +144,7 @@ fn latency_us(sampled: &Sampled, quantile: f64) -> f64 {
     response.value_at_quantile(quantile).min(response.max()) as f64 / 1e3
 }
 
-/// The report of a load for programs, with its course.
+/// The report of a load as JSON, including its time series.
 pub(super) fn load_figures(sampled: &Sampled) -> Value {
     let mut figures = serde_json::to_value(&sampled.report).unwrap_or_default();
     figures["latency_us"]["p95"] = json!(latency_us(sampled, 0.95));
@@ -153,7 +153,7 @@ pub(super) fn load_figures(sampled: &Sampled) -> Value {
     figures
 }
 
-/// A drawing of latency by percentile: one line for each load.
+/// Plots latency by percentile, with one line per load.
 pub(super) fn percentiles(title: &str, loads: &[(&str, &Sampled)]) -> Result<Plot> {
     let histograms: Vec<_> = loads.iter().map(|(name, sampled)| (*name, sampled.recorder.response())).collect();
     let series: Vec<Series<'_>> =
@@ -162,10 +162,10 @@ pub(super) fn percentiles(title: &str, loads: &[(&str, &Sampled)]) -> Result<Plo
     Ok(Plot { caption, svg: plot::svg(title, &series)? })
 }
 
-/// Operations of an interval that percentiles are taken of, about.
+/// The approximate minimum number of operations in an interval for which percentiles are computed.
 const OPERATIONS_MIN: f64 = 100.0;
 
-/// Length of an interval of plots over time: at most 300 of them, none shorter than 50 ms, none with few operations.
+/// The interval length for plots over time: at most 300 intervals, each at least 50 ms and with enough operations.
 fn interval_ns(sampled: &Sampled) -> u64 {
     let window_ns = (sampled.report.duration_s * 1e9) as u64;
     let for_operations_ns = OPERATIONS_MIN / sampled.report.offered_ops_s.max(1.0) * 1e9;
@@ -176,7 +176,7 @@ fn course(sampled: &Sampled) -> Vec<Interval> {
     samples::intervals(&sampled.samples, sampled.window_start_ns, interval_ns(sampled))
 }
 
-/// A drawing of latency over time.
+/// Plots latency over time.
 pub(super) fn over_time(title: &str, sampled: &Sampled, moments: Vec<Moments<'_>>) -> Result<Plot> {
     let course = course(sampled);
     let line = |name, read: fn(&Interval) -> f64| PlotLine {

@@ -1,5 +1,5 @@
-//! `slow_follower_recovery`: a follower sleeps, then one is killed, under load; how far behind it is when it comes back, how
-//! soon it has caught up, and what clients notice.
+//! `slow_follower_recovery`: pauses a follower and then kills one, under load. Measures its lag when it returns, its
+//! time to catch up, and the effect on clients.
 //!
 //! ```text
 //!   load ── calm ── SIGSTOP ── --absence ── SIGCONT ── catches up ── calm ── kill -9 ── --absence ── start ── catches up ── calm
@@ -22,11 +22,11 @@ use super::section::{self, Grid, Plot, Section};
 use super::testbed::{LoadContext, Testbed};
 
 const CALM: Duration = Duration::from_secs(2);
-/// Between two looks at a node that is away.
+/// The polling interval while a node is away.
 const SLOW_LOOK: Duration = Duration::from_millis(100);
-/// Who lacks no more entries than are written in so long has caught up: some are always on their way.
+/// A follower has caught up if it lags by at most this much write time: some entries are always in flight.
 const LAG_TIME: Duration = Duration::from_millis(50);
-/// And at least so many.
+/// The tolerated lag is at least this many entries.
 const LAG_MIN: u64 = 100;
 
 /// How a follower goes away.
@@ -51,7 +51,7 @@ struct Absence {
 /// Entries that the follower lacks, over time.
 type Lags = Vec<(u64, u64)>;
 
-/// Runs it.
+/// Runs the benchmark.
 pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let load = testbed.load()?;
     let away = testbed.suite.absence;
@@ -113,7 +113,7 @@ fn leave_and_return(
     Ok(Absence { way, node, left_ns, returned_ns, caught_up_ns, behind })
 }
 
-/// Entries the node lacked when it first answered, and when it lacked none worth mentioning.
+/// Waits for a node to catch up. Returns its lag when it first answered, and the time at which it caught up.
 fn catch_up(meanwhile: &LoadContext<'_>, node: u64, lag_max: u64, lags: &mut Lags) -> Result<(u64, u64)> {
     let addresses = meanwhile.cluster.file().addresses();
     let mut first = None;
@@ -127,7 +127,7 @@ fn catch_up(meanwhile: &LoadContext<'_>, node: u64, lag_max: u64, lags: &mut Lag
     })
 }
 
-/// What a node has applied and knows as committed.
+/// The applied index and the commit index of a node.
 fn replica(status: &ClusterStatus, node: u64) -> Option<(u64, u64)> {
     let found = status.replicas(0).find(|(id, _)| *id == node)?.1;
     Some((found.last_applied, found.commit_index))
@@ -150,7 +150,7 @@ impl OutageKind {
     }
 }
 
-/// For programs.
+/// The machine-readable figures of one recovery.
 #[derive(Debug, Serialize)]
 struct Recovery {
     way: &'static str,
@@ -189,7 +189,7 @@ fn recovery(absence: &Absence) -> Recovery {
     }
 }
 
-/// Latency of what was meant to start in each phase.
+/// The latencies per phase. An operation belongs to the phase of its intended start.
 fn phases(sampled: &Sampled, absences: &[Absence]) -> Grid {
     let mut grid = Grid::new(&["puts meanwhile", "operations", "failed", "p50", "p99", "max"]);
     let mut row = |name: String, from_ns: u64, to_ns: u64| {

@@ -1,9 +1,9 @@
-//! `stale_reads`: what reads of each consistency cost, and how old what they find may be.
+//! `stale_reads`: measures the cost and the staleness of reads at each consistency level.
 //!
-//! A writer counts up in one key and remembers when each number was acknowledged; a reader notes before each read what was
-//! acknowledged by then. What it finds is stale if a higher number had been acknowledged before it asked; its age is the
-//! time since the first number that it missed was. Both run beside an open loop of gets, which is what latencies are of.
-//! Invariant: only a stale read may be stale; any other that is makes the benchmark fail.
+//! A writer increments one key and records when each number is acknowledged. A read is stale if a higher number than it
+//! returns was acknowledged before it started. Its age is the time since the first missed number was acknowledged. The
+//! latencies come from an open loop of gets that runs at the same time.
+//! Invariant: only the `stale` level may return stale data. At any other level, that fails the benchmark.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -24,16 +24,16 @@ use super::testbed::{LoadContext, Testbed};
 
 const KINDS: [Consistency; 4] =
     [Consistency::Linearizable, Consistency::Lease, Consistency::Follower, Consistency::Stale];
-/// Between two writes, and two reads, of the counter.
+/// The pause between writes of the counter, and between reads.
 const PAUSE: Duration = Duration::from_millis(1);
 
-/// What readers of the counter found.
+/// Staleness statistics of the counter's reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 struct Staleness {
     writes: usize,
     reads: usize,
     stale: usize,
-    /// Of the stale ones.
+    /// This field and the ages cover only stale reads.
     missed_writes_max: usize,
     age_ms_p50: f64,
     age_ms_p99: f64,
@@ -47,7 +47,7 @@ struct ReadStaleness {
     age_ns: u64,
 }
 
-/// Runs it.
+/// Runs the benchmark.
 pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let load = BenchArgs { read_percent: 100, ..testbed.load()? };
     let mut measured = Vec::new();
@@ -76,7 +76,7 @@ fn probe(meanwhile: &mut LoadContext<'_>, kind: Consistency, duration: Duration)
     let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
     runtime.block_on(async {
         let (writer, reader) = (connect(&endpoints, 1).await?, connect(&endpoints, 2).await?);
-        // A key of its own: numbers of an earlier load must not look like those of this one.
+        // Use a separate key per level, so that numbers from an earlier load cannot be mistaken for current ones.
         let key = format!("suite-counter-{}", kind.name()).into_bytes();
         let acknowledged = RefCell::new(Vec::new());
         let writing = async {
@@ -108,7 +108,7 @@ async fn connect(endpoints: &[String], seed: u64) -> Result<Client> {
     Client::connect(endpoints, options).await.context("cannot connect")
 }
 
-/// The number that a read finds.
+/// Reads the counter.
 async fn read(client: &Client, key: &[u8], kind: Consistency) -> Result<usize> {
     let operations = vec![Operation::Get { key: key.to_vec() }];
     let answer = client.request_with(operations, kind, 0, None).await.context("the counter is not read")?;
@@ -122,7 +122,7 @@ async fn read(client: &Client, key: &[u8], kind: Consistency) -> Result<usize> {
     }
 }
 
-/// `acknowledged` has the time of each number, from 1 on; `known` of them were acknowledged when it was asked.
+/// `acknowledged` holds the acknowledgement time of each number from 1; `known` of them preceded the read.
 fn judged(acknowledged: &[u64], known: usize, asked_ns: u64, found: usize) -> ReadStaleness {
     match acknowledged[..known].get(found) {
         None => ReadStaleness { missed: 0, age_ns: 0 },

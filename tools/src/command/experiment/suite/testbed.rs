@@ -1,7 +1,6 @@
-//! The ground of one benchmark: a cluster that serves, loads on it, and the clock that both go by.
+//! The environment of one benchmark: a running cluster, its loads, and a shared clock.
 //!
-//! Invariant: what is done to the cluster while a load runs begins when the load's window has begun, and the window ends
-//! after it.
+//! Invariant: actions on the cluster during a load start and end within the load's measurement window.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,9 +20,9 @@ use crate::command::experiment::local_run::{LocalRun, servers};
 
 /// Longest wait for anything the cluster has to do.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
-/// Between two looks.
+/// The polling interval.
 pub(super) const LOOK: Duration = Duration::from_millis(10);
-/// No work takes as long: the load ends with it.
+/// Longer than any concurrent work, so that the end of the work ends the load.
 const LOAD_MAX: Duration = Duration::from_secs(3_600);
 
 /// A cluster under test.
@@ -34,7 +33,7 @@ pub(super) struct Testbed<'a> {
     devices: BTreeSet<DeviceNumber>,
 }
 
-/// What work beside a load has in its hands.
+/// The context for work that runs during a load.
 pub(super) struct LoadContext<'a> {
     pub(super) cluster: &'a mut LocalCluster,
     pub(super) clock: MonotonicClock,
@@ -57,7 +56,7 @@ impl<'a> Testbed<'a> {
         Ok(Self { suite, stop, local, devices: BTreeSet::new() })
     }
 
-    /// Ends the cluster; the devices its files were on.
+    /// Stops the cluster and returns the devices that held its files.
     pub(super) fn stop(self) -> Result<BTreeSet<DeviceNumber>> {
         self.local.stop()?;
         Ok(self.devices)
@@ -94,7 +93,7 @@ impl<'a> Testbed<'a> {
         Ok(sampled)
     }
 
-    /// Runs a load for as long as some work takes that begins within its window.
+    /// Runs a load until `work` is done. `work` starts within the measurement window.
     pub(super) fn run_during<T>(
         &mut self,
         load: &BenchArgs,
@@ -124,7 +123,7 @@ impl<'a> Testbed<'a> {
             done.store(true, Ordering::Relaxed);
             (loading.join().map_err(|_| anyhow!("the load panicked")), worked)
         });
-        // Why the load ended is the better reason.
+        // Report the load's error first: it is more informative.
         let sampled = sampled??;
         self.devices.extend(&sampled.devices);
         Ok((sampled, worked?))
@@ -151,7 +150,7 @@ impl LoadContext<'_> {
         Ok(())
     }
 
-    /// Looks until there is an answer.
+    /// Polls until `look` returns a value.
     pub(super) fn wait<T>(&self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
         let deadline = Instant::now() + PATIENCE;
         loop {

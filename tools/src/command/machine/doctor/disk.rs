@@ -64,7 +64,7 @@ fn free_space(folder: &Path) -> Finding {
     }
 }
 
-/// What the kernel says of direct I/O there, and what a write says.
+/// Checks direct I/O in the folder, by asking the kernel for the alignment and by a test write.
 fn direct_io(folder: &Path) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
     let remedy = "use a folder on ext4 or XFS that this user may write to; ringraft does not run without direct I/O";
@@ -139,8 +139,8 @@ pub(super) fn flush_p50_us(folder: &Path, patience: Duration) -> Result<u64> {
     Ok(measure(folder, Method::WriteThenSync, patience)?.0.value_at_quantile(0.5))
 }
 
-/// The median time until a majority of `nodes` flushes of 4 KiB, begun at once on `nodes` files, are done, in
-/// microseconds: what a commit of nodes that share one disk waits for at least.
+/// The median time, in microseconds, until a majority of `nodes` concurrent 4 KiB flushes to separate files completes.
+/// This is the minimum commit latency of nodes that share one disk.
 pub(super) fn majority_flush_p50_us(folder: &Path, nodes: u64, patience: Duration) -> Result<u64> {
     let scratches = (0..nodes)
         .map(|node| Scratch::create(folder, &format!("node-{node}"), OFlags::DIRECT, FILE_BLOCKS))

@@ -1,4 +1,4 @@
-//! The probe that `ringraft doctor` runs in a child: an executor as a node has it, and one small file.
+//! The probe that `ringraft doctor` runs in a child process: starts an executor like a node, and writes one small file.
 //!
 //! Invariant: it leaves no file behind when it succeeds.
 
@@ -11,7 +11,7 @@ use glommio::io::DmaFile;
 const BLOCK_BYTES: usize = 4096;
 
 pub(super) fn probe(folder: &Path) -> Result<()> {
-    // What the executor's library says when it panics helps nobody to repair a machine.
+    // Hide glommio's panic messages: they do not help to fix the machine.
     std::panic::set_hook(Box::new(|_| ()));
     ringraft_engine::host::try_io_uring()?;
     let path = folder.join(format!(".ringraft-doctor-{}", std::process::id()));

@@ -1,7 +1,7 @@
-//! `ringraft doctor`: can this machine and this folder run a node, and how fast.
+//! `ringraft doctor`: checks whether this machine and this folder can run a node, and how fast.
 //!
 //! Invariant: every finding that is not ok names its remedy.
-//! What it does not do: change anything but files of its own in the folder, which it removes.
+//! It changes nothing, except for temporary files in the folder, which it removes.
 
 mod disk;
 mod glommio;
@@ -35,8 +35,8 @@ Settings of the machine that make a node slower are warnings; `ringraft tune` sh
 
 Exit code 0: a node can run here, perhaps with warnings. Exit code 1: something must change first.";
 
-/// What one write alone pays at least with its data in `folder`: a flush and a round trip, by plain system calls; and what
-/// the flush of a majority takes when all `nodes` have their data there.
+/// Measures the latency floor of a single write with plain system calls: a flush in `folder`, a round trip, and the
+/// flush of a majority when all `nodes` share that folder's disk.
 pub(crate) fn floor(folder: &Path, nodes: u64) -> Result<Floor> {
     let round_trip_us = network::measure()?.value_at_quantile(0.5) as f64;
     let flush_us = disk::flush_p50_us(folder, FLOOR_PATIENCE)? as f64;
@@ -86,7 +86,7 @@ impl fmt::Display for Level {
     }
 }
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
     check: &'static str,
@@ -145,8 +145,8 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(worst != Level::Bad))
 }
 
-/// A vote costs a flush and a round trip, a heartbeat a round trip; an election timeout must stand well above the
-/// worst of both, or a slow flush is taken for a dead leader.
+/// A vote costs a flush and a round trip, a heartbeat a round trip. The election timeout must be well above the worst
+/// case of both, or a slow flush is mistaken for a dead leader.
 const FLUSHES_PER_ELECTION_TIMEOUT: u64 = 10;
 
 fn election_timeout(findings: &[Finding]) -> Finding {

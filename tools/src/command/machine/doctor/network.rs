@@ -1,4 +1,4 @@
-//! The loopback round trip: what a commit among local nodes pays besides the flush.
+//! Measures the loopback round trip, which a commit among local nodes needs in addition to the flush.
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
@@ -49,7 +49,7 @@ pub(super) fn measure() -> Result<Histogram<u64>> {
     histogram
 }
 
-/// Round trips of one thread, pinned to another core than the echo: on one core a switch would be measured.
+/// Measures round trips from a different core than the echo thread: on one core it would measure context switches.
 fn ask(stream: &mut TcpStream) -> Result<Histogram<u64>> {
     pin(0);
     let mut histogram = Histogram::new(3)?;
@@ -68,13 +68,13 @@ fn ask(stream: &mut TcpStream) -> Result<Histogram<u64>> {
     Ok(histogram)
 }
 
-/// Keeps the calling thread on the allowed core of this number, if there is one.
+/// Pins the calling thread to the n-th allowed core, if there is one.
 fn pin(number: usize) {
     if let Ok(allowed) = sched_getaffinity(None)
         && let Some(core) = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).nth(number)
     {
         let mut one = CpuSet::new();
         one.set(core);
-        let _ = sched_setaffinity(None, &one); // a hint: the figure is only less steady without
+        let _ = sched_setaffinity(None, &one); // a failure only makes the result noisier
     }
 }

@@ -1,4 +1,4 @@
-//! Who can get at the data of a node that a configuration file describes.
+//! Checks a node's configuration for ways in which strangers could reach its data.
 
 use std::os::unix::fs::PermissionsExt;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -53,7 +53,7 @@ fn certificate(config: &ValidNodeConfig) -> Option<Finding> {
     Some(finding.with("ends_s", keys.expires()))
 }
 
-/// Addresses that never use TLS.
+/// Warns about addresses that never use TLS and are not on loopback.
 fn watched(config: &ValidNodeConfig) -> Vec<Finding> {
     let addresses = [
         ("pprof_address", &config.pprof_address, "can record the process"),

@@ -11,9 +11,9 @@ use rustix::process::{Resource, getrlimit};
 
 use super::{Finding, Level};
 
-/// What the executor needs: io_uring as of 5.8.
+/// The executor needs the io_uring of Linux 5.8.
 const KERNEL_MIN: (u32, u32) = (5, 8);
-/// What glommio asks for before it starts an executor.
+/// The locked memory that glommio requires to start an executor.
 const MEMLOCK_BYTES_MIN: u64 = 512 << 10;
 /// Registered buffers and rings of one executor.
 const MEMLOCK_BYTES_PER_SHARD: u64 = 2 << 20;
@@ -61,7 +61,7 @@ pub(super) fn io_uring_allowed() -> Finding {
     }
 }
 
-/// Starts an executor as a node does, in a child: what goes wrong there may be a panic.
+/// Starts an executor as a node does. Uses a child process, because a failure may be a panic.
 pub(super) fn executor(folder: &Path) -> Finding {
     const CHECK: &str = "io_uring works";
     let remedy = "do what this says, and look at the findings about the kernel and locked memory";
@@ -124,7 +124,7 @@ pub(super) fn cores(shards: u16) -> Finding {
     Finding::new("cores", level, text, "have at most as many shards as cores").with("cores", cores)
 }
 
-/// Of a node without configuration: (tick, shortest election timeout), in milliseconds.
+/// The default (tick, shortest election timeout), in milliseconds.
 pub(super) fn default_timers_ms() -> (u64, u64) {
     let defaults = NodeConfig::default();
     (defaults.tick_ms, defaults.election_timeout_min_ms())

@@ -1,9 +1,9 @@
-//! Settings of the machine that slow a node down, as `ringraft tune` sees them: never worse than a warning.
+//! Turns the advice of `ringraft tune` into findings. None is worse than a warning.
 
 use super::{Finding, Level};
 use crate::command::machine::tune::{Advice, Remedy, SettingVerdict};
 
-/// What depends on the operator is no warning: whoever wants to know it asks `ringraft tune`.
+/// Optional advice is not a warning; `ringraft tune` shows it.
 pub(super) fn finding(advice: Advice) -> Finding {
     let level = if advice.verdict == SettingVerdict::Costly { Level::Warn } else { Level::Ok };
     Finding::new(advice.check, level, advice.now, advice.remedy.map(sentence).unwrap_or_default())

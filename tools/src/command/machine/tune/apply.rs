@@ -1,4 +1,4 @@
-//! `ringraft tune --apply`: writes what the advice says, and tells what became of each file.
+//! `ringraft tune --apply`: writes the advised values and reports the result for each file.
 
 use rustix::io::Errno;
 use serde::Serialize;
@@ -7,14 +7,14 @@ use super::advice::Advice;
 use super::setting::TuningChange;
 use super::tree::Tree;
 
-/// What became of one change.
+/// The result of one change.
 #[derive(Debug, Serialize)]
 pub(super) struct Applied {
     /// The setting that it belongs to.
     check: &'static str,
     #[serde(flatten)]
     change: TuningChange,
-    /// Why it was not made; none: it was.
+    /// Why the change failed; `None` on success.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }
@@ -22,7 +22,7 @@ pub(super) struct Applied {
 /// Older kernels show an interrupt that its driver placed like any other, and refuse to move it.
 const KEPT: &str = "its driver placed it, and the kernel lets nobody move it";
 
-/// Makes the changes that need no more than that.
+/// Makes the changes that need neither a restart nor a decision.
 pub(super) fn apply(tree: &Tree, advice: &[Advice]) -> Vec<Applied> {
     let remedies = advice.iter().filter_map(|one| Some((one.check, one.remedy.as_ref()?)));
     let changes = remedies.flat_map(|(check, remedy)| remedy.changes.iter().map(move |change| (check, change)));
@@ -39,7 +39,7 @@ fn write(tree: &Tree, change: &TuningChange) -> Result<(), String> {
 }
 
 impl Applied {
-    /// It should have worked.
+    /// Whether the change failed unexpectedly.
     pub(super) fn is_failure(&self) -> bool {
         self.error.as_ref().is_some_and(|error| error != KEPT)
     }
@@ -50,7 +50,7 @@ impl Applied {
     }
 }
 
-/// A line for each change; one for all cores of a machine that are alike.
+/// One line per change. Identical changes, such as those for all cores, share a line.
 pub(super) fn lines(applied: &[Applied]) -> Vec<String> {
     let lines = applied.chunk_by(Applied::is_like).filter_map(|alike| {
         let first = alike.first()?;

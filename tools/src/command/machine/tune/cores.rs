@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 /// Numbers of logical cores.
 pub(super) type Cores = BTreeSet<u16>;
 
-/// Reads a list of the kernel; `None`: it is none.
+/// Parses a kernel CPU list; `None` if it is malformed.
 pub(super) fn parse(text: &str) -> Option<Cores> {
     let mut cores = Cores::new();
     for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
@@ -15,7 +15,7 @@ pub(super) fn parse(text: &str) -> Option<Cores> {
     Some(cores)
 }
 
-/// Writes them in the same way.
+/// Formats cores as a kernel CPU list.
 pub(super) fn show(cores: &Cores) -> String {
     let cores: Vec<u16> = cores.iter().copied().collect();
     let runs = cores.chunk_by(|left, right| left + 1 == *right).map(|run| match run {

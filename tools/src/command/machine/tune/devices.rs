@@ -1,4 +1,4 @@
-//! Network cards, and what the kernel says of any device: its NUMA node and its interrupts.
+//! Finds network cards, and reads the NUMA node and interrupts of any device.
 
 use std::path::Path;
 
@@ -18,9 +18,9 @@ pub(super) struct Card {
 #[derive(Debug)]
 pub(super) struct Interrupt {
     pub(super) number: u32,
-    /// Cores that may get it.
+    /// The cores that may handle it.
     pub(super) cores: Cores,
-    /// The driver placed it, and the kernel lets nobody move it.
+    /// The driver manages its affinity, which therefore cannot be changed.
     pub(super) is_fixed: bool,
 }
 
@@ -37,12 +37,12 @@ pub(super) fn cards(tree: &Tree) -> Vec<Card> {
     cards.collect()
 }
 
-/// The NUMA node of a device; `None`: it is at none, or the machine does not say.
+/// The NUMA node of a device; `None` if it has none or it is unknown.
 pub(super) fn node_of(tree: &Tree, device: &Path) -> Option<u32> {
     tree.text(tree.nearest_with("numa_node", device)?.join("numa_node"))?.parse().ok()
 }
 
-/// The interrupts of a device that are in use. Those of the bridge above it are not its own.
+/// The active interrupts of a device, excluding those of its parent bridge.
 pub(super) fn interrupts(tree: &Tree, device: &Path) -> Vec<Interrupt> {
     let used = tree.text("/proc/interrupts").unwrap_or_default();
     let used: Vec<u32> = used.lines().filter_map(|line| line.split_once(':')?.0.trim().parse().ok()).collect();

@@ -1,4 +1,4 @@
-//! The disks below the folders of a node: a partition leads to its disk, an `md` or `dm` device to all of its own.
+//! Finds the disks under a node's folders. A partition resolves to its disk, an `md` or `dm` device to all its disks.
 
 use std::path::{Path, PathBuf};
 
@@ -7,15 +7,15 @@ use super::setting::Setting;
 use super::tree::Tree;
 use crate::command::machine::place::mount_of;
 
-/// Devices upon devices: encryption on volumes on a RAID of partitions has four.
+/// The maximum depth of stacked devices. Encryption on volumes on a RAID of partitions has four levels.
 const DEPTH_MAX: u32 = 8;
 
-/// What was found below the folders.
+/// The disks that back the folders.
 #[derive(Debug, Default)]
 pub(super) struct Disks {
     /// Each disk once, those of the first folder first.
     pub(super) found: Vec<Disk>,
-    /// Folders whose file system shows no disk, as those of containers and networks.
+    /// Folders on file systems without a visible disk, such as container and network file systems.
     pub(super) hidden: Vec<PathBuf>,
 }
 
@@ -23,14 +23,14 @@ pub(super) struct Disks {
 #[derive(Debug)]
 pub(super) struct Disk {
     pub(super) name: String,
-    /// It has heads that move. Virtual disks say so too, without having any.
+    /// The disk reports that it is rotational. Virtual disks report this too.
     pub(super) is_rotating: bool,
-    /// A host decides what is behind it, or may do so: this is a virtual machine.
+    /// This is a virtual machine, so the host may decide what backs the disk.
     pub(super) is_virtual: bool,
     pub(super) scheduler: Option<Setting>,
     /// `write back` or `write through`.
     pub(super) write_cache: Option<String>,
-    /// A single write can pass the cache (FUA).
+    /// A single write can bypass the cache (FUA).
     pub(super) can_force_writes: bool,
     /// Its NUMA node.
     pub(super) node: Option<u32>,
@@ -38,7 +38,7 @@ pub(super) struct Disk {
 }
 
 impl Disks {
-    /// Reads what is below these folders, which need not exist.
+    /// Finds the disks under these folders, which need not exist.
     pub(super) fn read(tree: &Tree, folders: &[PathBuf]) -> Self {
         let mounts = tree.text("/proc/self/mountinfo").unwrap_or_default();
         let (mut devices, mut hidden) = (Vec::new(), Vec::<PathBuf>::new());
@@ -60,12 +60,12 @@ impl Disks {
     }
 }
 
-/// Whether the processor says that this is a virtual machine. Not every kind does.
+/// Whether the CPU flags show a hypervisor. Not every kind of virtual machine does.
 fn has_host(tree: &Tree) -> bool {
     tree.text("/proc/cpuinfo").is_some_and(|text| text.split_whitespace().any(|flag| flag == "hypervisor"))
 }
 
-/// The disks that a device consists of: itself, the one that it is a part of, or those of its parts.
+/// The disks under a device: the device itself, the disk of a partition, or the disks of its member devices.
 fn disks_below(tree: &Tree, device: &Path, depth: u32) -> Vec<PathBuf> {
     let slaves = device.join("slaves");
     let parts: Vec<PathBuf> = tree.names(&slaves).iter().filter_map(|name| tree.real(slaves.join(name))).collect();

@@ -1,7 +1,7 @@
-//! A snapshot of the machine: what the kernel says of its cores, interrupts, clock and memory.
+//! A snapshot of the machine: the kernel's view of its cores, interrupts, clock and memory.
 //!
-//! Invariant: what the machine does not show is missing here as well; nothing has a default that could pass for a value.
-//! What it does not do: judge. `advice` does.
+//! Invariant: values that the machine does not expose stay absent. No default can be mistaken for a real value.
+//! `advice` evaluates the snapshot.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -12,24 +12,24 @@ use super::disks::Disks;
 use super::setting::Setting;
 use super::tree::Tree;
 
-/// Everything that the advice depends on but the node's configuration.
+/// All inputs of the advice except the node's configuration.
 #[derive(Debug)]
 pub(super) struct Machine {
     /// Cores that a node may be bound to, those with `isolcpus` included.
     pub(super) usable: Cores,
-    /// `isolcpus`: the kernel runs no program there unasked.
+    /// `isolcpus`: only explicitly pinned threads run on these cores.
     pub(super) isolated: Cores,
-    /// The kernel says which cores are isolated, or that none is.
+    /// Whether the kernel exposes the list of isolated cores, even an empty one.
     pub(super) shows_isolated: bool,
     /// `nohz_full`: a core with a single busy thread has no timer interrupt.
     pub(super) tickless: Cores,
-    /// The logical cores that share the physical one of each core.
+    /// For each core, the logical cores on the same physical core.
     pub(super) siblings: BTreeMap<u16, Cores>,
     /// The cores of each NUMA node.
     pub(super) numa: BTreeMap<u32, Cores>,
-    /// What decides about the clock rate, by core.
+    /// The frequency governor of each core.
     pub(super) governors: BTreeMap<u16, Setting>,
-    /// Network cards that are up; virtual interfaces are none.
+    /// Network cards that are up, without virtual interfaces.
     pub(super) cards: Vec<Card>,
     /// `irqbalance` runs, which moves interrupts around.
     pub(super) is_balancing: bool,
@@ -37,12 +37,12 @@ pub(super) struct Machine {
     pub(super) disks: Disks,
     pub(super) clock: Option<Setting>,
     pub(super) transparent_huge_pages: Option<Setting>,
-    /// Memory that is reserved as huge pages and in nobody's use, in bytes.
+    /// Unused memory that is reserved as huge pages, in bytes.
     pub(super) huge_bytes_free: Option<u64>,
     /// Active swap areas.
     pub(super) swaps: Option<Vec<String>>,
     pub(super) swappiness: Option<u64>,
-    /// Share of the processor time since the start that the host took away, in thousandths.
+    /// CPU steal since boot, in thousandths.
     pub(super) steal_permille: Option<u64>,
 }
 
@@ -93,12 +93,12 @@ impl Machine {
         self.numa.iter().filter(|(_, own)| !own.is_disjoint(cores)).map(|(node, _)| *node).collect()
     }
 
-    /// The NUMA node of the first disk that says its own.
+    /// The NUMA node of the first disk that reports one.
     pub(super) fn node_of_disk(&self) -> Option<u32> {
         self.disks.found.iter().find_map(|disk| disk.node)
     }
 
-    /// The NUMA node of the first network card that says its own.
+    /// The NUMA node of the first network card that reports one.
     pub(super) fn node_of_card(&self) -> Option<u32> {
         self.cards.iter().find_map(|card| card.node)
     }
@@ -141,7 +141,7 @@ fn is_running(tree: &Tree, program: &str) -> bool {
     processes.into_iter().any(|process| tree.text(format!("/proc/{process}/comm")).as_deref() == Some(program))
 }
 
-/// The number behind a key of `/proc/meminfo`.
+/// The value of a key in `/proc/meminfo`.
 fn value(text: &str, key: &str) -> Option<u64> {
     text.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
 }
@@ -152,7 +152,7 @@ fn swap_areas(text: &str) -> Option<Vec<String>> {
     Some(areas.filter_map(|line| line.split_whitespace().next()).map(String::from).collect())
 }
 
-/// Of the line `cpu user nice system idle iowait irq softirq steal ...`.
+/// Computes the steal from the line `cpu user nice system idle iowait irq softirq steal ...`.
 fn steal_permille(stat: &str) -> Option<u64> {
     let times = stat.lines().next()?.strip_prefix("cpu ")?.split_whitespace().take(8);
     let times: Vec<u64> = times.map(str::parse).collect::<Result<_, _>>().ok()?;

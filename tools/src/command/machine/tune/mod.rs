@@ -1,7 +1,7 @@
-//! `ringraft tune`: which settings of this machine slow a node down, and better ones.
+//! `ringraft tune`: finds machine settings that slow a node down, and suggests better ones.
 //!
-//! Invariants: without `--apply` nothing is changed; with it, only what needs neither a restart nor a decision.
-//! The way: `machine` reads the kernel's files, `advice` judges, `apply` writes.
+//! Invariants: without `--apply` no setting changes. With it, only those change that need no restart and no decision.
+//! `machine` reads the kernel's files, `advice` evaluates them, and `apply` writes them.
 
 mod advice;
 mod apply;
@@ -70,13 +70,13 @@ pub(crate) struct Tune {
 }
 
 impl Tune {
-    /// Whether it changes something and then prints what became of that.
+    /// Whether the command changes something and then prints the result.
     pub(crate) fn makes_a_change(&self) -> bool {
         self.apply || self.boot_unit.is_some()
     }
 }
 
-/// What this machine is like for a node.
+/// The advice for running a node on this machine.
 pub(crate) fn advise(node: &TunedNode) -> Vec<Advice> {
     look(&Tree::new(Path::new("/")), node)
 }
@@ -126,7 +126,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
     Ok(outcome)
 }
 
-/// Commands are never broken into lines: they are there to be copied.
+/// Commands are never wrapped, so that they can be copied.
 fn table(advice: &[Advice]) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
@@ -155,7 +155,7 @@ fn hint(advice: &[Advice]) {
     }
 }
 
-/// What `--apply` does not do, and how to do it.
+/// The remedies that `--apply` leaves to the operator, with their commands.
 fn left(advice: &[Advice]) -> Vec<String> {
     let remedies = advice.iter().filter_map(|one| Some((one.check, one.remedy.as_ref()?)));
     let lines = remedies.filter_map(|(check, remedy)| {

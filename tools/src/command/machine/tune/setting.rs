@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::tree::Tree;
 
-/// Its value, and those that the kernel offers.
+/// The current value of a setting, and the values that the kernel offers.
 #[derive(Debug)]
 pub(super) struct Setting {
     path: String,
@@ -17,14 +17,15 @@ pub(super) struct Setting {
 pub(crate) struct TuningChange {
     /// The file of the kernel.
     pub(crate) path: String,
-    /// Its value as it is; whoever wants to go back writes this.
+    /// The old value; write it back to undo the change.
     pub(crate) before: String,
     /// The new one.
     pub(crate) value: String,
 }
 
 impl Setting {
-    /// One file with all values, the present one in brackets: `none [mq-deadline] kyber`; or with a single value.
+    /// Reads a file with a single value, or with all values and the current one in brackets: `none [mq-deadline]
+    /// kyber`.
     pub(super) fn of_list(tree: &Tree, path: &str) -> Option<Self> {
         let text = tree.text(path)?;
         let words: Vec<&str> = text.split_whitespace().collect();
@@ -37,7 +38,7 @@ impl Setting {
         Some(Self { path: path.to_owned(), now, offered })
     }
 
-    /// One file with the value and one with all that are offered.
+    /// Reads the current value from one file and the offered values from another.
     pub(super) fn of_two(tree: &Tree, path: &str, offered: &str) -> Option<Self> {
         let now = tree.text(path).filter(|now| !now.is_empty())?;
         let offered = tree.text(offered).unwrap_or_default();

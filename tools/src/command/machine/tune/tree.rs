@@ -1,6 +1,7 @@
-//! The files in which a kernel shows a machine, below a root that a test can replace.
+//! Access to the kernel's `/sys` and `/proc` files, under a root that tests can replace.
 //!
-//! Invariant: paths are those of the machine (`/sys/...`), whatever the root is; what is missing or unreadable is `None`.
+//! Invariant: callers use the machine's paths (`/sys/...`), whatever the root. A missing or unreadable file gives
+//! `None`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -23,7 +24,7 @@ impl Tree {
         self.0.join(path.strip_prefix("/").unwrap_or(path))
     }
 
-    /// A file without the white space around its text.
+    /// The trimmed contents of a file.
     pub(super) fn text(&self, path: impl AsRef<Path>) -> Option<String> {
         let mut bytes = Vec::new();
         File::open(self.at(path)).ok()?.take(BYTES_MAX).read_to_end(&mut bytes).ok()?;
@@ -38,13 +39,13 @@ impl Tree {
         names
     }
 
-    /// Where a path leads through symbolic links.
+    /// Resolves the symbolic links in a path.
     pub(super) fn real(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
         let real = fs::canonicalize(self.at(path)).ok()?;
         Some(Path::new("/").join(real.strip_prefix(&self.0).ok()?))
     }
 
-    /// The same for a path that may not exist: as far as it does.
+    /// Resolves the symbolic links in the existing prefix of a path.
     pub(super) fn resolved(&self, path: &Path) -> PathBuf {
         let below = |above: &Path| Some(self.real(above)?.join(path.strip_prefix(above).ok()?).components().collect());
         path.ancestors().find_map(below).unwrap_or_else(|| path.to_owned())
@@ -55,7 +56,7 @@ impl Tree {
         folder.ancestors().find(|folder| self.at(folder).join(name).exists())
     }
 
-    /// Whether the kernel lets root write a file: those of interrupts that a driver placed have no such permission.
+    /// Whether a file has write permission. The files of driver-managed interrupts do not.
     pub(super) fn is_writable(&self, path: impl AsRef<Path>) -> bool {
         fs::metadata(self.at(path)).is_ok_and(|file| file.permissions().mode() & 0o222 != 0)
     }

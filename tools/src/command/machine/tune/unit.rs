@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::command::machine::place::NodeLocation;
 
-/// The first line of every unit of ours.
+/// The first line of every unit that this command writes.
 const MARK: &str = "# Written by `ringraft tune --boot-unit`, which also replaces it.";
 
 /// Writes the unit, or replaces an older one of ours.
@@ -37,7 +37,7 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
     replace().map(drop).with_context(|| format!("cannot write {shown}"))
 }
 
-/// The interrupts of a network card exist as soon as it is up; a node should find them in their place.
+/// The unit runs after the network is up, when the card's interrupts exist, and before the node starts.
 fn unit(program: &Path, place: &NodeLocation) -> Result<String> {
     let program = word(program)?;
     let (arguments, folder) = match &place.config {
@@ -69,14 +69,14 @@ WantedBy=multi-user.target
     ))
 }
 
-/// A path as one word of a unit.
+/// Quotes a path as one word of a unit file.
 fn word(path: &Path) -> Result<String> {
     let text = path.to_str().filter(|text| !text.contains(char::is_control));
     let text = text.with_context(|| format!("{} cannot stand in a unit of systemd: rename it", path.display()))?;
     Ok(format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('%', "%%")))
 }
 
-/// Variables are replaced in arguments, but not in the name of the program.
+/// Escapes `$`: systemd expands variables in arguments, but not in the program name.
 fn argument(word: &str) -> String {
     word.replace('$', "$$")
 }

@@ -1,17 +1,17 @@
-//! Advice on cores: which ones shards should have, who else uses them, and what is far from them.
+//! Advice on cores: pinning of shards, isolation and NUMA locality.
 
 use super::super::cores::{Cores, show};
 use super::super::machine::Machine;
 use super::{Advice, Remedy, Requires, TunedNode};
 
-/// With fewer cores, everything else on the machine is too likely to need just the core that a shard is bound to.
+/// With fewer cores, other work is too likely to need the core that a shard is pinned to.
 const CORES_MIN: usize = 4;
 /// Long enough for a flush of a good disk and a round trip to another machine.
 const SPIN_US: u64 = 100;
-/// A host that takes more than this from its virtual machine has other use for the processor.
+/// More steal than this means that the hypervisor shares the CPU with other work.
 const STEAL_PERMILLE_MAX: u64 = 10;
 
-/// The cores for the shards of the only node of a machine, one physical core each; or why the kernel should choose.
+/// Proposes one physical core per shard, assuming one node per machine. The error says why not to pin.
 fn proposal(machine: &Machine, node: &TunedNode) -> Result<Vec<u16>, String> {
     let count = usize::from(node.shards);
     let isolated = physical(machine, &(&machine.usable & &machine.isolated));
@@ -25,7 +25,7 @@ fn proposal(machine: &Machine, node: &TunedNode) -> Result<Vec<u16>, String> {
             "{count} shard(s) on {cores} core(s) do best if the kernel moves them to one that is idle"
         ));
     }
-    // The first one has most to do for the kernel.
+    // Skip the first core, which does most of the kernel's work.
     Ok(near(machine, &shared[1..], count))
 }
 
@@ -36,7 +36,7 @@ fn physical(machine: &Machine, cores: &Cores) -> Vec<u16> {
     cores.iter().copied().filter(is_first).collect()
 }
 
-/// So many of these cores; all of one NUMA node if one has enough, best that of the disk, then that of the network card.
+/// Picks `count` cores, from a single NUMA node if possible. Prefers the disk's node, then the network card's.
 fn near(machine: &Machine, cores: &[u16], count: usize) -> Vec<u16> {
     let nodes = machine.node_of_disk().into_iter().chain(machine.node_of_card()).chain(machine.numa.keys().copied());
     let mut chosen = nodes.filter_map(|node| {
@@ -52,7 +52,7 @@ fn listed(cores: &[u16]) -> String {
     cores.iter().map(u16::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// These cores for the shards.
+/// The remedy that pins the shards to these cores.
 fn bind(better: String, why: impl Into<String>, cores: &[u16]) -> Remedy {
     let cores = listed(cores);
     let command =
@@ -91,7 +91,7 @@ pub(super) fn cpus(machine: &Machine, node: &TunedNode) -> Advice {
     }
 }
 
-/// The setting `spin_before_park_us`: only for cores that nobody else can use.
+/// The setting `spin_before_park_us`: spinning is advised only on dedicated cores.
 pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "spin_before_park_us";
     if machine.usable.is_empty() || !machine.shows_isolated {
@@ -122,7 +122,7 @@ pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
     }
 }
 
-/// `isolcpus` is a decision about the whole machine, and takes a restart.
+/// `isolcpus` affects the whole machine and needs a reboot.
 pub(super) fn isolation(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "isolated cores";
     if !machine.shows_isolated {
@@ -141,7 +141,7 @@ pub(super) fn isolation(machine: &Machine, node: &TunedNode) -> Advice {
     Advice::optional(CHECK, now, remedy)
 }
 
-/// Where shards, disk and network card are.
+/// Checks the NUMA placement of shards, disk and network card.
 pub(super) fn numa(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "NUMA";
     match machine.numa.len() {

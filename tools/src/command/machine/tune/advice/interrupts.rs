@@ -1,4 +1,4 @@
-//! Advice on interrupts: those of a network card or a disk stop whatever runs on the core that gets them.
+//! Advice on network and disk interrupts, which preempt a shard if they arrive on its core.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use super::super::machine::Machine;
 use super::super::setting::TuningChange;
 use super::{Advice, Remedy, TunedNode};
 
-/// One core can take the interrupts of a device for so many cores that work.
+/// One core can handle a device's interrupts for this many worker cores.
 const CORES_PER_INTERRUPT_CORE: usize = 16;
 
 /// Interrupts that should leave the cores of shards, by number, and where each should go.
@@ -62,8 +62,8 @@ pub(super) fn of_network(machine: &Machine, node: &TunedNode) -> Advice {
     judge(CHECK, machine, now, &moves, stay)
 }
 
-/// A disk with a queue for each core tells each shard on its own core what is done there: nothing is better. Others tell
-/// one core for all.
+/// A disk with one queue per core signals completions on each shard's own core, which is ideal. Other disks send all
+/// completions to one core.
 pub(super) fn of_disks(machine: &Machine, node: &TunedNode) -> Advice {
     const CHECK: &str = "disk interrupts";
     let (shards, is_bound) = (node.cores(), !node.cpus.is_empty());

@@ -1,7 +1,7 @@
-//! What the settings of a machine cost a node, and what is better: a snapshot in, advice out.
+//! Turns a snapshot of a machine's settings into advice: which ones slow a node down, and which values are better.
 //!
-//! Invariants: nothing here reads or changes the machine; what it does not show is `NotMeasured`, never good; only what costs
-//! something now has changes that `--apply` makes, so that it has nothing left to do when it runs again.
+//! Invariants: nothing here reads or changes the machine. A setting that the machine does not expose is `NotMeasured`,
+//! never good. Only costly settings have changes for `--apply`, so a second run has nothing to do.
 
 mod cores;
 mod interrupts;
@@ -17,7 +17,7 @@ use super::machine::{Machine, SWAPPINESS};
 use super::setting::{Setting, TuningChange};
 use crate::command::machine::place::NodeLocation;
 
-/// The settings of the node that count.
+/// The node settings that affect the advice.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TunedNode {
     /// Where its log and its data are: the log first, because it is flushed for each write.
@@ -31,7 +31,7 @@ pub(crate) struct TunedNode {
 }
 
 impl TunedNode {
-    /// The one of a configuration, or one that has nothing set but a place.
+    /// Takes the settings from a configuration or, without one, from the flags and defaults.
     pub(crate) fn of(place: &NodeLocation, config: Option<&ValidNodeConfig>) -> Self {
         let absolute = |folder: &Path| std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
         let Some(config) = config else {
@@ -51,11 +51,11 @@ impl TunedNode {
     }
 }
 
-/// How a setting is.
+/// The rating of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum SettingVerdict {
-    /// As it should be, or nothing better can be had here.
+    /// The value is good, or the best available here.
     Good,
     /// Another value may be better, which depends on what else the machine is for.
     Optional,
@@ -65,46 +65,46 @@ pub(crate) enum SettingVerdict {
     NotMeasured,
 }
 
-/// One setting: what it is and, if another value is better, how to get there.
+/// The advice on one setting: its current value and, if there is a better one, how to set it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Advice {
     /// Its name.
     pub(crate) check: &'static str,
-    /// How it is.
+    /// Its rating.
     pub(crate) verdict: SettingVerdict,
-    /// What is there.
+    /// Its current value.
     pub(crate) now: String,
-    /// There is one exactly if the verdict is `Optional` or `Costly`.
+    /// Present if and only if the verdict is `Optional` or `Costly`.
     #[serde(flatten)]
     pub(crate) remedy: Option<Remedy>,
 }
 
-/// What a better value takes.
+/// The action needed to set a better value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Requires {
     /// `ringraft tune --apply` sets it, and it is in effect.
     Apply,
-    /// An operator, who knows what else the machine is for.
+    /// A decision by an operator, who knows the machine's other uses.
     Operator,
-    /// A setting of the node and a restart of it.
+    /// A change of the node's configuration, and a restart of the node.
     NodeRestart,
     /// A restart of the machine.
     Reboot,
 }
 
-/// What is better than what is there.
+/// A better value and how to set it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Remedy {
     /// The better value.
     pub(crate) better: String,
-    /// What the present one costs.
+    /// The drawback of the current value.
     pub(crate) why: String,
     /// How to change it by hand.
     pub(crate) command: String,
-    /// What it takes.
+    /// The action needed.
     pub(crate) takes: Requires,
-    /// What `--apply` writes; there is something exactly if it takes no more than that.
+    /// The writes that `--apply` makes; non-empty if and only if `--apply` is all it takes.
     pub(crate) changes: Vec<TuningChange>,
 }
 
@@ -141,7 +141,7 @@ impl Advice {
     }
 }
 
-/// Looks at every setting, in the order in which people read them.
+/// Checks every setting, in display order.
 pub(super) fn advise(machine: &Machine, node: &TunedNode) -> Vec<Advice> {
     vec![
         cores::cpus(machine, node),
@@ -181,7 +181,7 @@ fn governor(machine: &Machine) -> Advice {
 
 /// Clocks that a program cannot read without a system call.
 const SLOW_CLOCKS: [&str; 5] = ["acpi_pm", "hpet", "jiffies", "refined-jiffies", "xen"];
-/// Those that it can, the best one first.
+/// Clocks that need no system call, best first.
 const FAST_CLOCKS: [&str; 3] = ["tsc", "kvm-clock", "hyperv_clocksource_tsc_page"];
 
 fn clock(machine: &Machine) -> Advice {

@@ -4,7 +4,7 @@ use super::super::disks::{Disk, Disks};
 use super::super::setting::TuningChange;
 use super::{Advice, Remedy};
 
-/// What each disk says; `None`: none says anything.
+/// Lists a property of each disk; `None` if no disk reports it.
 fn of_each(disks: &Disks, say: impl Fn(&Disk) -> Option<String>) -> Option<String> {
     let said: Vec<String> =
         disks.found.iter().filter_map(|disk| Some(format!("{}: {}", disk.name, say(disk)?))).collect();
@@ -12,7 +12,7 @@ fn of_each(disks: &Disks, say: impl Fn(&Disk) -> Option<String>) -> Option<Strin
     (!said.is_empty()).then(|| said.into_iter().chain(hidden).collect::<Vec<_>>().join(", "))
 }
 
-/// Why nothing is known.
+/// Advice that explains why a setting could not be measured.
 fn unknown(check: &'static str, disks: &Disks) -> Advice {
     match disks.hidden.first() {
         Some(folder) => Advice::not_measured(check, &format!("the machine shows no disk below {}", folder.display())),
@@ -26,7 +26,7 @@ pub(super) fn scheduler(disks: &Disks) -> Advice {
     let Some(now) = of_each(disks, |disk| Some(disk.scheduler.as_ref()?.now.clone())) else {
         return unknown(CHECK, disks);
     };
-    // A scheduler saves heads their ways; a host does that for its virtual disks.
+    // A scheduler only saves seeks on rotating disks. For virtual disks, the host does that.
     let without_heads = disks.found.iter().filter(|disk| disk.is_virtual || !disk.is_rotating);
     let slowed = without_heads.filter_map(|disk| disk.scheduler.as_ref()).filter(|scheduler| scheduler.now != DIRECT);
     let changes: Vec<TuningChange> = slowed.filter_map(|scheduler| scheduler.to(DIRECT)).collect();
@@ -46,7 +46,7 @@ fn with_cache(disks: &Disks) -> Vec<&Disk> {
     disks.found.iter().filter(|disk| disk.write_cache.as_deref() == Some(WRITE_BACK)).collect()
 }
 
-/// Whether a disk without its cache flushes faster differs from disk to disk, and it wears out sooner: an operator decides.
+/// Disabling the cache speeds up flushes only on some disks and increases wear, so an operator must decide.
 pub(super) fn write_cache(disks: &Disks) -> Advice {
     const CHECK: &str = "write cache";
     let Some(now) = of_each(disks, |disk| disk.write_cache.clone()) else { return unknown(CHECK, disks) };
@@ -62,7 +62,7 @@ pub(super) fn write_cache(disks: &Disks) -> Advice {
     Advice::optional(CHECK, now, Remedy::new(better, "each flush has to empty the cache", commands.join("; ")))
 }
 
-/// A kernel knows whether a disk has a volatile cache, but not whether a capacitor saves what is in it, nor what a host does.
+/// The kernel knows whether a disk has a volatile cache, but not whether a capacitor protects it or what a host does.
 pub(super) fn power_loss(disks: &Disks) -> Advice {
     const CHECK: &str = "power-loss protection";
     if let Some(disk) = disks.found.iter().find(|disk| disk.is_virtual) {

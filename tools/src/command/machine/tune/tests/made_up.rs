@@ -1,4 +1,4 @@
-//! Machines that are made up: the files of a kernel below a folder.
+//! Fake machines: kernel files in a temporary folder.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -12,19 +12,19 @@ use super::super::tree::Tree;
 /// A machine.
 pub(super) struct MadeUp(TempDir);
 
-/// Interrupts of the network card; its driver lets everybody move them.
+/// Interrupts of the network card; their affinity can be changed.
 pub(super) const CARD_INTERRUPTS: [u32; 2] = [50, 51];
 /// Interrupt of the SATA controller.
 pub(super) const SATA_INTERRUPT: u32 = 60;
 
 impl MadeUp {
-    /// One that shows nothing.
+    /// A machine without any files.
     pub(super) fn blank() -> Self {
         Self(tempfile::tempdir().expect("a folder"))
     }
 
-    /// Two processors with four cores of two threads each: 0-7 and 8-15, where N and N+4 share a core. A network card and
-    /// an SSD at the first, a SATA disk at the second; Linux as it is after its installation.
+    /// Two sockets with four cores of two threads each: 0-7 and 8-15, where N and N+4 share a core. The first socket
+    /// has a network card and an SSD, the second a SATA disk. Linux has its default settings.
     pub(super) fn server() -> Self {
         let machine = Self::blank();
         for core in 0..16 {
@@ -71,7 +71,7 @@ impl MadeUp {
         self.link("/sys/class/net/lo", "/sys/devices/virtual/net/lo");
     }
 
-    /// It has a partition, which has no queue of its own.
+    /// Adds an SSD with a partition, which has no queue of its own.
     fn ssd(&self) {
         self.disk("259:0", "2/nvme/nvme0/nvme0n1", "[none] mq-deadline", "write through", "0");
         self.file("/sys/devices/pci/2/numa_node", "0").interrupt("2", 70, "0-7");
@@ -97,7 +97,7 @@ impl MadeUp {
         self.file(&format!("/proc/irq/{number}/smp_affinity_list"), cores)
     }
 
-    /// Lets nobody move an interrupt, as kernels do when its driver placed it.
+    /// Makes an interrupt's affinity read-only, as kernels do for driver-managed interrupts.
     pub(super) fn fix(&self, number: u32) {
         let path = self.at(&format!("/proc/irq/{number}/smp_affinity_list"));
         fs::set_permissions(path, Permissions::from_mode(0o444)).expect("a file");
@@ -129,7 +129,7 @@ impl MadeUp {
         Tree::new(self.0.path())
     }
 
-    /// What there is to say of it for a node.
+    /// The advice for a node on this machine.
     pub(super) fn advise(&self, node: &TunedNode) -> Vec<Advice> {
         super::super::look(&self.tree(), node)
     }

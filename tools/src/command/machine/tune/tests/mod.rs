@@ -1,4 +1,4 @@
-//! Tests of the advice on machines that are made up.
+//! Tests the advice on fake machines.
 
 mod made_up;
 
@@ -26,7 +26,7 @@ fn remedy<'a>(check: &str, advice: &'a [Advice]) -> &'a Remedy {
     on(check, advice).remedy.as_ref().unwrap_or_else(|| panic!("{:?}", on(check, advice)))
 }
 
-/// Its verdict and what is there.
+/// The verdict and the current value of one check.
 #[track_caller]
 fn now(check: &str, machine: &MadeUp, node: &TunedNode) -> (SettingVerdict, String) {
     let advice = machine.advise(node);
@@ -91,7 +91,7 @@ fn nothing_is_guessed() {
     }
 }
 
-/// Every file in turn holds something else, or is gone.
+/// Replaces each file in turn with odd contents, or removes it.
 #[test]
 fn odd_and_missing_files_do_no_harm() {
     fn files(folder: PathBuf, found: &mut Vec<PathBuf>) {
@@ -165,7 +165,7 @@ fn each_kind_of_folder_leads_to_its_disks() {
     }
     assert!(schedulers(&["/data", "/tmp/wal"]).ends_with("/tmp/wal: not measured here"));
 
-    // A volume that consists of itself.
+    // A volume that lists itself as its member.
     machine.remove("/sys/devices/virtual/block/dm-0/slaves");
     machine.link("/sys/devices/virtual/block/dm-0/slaves/dm-0", "/sys/devices/virtual/block/dm-0");
     assert_eq!(now("I/O scheduler", &machine, &node(&["/data"], &[])).0, SettingVerdict::NotMeasured);
@@ -191,7 +191,7 @@ fn interrupts_leave_the_cores_of_shards_if_they_can() {
     let check = "network interrupts";
     let (machine, node) = (MadeUp::server(), node(&["/data"], &[1, 2]));
     let advice = machine.advise(&node);
-    // Not to the other threads of the shards' cores, and not to the other processor.
+    // Interrupts move neither to the siblings of the shards' cores nor to the other socket.
     assert_eq!(
         remedy(check, &advice).command,
         "for i in 50 51; do echo 0,3-4,7 > /proc/irq/$i/smp_affinity_list; done"

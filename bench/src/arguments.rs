@@ -113,10 +113,10 @@ bench/METHODOLOGY.md explains the figures and their limits.";
 #[derive(Args, Clone, Debug)]
 #[command(after_help = EXAMPLES)]
 pub struct BenchArgs {
-    /// How to connect to ringraft; whoever runs the benchmark sets it.
+    /// How to connect to ringraft. Set by the caller.
     #[arg(skip)]
     pub tls: Tls,
-    /// Number in the first key of the load: whoever runs it beside the keys of others sets it.
+    /// The number of the load's first key. The caller sets it to avoid existing keys.
     #[arg(skip)]
     pub first_key: u64,
     /// Open loop: operations per second; each is sent when it is due, even if the system is slow

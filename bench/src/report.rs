@@ -97,7 +97,7 @@ pub struct SystemReport {
     pub steal_percent: Option<f64>,
     /// Steal and disk stalls during the run; absent for remote servers.
     pub machine: Option<MachineReport>,
-    /// Write requests of the whole device per answer, whoever caused them.
+    /// Write requests of the whole device, from all processes, per answer.
     pub device_writes_per_op: Option<f64>,
     /// Bytes written to the whole device per answer.
     pub device_written_bytes_per_op: Option<f64>,

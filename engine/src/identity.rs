@@ -192,8 +192,8 @@ impl NodeIdentity {
             }
         }
         let lock = lock(data_directory)?;
-        may_start(data_directory)?; // whoever had the lock before may have given the data away
-        sync_directory(data_directory)?; // what was read may have been renamed a moment before a crash
+        may_start(data_directory)?; // the previous lock holder may have given the data away
+        sync_directory(data_directory)?; // the file may have been renamed just before a crash
         let being_made = creation_goes_on(stored.being_made);
         Ok(Self { stored: IdentityFile { being_made, ..stored }, _lock: lock })
     }
@@ -219,7 +219,7 @@ impl NodeIdentity {
         create_directory(data_directory)?;
         let lock = lock(data_directory)?;
         if read(data_directory)?.is_some() {
-            return Err(IdentityError::Locked { path: data_directory.to_owned() }); // made since, by another process
+            return Err(IdentityError::Locked { path: data_directory.to_owned() }); // another process just created it
         }
         let stored = stored.instantiated();
         // Write the data directory's identity last: once that file exists, the node exists.

@@ -111,7 +111,7 @@ fn a_group_grows_from_one_to_three_to_five_while_it_is_written_to() {
     cluster.settle_members(group());
     write(&mut cluster, 80..100);
     for gone in [1, 2] {
-        cluster.crash(gone); // two of five may go
+        cluster.crash(gone); // two of five may fail
     }
     write(&mut cluster, 100..120);
     check(&mut cluster, 0..120);

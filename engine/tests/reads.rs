@@ -252,7 +252,7 @@ fn reads_that_are_answered_in_time_take_no_patience_from_later_ones() {
     let (mut cluster, _, leader, [node, _]) = written();
     for _ in 0..40 {
         let asked = cluster.send(node, &follower());
-        cluster.tick(1); // it waits when the tick comes
+        cluster.tick(1); // the read is pending during this tick
         assert_eq!(cluster.answers.replies.remove(&asked).map(|reply| reply.outcome), value("old"));
     }
     cluster.nodes[node as usize - 1].flushing = false;

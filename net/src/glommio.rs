@@ -152,7 +152,7 @@ impl Connection {
         loop {
             let opened = session.open(&mut wire, received);
             session.take_sealed(unsent.tail())?;
-            self.write_plain(unsent.pending()).await?; // what went wrong is told too
+            self.write_plain(unsent.pending()).await?; // after a failure, this sends the TLS alert
             let sent = unsent.pending().len();
             unsent.sent(sent);
             if !opened? {
@@ -402,7 +402,7 @@ impl Connection {
     }
 
     fn shut(&self, how: Shutdown) {
-        let _ = rustix::net::shutdown(self.0.stream.borrow().descriptor(), how); // an error: the other side was faster
+        let _ = rustix::net::shutdown(self.0.stream.borrow().descriptor(), how); // fails if the peer closed first
     }
 }
 
@@ -467,7 +467,7 @@ mod tests {
                 let count = connection.write_now(&sent[written..]).await.unwrap();
                 written += count;
                 if count == 0 {
-                    let more = sent.len().min(written + 1_500_000); // longer than what was sealed
+                    let more = sent.len().min(written + 1_500_000); // more than is already encrypted
                     connection.write_all(&sent[written..more]).await.unwrap();
                     (written, was_full) = (more, true);
                 }

@@ -13,7 +13,7 @@ pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
     end
 }
 
-/// The first key behind `key`.
+/// The smallest key after `key`.
 #[must_use]
 pub fn key_behind(key: &[u8]) -> Vec<u8> {
     [key, &[0]].concat()

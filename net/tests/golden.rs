@@ -474,7 +474,7 @@ fn tails_and_digests() {
 fn handshake() {
     let hello = Hello {
         cluster: *b"cluster-id-16-by",
-        protocol: 3, // these bytes stay in all versions
+        protocol: 3, // these bytes are the same in all versions
         role: Role::Peer,
         node: 2,
         shard: 3,

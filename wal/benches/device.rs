@@ -46,7 +46,7 @@ fn arguments() -> Arguments {
             "--only" => parsed.only = given.next().expect("a name"),
             "--directory" => parsed.directory = PathBuf::from(given.next().expect("a folder")),
             "--test" => (parsed.rounds, parsed.slice) = (1, Duration::from_millis(30)),
-            _ => {} // what cargo passes on
+            _ => {} // ignore arguments that cargo adds
         }
     }
     parsed

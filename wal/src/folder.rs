@@ -119,7 +119,7 @@ pub(crate) fn check_direct_io(directory: &Path) -> Result<(), OpenError> {
         Err(error) if error.raw_os_error() == Some(libc::EINVAL) => Err(refused()),
         Err(error) => Err(io_error("create a file", &path)(error)),
     };
-    fs::remove_file(&path).ok(); // it may not have been made
+    fs::remove_file(&path).ok(); // the file may not exist
     result
 }
 

@@ -1,4 +1,4 @@
-//! What must happen before a log's files are read.
+//! The steps that precede reading a log's files.
 //!
 //! An earlier process may have died a moment ago. Its last writes may still be in flight, or be in the file but not
 //! durable. Recovery cannot detect either case. It would continue the log where a late write then lands, or treat bytes

@@ -1,4 +1,4 @@
-//! The WAL of one shard: cursors, batches, and what callers see of them.
+//! The WAL of one shard: its cursors, batches and public interface.
 //!
 //! Data path 6a/9.
 //!

@@ -18,15 +18,15 @@ pub enum BenchError {
     /// A system cannot be reached or used.
     #[error("{system}: {source}")]
     Target {
-        /// Which.
+        /// The system's name.
         system: &'static str,
-        /// Why.
+        /// The cause.
         source: TargetError,
     },
     /// Keys could not be written before the run.
     #[error("{system}: preloading stopped after {written} keys: {failures} puts failed, the first as {first}")]
     Preload {
-        /// Which.
+        /// The system's name.
         system: &'static str,
         /// Keys written.
         written: u64,
@@ -56,9 +56,9 @@ pub enum BenchError {
     /// A file of `--output` could not be written.
     #[error("{path}: {source}")]
     Output {
-        /// Which.
+        /// The file.
         path: String,
-        /// Why.
+        /// The cause.
         source: std::io::Error,
     },
     /// The plot could not be drawn.

@@ -151,7 +151,7 @@ impl BufferedSocket {
         }
         self.write(&[], poller, token)?;
         let read = self.fill();
-        self.write(&[], poller, token)?; // what went wrong is told too
+        self.write(&[], poller, token)?; // after a failure, this sends the TLS alert
         read?;
         Ok(self.secured.as_ref().is_none_or(|secured| !secured.session.is_greeting()))
     }
@@ -191,7 +191,7 @@ impl BufferedSocket {
         let sent = self.write_plain(secured.unsent.pending(), poller, token)?;
         secured.unsent.sent(sent);
         self.secured = Some(secured);
-        Ok(bytes.len()) // what is sealed and not sent goes out with the next call
+        Ok(bytes.len()) // the next call sends the remaining encrypted bytes
     }
 
     fn write_plain(&mut self, bytes: &[u8], poller: &Poller, token: u64) -> io::Result<usize> {

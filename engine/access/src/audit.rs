@@ -94,7 +94,7 @@ pub fn identity(caller: &Caller, names: &[String]) -> String {
 pub fn change(request: &AdminRequest) -> Option<String> {
     Some(match request {
         AdminRequest::Topology | AdminRequest::Times | AdminRequest::Access => return None,
-        AdminRequest::ReadSnapshot { index: 1.., offset: 1.., .. } => return None, // the beginning was told
+        AdminRequest::ReadSnapshot { index: 1.., offset: 1.., .. } => return None, // only the first read is audited
         AdminRequest::ReadSnapshot { group, .. } => format!("make a backup of group {group}"),
         AdminRequest::Transfer { group, to: 0 } => format!("move the leadership of group {group}"),
         AdminRequest::Transfer { group, to } => format!("move the leadership of group {group} to node {to}"),
@@ -134,7 +134,7 @@ fn compare<T: PartialEq + Serialize>(
     let removed = before.keys().filter(|name| !after.contains_key(*name));
     changes.extend(removed.map(|name| format!("remove {what} {name}")));
     for (name, next) in after.iter().filter(|(name, next)| before.get(*name) != Some(next)) {
-        let text = serde_json::to_string(next).unwrap_or_default(); // texts and numbers
+        let text = serde_json::to_string(next).unwrap_or_default(); // strings and numbers always serialize
         changes.push(format!("set {what} {name} to {text}"));
     }
 }

@@ -192,7 +192,7 @@ fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
     let reads = parsed.as_ref().is_some_and(|(command, _)| command.reads());
     let is_once = parsed.is_some_and(|(command, _)| command.verb == Verb::Once);
     if is_once && ![KeyRight::Read, KeyRight::Write].iter().all(|right| rights.allow(*right, b"", b"")) {
-        return Err(denied(rights, "read and write all keys from", b"")); // it decides what others are answered
+        return Err(denied(rights, "read and write all keys from", b"")); // it affects other clients' replies
     }
     let (needed, verb): (&[KeyRight], _) = match (reads, commands::is_blind(text)) {
         (true, _) => (&[KeyRight::Read], "read"),

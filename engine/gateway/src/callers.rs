@@ -1,11 +1,15 @@
-//! Who asks: from the certificate of a connection, or the token in a request, to a [`GatewayState`] that does no more than he may.
+//! Authentication: turns a connection's certificate or a request's token into a [`GatewayState`] with that caller's
+//! rights.
 //!
 //! ```text
 //!   Authorization: Bearer TOKEN
-//!   Authorization: Basic base64(ANY:TOKEN)      what a browser sends when somebody enters a token
+//!   Authorization: Basic base64(ANY:TOKEN)      sent by a browser when the user enters a token
 //! ```
-//! Invariants: a request never has the rights of the gateway itself, which are those of its node: handlers get their state from
-//! here, and the state of the routes may do nothing; a certificate counts before a token; of two tokens none counts.
+//! Invariants:
+//! - A request never has the gateway's own rights, which are those of its node. Handlers get their state from here, and
+//!   the router's state has no rights.
+//! - A certificate takes precedence over a token.
+//! - A request with two tokens is rejected.
 
 use std::net::IpAddr;
 use std::sync::Arc;

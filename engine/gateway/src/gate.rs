@@ -68,7 +68,7 @@ impl<S: Service<Request, Response = Response, Error = Infallible, Future: Send +
     type Future = Answering;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        Poll::Ready(Ok(())) // a route always is
+        Poll::Ready(Ok(())) // a route is always ready
     }
 
     fn call(&mut self, mut request: Request) -> Self::Future {

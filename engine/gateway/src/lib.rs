@@ -1,19 +1,21 @@
-//! The gateway: HTTP/JSON and gRPC beside the shards of a node, on one thread of its own.
+//! The gateway: serves HTTP/JSON and gRPC on its own thread, next to the shards of a node.
 //!
 //! It is an ordinary client of the cluster, through `ringraft_client`.
 //!
 //! ```text
 //!   http client ──┐                                            ┌─▶ shard of the leader
 //!   grpc client ──┼─▶ one tokio thread: axum routes ── Client ─┤
-//!   prometheus  ──┘        (http/, grpc/)          own node ◀──┴─▶ status of the own node: `view.rs`
+//!   prometheus  ──┘        (http/, grpc/)        local node ◀──┴─▶ status of the local node: `view.rs`
 //!                              └── telemetry/: spans ──▶ collector
 //! ```
 //!
-//! Invariants: nothing here runs on a shard's thread or wakes it other than by its socket; connections, requests at once,
-//! bodies, answers and waits are bounded by [`Settings`]; a write is answered when it is committed, or with a code that says whether
-//! it may have been; it stops by [`Running::stop`], after the requests that are under way.
+//! Invariants:
+//! - Nothing here runs on a shard's thread, or wakes a shard except through its socket.
+//! - [`Settings`] bounds connections, concurrent requests, bodies, responses and waits.
+//! - A write is answered once committed, or with an error code that says whether it may have been.
+//! - [`Running::stop`] stops the gateway after the requests in flight.
 //!
-//! It keeps no state of the cluster but a view of it that is at most a moment old.
+//! Its only cluster state is a briefly cached view.
 
 mod answers;
 mod callers;

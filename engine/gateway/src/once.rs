@@ -82,7 +82,7 @@ fn repeated(operations: &[Operation], at: Position, kept: Vec<Value>, mark: &[u8
         Operation::Check { version, .. } => OperationResult::ComparedVersion { swapped: true, version: *version },
         _ => match kept.next() {
             Some(Value::Bytes(reply)) => OperationResult::Reply(reply),
-            _ => OperationResult::NotApplied, // it was done, and its answer was too long to be kept
+            _ => OperationResult::NotApplied, // applied, but the reply was too long to store
         },
     });
     let (value, version) = (value.collect(), version.cast_unsigned());

@@ -213,7 +213,7 @@ async fn serve(
     let finish = |routes: Router, has_grpc: bool| {
         let routes = gate::guard(http::finish(routes), state);
         match spans {
-            Some(spans) => Entrance::new(spans.layer(routes)), // a span has its name from the router
+            Some(spans) => Entrance::new(spans.layer(routes)), // the router supplies the span's name
             None if has_grpc => Entrance::with_keys(routes, state),
             None => Entrance::new(routes),
         }

@@ -474,7 +474,7 @@ impl GatewayState {
 
     async fn place(&self, key: &[u8]) -> WriteRoute {
         if self.caller().is_ok_and(|caller| caller.check([OperationRef::Delete { key }]).is_err()) {
-            return WriteRoute::Here; // he is told nothing but that he may not write it
+            return WriteRoute::Here; // the caller learns only that the write is forbidden
         }
         let Some(view) = self.view().await else { return WriteRoute::Here };
         if self.place_in(&view, key) == WriteRoute::Here {

@@ -20,7 +20,7 @@ impl UnverifiedClient {
         Arc::new(Self { from, is_known: AtomicBool::new(false) })
     }
 
-    /// A request had a token that counts.
+    /// Records that a request had a valid token.
     pub(crate) fn met(&self) {
         self.is_known.store(true, Ordering::Relaxed);
     }

@@ -54,7 +54,7 @@ impl RaftCore {
                 return AppendOutcome::Ignored;
             }
             if self.finds_loss(first_new) {
-                return AppendOutcome::Ignored; // as if lost: it comes again
+                return AppendOutcome::Ignored; // treated as lost: the leader resends it
             }
         }
         let truncate_from = rules::delete_conflicting_entries(self, first_new, new_entries);
@@ -135,7 +135,7 @@ impl RaftCore {
             }
             self.commit_index = self.commit_index.max(rules::committed_by_heartbeat(self, leader_commit));
         } else if term >= self.hard_state.current_term {
-            return; // a second leader of this term cannot be
+            return; // a term cannot have a second leader
         }
         // A deposed leader learns only the term: if it leads the new term, its read sequence starts over.
         let (read_sequence, sent_us) = if follows { (read_sequence, sent_us) } else { (0, 0) };

@@ -86,7 +86,7 @@ impl RaftCore {
         if leader.transfer.as_ref().is_some_and(|transfer| !membership.is_voter(transfer.to)) {
             leader.transfer = None;
         }
-        self.confirm_reads(); // those who are asked no more need not answer, and nobody may be left who does
+        self.confirm_reads(); // the remaining voters may already form a quorum, and no more replies may come
     }
 
     /// Asks the host to leave a committed joint configuration. The request is repeated every tick until it does.

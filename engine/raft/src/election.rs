@@ -46,7 +46,7 @@ impl RaftCore {
         self.election_elapsed = self.election_elapsed.saturating_add(1);
         if self.election_elapsed >= self.election_timeout {
             if let RoleState::Follower(follower) = &mut self.role {
-                follower.leader = None; // also if it is for others to replace it
+                follower.leader = None; // even if this node cannot campaign
             }
             self.start_election();
         }
@@ -190,7 +190,7 @@ impl RaftCore {
         let VoteRequest { candidate, term, last, forced } = request;
         if term > self.hard_state.current_term {
             if self.has_live_leader() && !forced {
-                return; // not even the term is taken over (thesis 4.2.3)
+                return; // do not even adopt the term (thesis 4.2.3)
             }
             self.become_follower(term, None);
         }
@@ -211,7 +211,7 @@ impl RaftCore {
     pub(crate) fn step_vote_response(&mut self, from: NodeId, term: Term, granted: bool) {
         let current_term = self.hard_state.current_term;
         if term > current_term {
-            return self.become_follower(term, None); // seen is not granted (openraft #1220)
+            return self.become_follower(term, None); // adopt the term without voting (openraft #1220)
         }
         if let RoleState::Candidate(tally) = &mut self.role
             && term == current_term

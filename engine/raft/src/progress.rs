@@ -245,12 +245,12 @@ impl Progress {
         let confirms = match_index >= self.match_index && !self.confirmed;
         self.confirmed |= confirms;
         if match_index == self.match_index && self.state == ProgressState::Probe && match_index >= log.base().index {
-            self.state = ProgressState::Replicate; // the logs meet there
+            self.state = ProgressState::Replicate; // the logs match at this index
             self.next_index = match_index + 1;
             self.moved_tick = now;
         }
         if match_index <= self.match_index {
-            return confirms; // late or repeated: nothing ever moves back
+            return confirms; // late or duplicate: progress never moves back
         }
         self.match_index = match_index;
         self.next_index = self.next_index.max(match_index + 1);
@@ -290,7 +290,7 @@ impl Progress {
             let announced = leader_commit.min(self.match_index);
             let knows = |doubt: Doubt| self.read_sequence >= doubt.round;
             match self.doubt {
-                Some(doubt) if !knows(doubt) => return refused, // asked again when it answers heartbeats
+                Some(doubt) if !knows(doubt) => return refused, // retried when it answers heartbeats
                 Some(doubt) if doubt.announced == announced => {}
                 _ => {
                     self.probe_from(prev_index + 1, now);

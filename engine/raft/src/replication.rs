@@ -35,7 +35,7 @@ impl RaftCore {
         let (id, now, patience) = (self.config.id, self.now, self.config.election_ticks_max);
         let RoleState::Leader(leader) = &mut self.role else { return };
         leader.heartbeat_elapsed += 1;
-        leader.left_joint = 0; // asked again while it is not left
+        leader.left_joint = 0; // retry until the joint configuration is left
         leader.tick_pace(now, &self.log, self.commit_index, &self.config);
         leader.heartbeat_due |= leader.heartbeat_elapsed >= self.config.heartbeat_ticks;
         for peer in &mut leader.peers {
@@ -104,7 +104,7 @@ impl RaftCore {
                     self.hand_over();
                 }
             }
-            AppendResult::Accepted { .. } => {} // more than was ever sent: not of this leader
+            AppendResult::Accepted { .. } => {} // beyond anything that this leader sent
             AppendResult::Rejected { last_index, .. } if last_index < peer.match_index && is_learner => {
                 peer.begins_anew(last_index, now);
             }

@@ -37,7 +37,7 @@ pub(crate) struct Follower {
 /// Votes by voter.
 pub(crate) type Tally = Vec<(NodeId, bool)>;
 
-/// The first answer of a voter stands.
+/// Records a vote. Only the first response of each voter counts.
 pub(crate) fn record_vote(tally: &mut Tally, from: NodeId, granted: bool) {
     if tally.iter().all(|(node, _)| *node != from) {
         tally.push((from, granted));

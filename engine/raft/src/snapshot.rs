@@ -112,7 +112,7 @@ impl RaftCore {
             return InstallOutcome::Ignored; // a leader holds everything that is committed (Raft 5.4)
         }
         if !held {
-            self.step_down(); // a candidate stood with another log, and perhaps has no vote by this one
+            self.step_down(); // the campaign used the old log, and the node may no longer be a voter
             rules::replace_log_by_snapshot(self, last, membership);
             self.durable_index = last.index;
             self.commit_index = last.index;

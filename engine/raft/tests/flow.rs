@@ -66,7 +66,7 @@ fn cockroach_122690_a_heartbeat_commits_nothing_that_may_not_be_the_leaders() {
     solo.step(2, heartbeat(5, 4, 0));
     assert_eq!(solo.core.commit_index(), 0, "nothing says that these are the leader's");
     for _ in 0..2 {
-        let _ = solo.append(2, 5, id(2, 2), 0, &[5]); // the first tells it that it lost something
+        let _ = solo.append(2, 5, id(2, 2), 0, &[5]); // the first append reveals the gap
     }
     solo.step(2, heartbeat(5, 2, 0));
     assert_eq!(solo.core.commit_index(), 2, "it matched");
@@ -164,7 +164,7 @@ fn a_voter_that_holds_other_entries_again_has_lost_those_in_their_place() {
     let refused = to(2, &solo.ready().messages);
     assert!(matches!(refused[..], [Message::AppendEntriesResponse { .. }]), "the second time: {refused:?}");
 
-    // The same when the leader looks for the place where the logs meet.
+    // This also holds while the leader probes for the index at which the logs match.
     let mut solo = Solo::follower(3, 5, &[1, 1, 2, 2, 2]);
     solo.step(2, heartbeat(5, 4, 0));
     let _ = solo.append(2, 5, id(1, 2), 4, &[5, 5]);

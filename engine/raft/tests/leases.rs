@@ -7,7 +7,7 @@ use common::solo::{ME, Solo, heartbeat, id, log_after, to, vote};
 use ringraft_raft::{Config, EntryId, HardState, Membership, Memberships, Message, NodeId, RaftCore, Role};
 
 const TICK_US: u64 = 10_000;
-/// What a follower with the same configuration promises: nine ticks of ten.
+/// The lease that a follower with the same configuration grants: nine ticks out of ten.
 const SHIELD_US: u64 = 9 * TICK_US;
 /// A lease with 10% drift.
 const LEASE_US: u64 = SHIELD_US / 10 * 9;

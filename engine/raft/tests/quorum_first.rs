@@ -106,7 +106,7 @@ fn nobody_is_left_out_who_may_be_needed() {
 #[test]
 fn nobody_who_lacks_much_is_left_out() {
     let mut solo = leader(3);
-    solo.core.propose(600).expect("a leader"); // more than half a message takes
+    solo.core.propose(600).expect("a leader"); // more than half of a message's capacity
     solo.core.send_to_quorum(0);
     assert_eq!(sent(&mut solo), [(2, 1, 1), (3, 1, 1)]);
 }

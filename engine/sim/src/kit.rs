@@ -68,7 +68,7 @@ impl TestShard {
     pub fn next_sent(&mut self) -> Option<(NodeId, Vec<u8>)> {
         loop {
             let to = self.shard.peers().next_dirty()?;
-            let Some(bytes) = self.shard.peers().take_outgoing(to) else { continue }; // begun and given up
+            let Some(bytes) = self.shard.peers().take_outgoing(to) else { continue }; // the frame was abandoned
             let sent = bytes.clone();
             self.shard.peers().give_back(to, bytes);
             return Some((to, sent));

@@ -266,7 +266,7 @@ fn compare(world: &mut World) -> Checked {
     let mut sound_nodes = 0;
     for (place, node) in world.nodes.iter_mut().enumerate().filter(|(_, node)| sound(node)) {
         sound_nodes += 1;
-        let shards = node.process.iter().flat_map(Process::shards); // it runs: none is missing
+        let shards = node.process.iter().flat_map(Process::shards); // a running node has all shards
         for (shard, medium) in shards.zip(&mut node.media) {
             disk_logs::check(place, medium, shard.group_views(), archive)?;
         }

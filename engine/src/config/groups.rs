@@ -24,7 +24,7 @@ pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
             resolved.warn(format!("cannot read {}, which may have another number of groups: {error}", path.display()));
         }
-        _ => {} // if the file is damaged, the start of the node says so
+        _ => {} // a damaged file is reported when the node starts
     }
     // The configurations of the reference documents describe clusters with one leader.
     let per_shard = if resolved.has_foreign_peers() { 1 } else { resolved.config.groups };

@@ -30,10 +30,10 @@ impl Resolved {
 }
 
 impl NodeArgs {
-    /// Reads the configuration file, if one is named, and puts environment and flags over it.
+    /// Reads the configuration file, if one is given, and overrides it with the environment and the flags.
     ///
     /// # Errors
-    /// [`NodeConfigError`] names the key, the value, where it came from and what is allowed.
+    /// [`NodeConfigError`] names the key, the value, its origin and the allowed values.
     pub fn resolve(&self) -> Result<Resolved, NodeConfigError> {
         self.resolve_in(&|name| std::env::var(name).ok())
     }

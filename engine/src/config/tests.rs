@@ -232,7 +232,7 @@ fn connections_leave_descriptors_to_the_log() {
 /// Runs the conversions that a node applies to a valid configuration at startup.
 #[track_caller]
 fn is_usable(config: &ValidNodeConfig) {
-    let Ok(topology) = config.initial_topology() else { return }; // it says why
+    let Ok(topology) = config.initial_topology() else { return }; // a clean error is acceptable
     let settings = config.shard_settings(0, Arc::new(topology), Vec::new(), 1);
     let core = settings.core(GroupId(0)).validate();
     assert!(core.is_ok(), "{core:?}: {config:?}");
@@ -331,7 +331,7 @@ fn a_shard_without_a_configuration_runs_with_the_defaults() {
     let config = complete().validate().unwrap();
     let topology = Arc::new(config.initial_topology().unwrap());
     let mut configured = config.shard_settings(0, Arc::clone(&topology), topology.memberships(), 1);
-    configured.consensus.seed = 0; // of its cluster
+    configured.consensus.seed = 0; // the seed depends on the cluster
     configured.live.snapshots.identity = 0;
     configured.security.cluster = [0; 16];
     assert_eq!(format!("{configured:#?}"), format!("{:#?}", ShardSettings::new(config.node(), 0, topology)));

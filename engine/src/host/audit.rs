@@ -108,7 +108,7 @@ fn append(file: &Path, text: &str) -> io::Result<()> {
     let length = file.metadata()?.len();
     let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_data());
     if written.is_err() && file.metadata().is_ok_and(|found| found.is_file()) {
-        let _ = file.set_len(length); // or the file would have a part of a line; it is written again
+        let _ = file.set_len(length); // remove a partial line; the write is retried
     }
     written
 }

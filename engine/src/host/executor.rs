@@ -232,7 +232,7 @@ impl ShardHost {
                     Err(_) => self.not_sent(parcel),
                 }
                 link.0.relieved.raise();
-                self.work.raise(); // there is room for answers that waited, and cores are told of what a full queue lost
+                self.work.raise(); // send waiting replies, and tell the cores about dropped messages
             }
         }
     }

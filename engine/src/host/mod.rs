@@ -209,7 +209,7 @@ pub fn run(config: ValidNodeConfig, tls: Tls, reload: Reload, observer: &Observe
     run_as(config, identity, tls, reload, observer)
 }
 
-/// Runs a node on a data directory that is already open, as [`NodeIdentity::join`] leaves it.
+/// Like `run`, but with a data directory that is already open, for example by [`NodeIdentity::join`].
 ///
 /// # Errors
 /// See [`run`].

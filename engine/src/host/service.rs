@@ -46,7 +46,7 @@ impl Service {
         let state: &[u8] = if listens && !self.is_ready { b"READY=1\nWATCHDOG=1" } else { b"WATCHDOG=1" };
         match tell(address, state) {
             Ok(()) => self.is_ready = listens,
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {} // with the next round
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {} // retry in the next round
             Err(error) => self.note(&error),
         }
     }

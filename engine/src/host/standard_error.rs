@@ -313,7 +313,7 @@ mod tests {
                 command.args(["--exact", "host::standard_error::tests::last_words_are_written_and_never_waited_for"]);
                 command.arg("--nocapture").env(CHILD, code.to_string());
                 let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(writer).spawn().unwrap();
-                drop(command); // and with it the pipe's end that this process holds
+                drop(command); // closes this process's end of the pipe
                 let unread = (!is_read).then(|| reader.try_clone().unwrap());
                 if is_read {
                     let said = rest(reader, before);

@@ -45,7 +45,7 @@ fn encode(metric: &Metric, node: &NodeSample, encoder: &mut DescriptorEncoder<'_
         "bytes" => Some(Unit::Bytes),
         _ => None,
     };
-    let name = metric.name.trim_end_matches("_total"); // the encoder adds both endings
+    let name = metric.name.trim_end_matches("_total"); // the encoder adds both suffixes
     let name = if unit.is_some() { name.trim_end_matches(metric.unit()).trim_end_matches('_') } else { name };
     let kind = match metric.kind() {
         MetricKind::Counter => MetricType::Counter,

@@ -70,7 +70,7 @@ pub enum Proof {
     Given(Proven),
 }
 
-/// Who is at the other end.
+/// The kind of party at the other end.
 #[derive(Clone, Copy, Debug)]
 enum RemoteRole {
     Unknown,
@@ -187,7 +187,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return self.greet_client(guest, answer);
         }
         if is_text(received.filled()) {
-            guest.speaks_redis = true; // whoever it is can read the answer
+            guest.speaks_redis = true; // reply in a protocol that the client understands
             let message =
                 "this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings";
             return self.refuse(guest, RefusalCode::NotHello, String::from(message), answer);

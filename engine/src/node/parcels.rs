@@ -125,7 +125,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         };
         match unsent {
             Some(unsent) => *unsent = Unsent { rest: Some(parcel.rest), has_writer: true },
-            None => self.take_back(parcel), // the connection is over
+            None => self.take_back(parcel), // the connection is closed
         }
         false
     }
@@ -139,7 +139,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// turns send on the connection again.
     pub fn next_unsent(&mut self, to: To) -> Option<Parcel<L>> {
         if self.shard.fatal().is_some() {
-            return None; // what it would say may be wrong
+            return None; // the reply could be wrong
         }
         match to {
             To::Peer(id) => {

@@ -303,7 +303,7 @@ mod tests {
         /// Runs `clients` clients that each send the next request as soon as they get a reply.
         fn closed_loop(&mut self, clients: usize, steps: usize) {
             let mut back = clients / 2;
-            let mut late = clients - back; // the other half begins while the first is under way
+            let mut late = clients - back; // the other half starts while the first is in flight
             for step in 0..steps {
                 let arrived = std::mem::take(&mut back) + if step == 4 { std::mem::take(&mut late) } else { 0 };
                 back = self.step(arrived);
@@ -391,7 +391,7 @@ mod tests {
             model.step(1);
             if model.began.len() > rounds {
                 turns.push(model.rounds.quorum_turn().is_some());
-                model.rounds.is_late(u64::MAX); // whoever got the entries is slow
+                model.rounds.is_late(u64::MAX); // the follower that got the entries is slow
             }
         }
         let to_quorum = turns.iter().filter(|to_quorum| **to_quorum).count();

@@ -72,7 +72,7 @@ impl<D: Disk> Shard<D> {
         result
     }
 
-    /// A buffer that nobody shares.
+    /// An unshared buffer, reused if possible.
     pub(super) fn take_buffer(&mut self) -> Rc<ReceiveBuffer> {
         self.spare_buffers.pop().unwrap_or_else(|| {
             self.io.counters.buffers_allocated += 1;
@@ -150,9 +150,9 @@ impl<D: Disk> Shard<D> {
         if request.operations().any(|operation| is_reserved(&operation)) {
             return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
         }
-        self.allow(requester, request, parsed.total_bytes)?; // before anything is told of groups
+        self.allow(requester, request, parsed.total_bytes)?; // before revealing anything about groups
         if self.access().is_enforced() && can_be_guessed(request.client.to_native()) {
-            return Err(Outcome::SessionExpired.into()); // it was opened before users had rights
+            return Err(Outcome::SessionExpired.into()); // the session predates access control
         }
         if !self.groups.lives_here(group) {
             self.io.counters.moved += 1;
@@ -295,7 +295,7 @@ impl<D: Disk> Shard<D> {
             return self.io.reply_admin(requester, &reply);
         }
         if !matches!(request, AdminRequest::SetAccess { .. }) {
-            self.io.clients.note_operator(requester.connection, &request); // the leader tells what becomes of the users
+            self.io.clients.note_operator(requester.connection, &request); // the leader audits changes to users
         }
         match request {
             AdminRequest::Access => self.administrate_access(None, requester),

@@ -203,7 +203,7 @@ impl Groups {
             self.settle(place);
         }
         if self.busy.is_empty() {
-            self.busy = busy; // its memory
+            self.busy = busy; // reuse the allocation
         }
     }
 

@@ -125,7 +125,7 @@ impl Introductions {
         }
         let is_member = |node: &u64| topology.nodes().iter().any(|member| member.id.0 == *node);
         let met = Arc::make_mut(&mut self.met);
-        met.retain(|node, _| is_member(node)); // who was removed is refused for that
+        met.retain(|node, _| is_member(node)); // removed nodes are refused anyway
         let instances = met.iter().map(|(node, met)| (*node, met.instance)).collect();
         Some(Kept { instances, knows_all: self.knows_all, let_in_by })
     }

@@ -257,7 +257,7 @@ impl<D: Disk> Shard<D> {
 
     fn peer_frame(&mut self, from: NodeId, parsed: &Frame<'_>) -> Result<(), String> {
         if self.founding.is_newcomer() && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
-            return Ok(()); // to the groups of others it is as one that is away
+            return Ok(()); // to the other nodes' groups, this node appears to be down
         }
         self.io.metrics.timeline.caused_by(from.0);
         match parsed.kind {
@@ -268,7 +268,7 @@ impl<D: Disk> Shard<D> {
                 }
                 let (group, message) = convert::from_wire(&message)?;
                 if self.stopping && matches!(message, Message::TimeoutNow { .. }) {
-                    return Ok(()); // it leads on, or finds somebody who stays
+                    return Ok(()); // keep leading, or pick a successor that is staying
                 }
                 self.with_replica(group, |replica, io| replica.on_message(from, message, io))
             }

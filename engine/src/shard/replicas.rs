@@ -193,7 +193,7 @@ impl<D: Disk> Shard<D> {
             let Some(index) = dropped.files.last().copied() else { return false };
             let name = SnapshotName { group: dropped.group.0, index };
             if io.storage.wal.remove_snapshot(name, false, &mut io.storage.disk).is_ok() {
-                dropped.files.pop(); // refused while it is being read: with a later tick
+                dropped.files.pop(); // removal fails during a read and is retried at a later tick
             }
             true
         });

@@ -50,7 +50,7 @@ impl<'a> Ahead<'a> {
             .map(|(position, view)| (position, view.expect("what is counted was viewed")))
     }
 
-    /// Whether the whole entry was understood.
+    /// Returns the decoding error, if there was one.
     pub(super) fn end(self) -> Result<(), ApplyError> {
         self.failed.map_or(Ok(()), Err)
     }

@@ -324,7 +324,7 @@ impl StateMachine {
                 write_bytes_left: value_bytes_max.max(reply_bytes_max),
                 written_bytes: &mut self.entry_written_bytes,
             };
-            keys.store.take_work(); // of reads
+            keys.store.take_work(); // discard the work counted for reads
             keys.store.seed_choices(place.as_u64());
             let results = transaction::carry_out(&mut keys, request);
             *keys.written_bytes += keys.store.take_work();

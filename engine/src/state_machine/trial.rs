@@ -79,7 +79,7 @@ impl Trial<'_> {
         let mut keys = Keyspace {
             store: &mut self.copies,
             recent: &mut None,
-            version: CHANGED | self.machine.last_applied() << 20 | self.changes, // what is chosen at random follows from it
+            version: CHANGED | self.machine.last_applied() << 20 | self.changes, // seeds random choices
             value_bytes_max: limits.value_bytes_max,
             reply_bytes_max: self.machine.answer_bytes_max,
             write_bytes_left: limits.value_bytes_max,

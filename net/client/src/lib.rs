@@ -55,7 +55,7 @@ pub struct Options {
     pub connections: usize,
     /// Maximum number of requests in flight, up to [`IN_FLIGHT_MAX`].
     pub in_flight_max: usize,
-    /// Bytes of their frames at most.
+    /// Maximum total frame size of the requests in flight.
     pub pending_bytes_max: usize,
     /// Enables exactly-once writes. Otherwise a write whose connection breaks ends as `OutcomeUnknown`.
     pub sessions: bool,
@@ -72,11 +72,11 @@ pub struct Options {
     pub disk_full_patience: Duration,
     /// Initial backoff after a failure.
     pub backoff_min: Duration,
-    /// Longest pause.
+    /// Maximum backoff.
     pub backoff_max: Duration,
     /// Preferred node, while reachable, for reads that any replica may serve; `None` means round robin.
     pub near: Option<u64>,
-    /// Of the jitter.
+    /// Random seed for the backoff jitter.
     pub seed: u64,
     /// Bounds of requests and frames.
     pub limits: Limits,
@@ -111,10 +111,10 @@ impl Default for Options {
 /// Maximum number of requests a client can have in flight.
 pub const IN_FLIGHT_MAX: usize = 1 << 15;
 
-/// Options that contradict themselves.
+/// Invalid options.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OptionsError {
-    /// Nobody to ask.
+    /// The list of endpoints is empty.
     #[error("no endpoint was given")]
     NoEndpoint,
     /// A value out of bounds.
@@ -122,9 +122,9 @@ pub enum OptionsError {
     OutOfBounds {
         /// Name of the option.
         name: &'static str,
-        /// What is allowed.
+        /// The allowed values.
         allowed: &'static str,
-        /// What it is.
+        /// The given value.
         value: String,
     },
 }
@@ -168,7 +168,7 @@ impl Options {
 /// Why a request has no result.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
-    /// Its time is over.
+    /// The deadline passed.
     #[error("no answer before the deadline{}", if *.outcome_unknown { "; it may have been or may yet be applied" } else { "; it was not applied" })]
     DeadlineExceeded {
         /// Whether the request may have been applied, or may yet be.
@@ -180,10 +180,10 @@ pub enum ClientError {
     /// Not sent: this client has too much in flight.
     #[error("too much in flight in this client ({what})")]
     Overloaded {
-        /// Which bound.
+        /// The limit that was reached.
         what: &'static str,
     },
-    /// Never valid.
+    /// The request is invalid; a retry cannot succeed.
     #[error("bad request: {message}")]
     BadRequest {
         /// What is wrong with it.
@@ -198,9 +198,9 @@ pub enum ClientError {
     /// The cluster refused this client, or is not the expected cluster.
     #[error("refused by the cluster ({code:?}): {message}")]
     Refused {
-        /// Why, for programs.
+        /// Machine-readable reason.
         code: RefusalCode,
-        /// Why, for people.
+        /// Human-readable reason.
         message: String,
     },
     /// The client was closed.

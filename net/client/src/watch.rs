@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// Where a watch begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WatchFrom {
-    /// With what is applied from now on.
+    /// At the next entry that is applied.
     Now,
     /// At this index in every group. The log starts at 1, but a cluster with many writes no longer has those changes.
     Index(u64),
@@ -19,7 +19,7 @@ pub enum WatchFrom {
 }
 
 impl WatchFrom {
-    /// The index of a group; 0: the next one.
+    /// The start index for a group; 0 means the next entry.
     pub(super) fn of_group(&self, group: u32) -> u64 {
         match self {
             Self::Now => 0,
@@ -34,7 +34,7 @@ impl WatchFrom {
 pub struct Change {
     /// The key's group.
     pub group: u32,
-    /// The index of the entry that did it.
+    /// The index of the entry that made the change.
     pub index: u64,
     /// The key.
     pub key: Vec<u8>,
@@ -44,7 +44,7 @@ pub struct Change {
     pub version: u64,
 }
 
-/// What a watch tells.
+/// A message delivered by a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WatchMessage {
     /// A key was set or removed.
@@ -54,26 +54,26 @@ pub enum WatchMessage {
     Compacted {
         /// The group.
         group: u32,
-        /// The first index that is told.
+        /// The index at which delivery resumes.
         first_index: u64,
     },
     /// The watch of a group starts at `index`. Sent once per group, before its first change.
     Started {
         /// The group.
         group: u32,
-        /// The first index that is told.
+        /// The index at which delivery starts.
         index: u64,
     },
 }
 
-/// How far the watch of one group is.
+/// The watch's progress in one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WatchProgress {
     /// All changes before this index are delivered. 0 means that the watch starts at the next entry applied.
     next: u64,
-    /// Changes of that entry that are told.
+    /// Number of changes of entry `next` that are already delivered.
     delivered: u64,
-    /// Changes of it that will come again.
+    /// Number of changes of entry `next` that will be received again and must be skipped.
     again: u64,
     started: bool,
 }
@@ -83,7 +83,7 @@ impl WatchProgress {
         Self { next: from, delivered: 0, again: 0, started: false }
     }
 
-    /// The first index that is not told.
+    /// The first index that is not fully delivered.
     pub(super) fn next(&self) -> u64 {
         self.next
     }
@@ -130,7 +130,7 @@ impl WatchProgress {
         Ok(())
     }
 
-    /// What was to be told next is forgotten.
+    /// Reports that the next changes were compacted away, and skips to `first_index`.
     pub(super) fn compacted(&mut self, group: u32, first_index: u64, out: &mut Vec<WatchMessage>) {
         self.started = true;
         self.move_to(first_index);

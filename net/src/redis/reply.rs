@@ -122,7 +122,7 @@ pub fn decimal(number: f64) -> String {
     let (digits, exponent) = text.split_once('e').unwrap_or((&text, "0"));
     let places = digits.bytes().filter(u8::is_ascii_digit).count() as i32;
     let exponent: i32 = exponent.parse().unwrap_or_default();
-    let zeros = exponent + 1 - places; // behind the digits, or before them if negative
+    let zeros = exponent + 1 - places; // after the digits, or before them if negative
     let is_plain = if zeros >= 0 { exponent < places + 7 } else { zeros > -7 || exponent.abs() < 4 };
     if is_plain { number.to_string() } else { format!("{digits}e{exponent:+}") }
 }

@@ -95,7 +95,7 @@ impl Session {
     }
 
     fn of(mut connection: Connection) -> Self {
-        connection.set_buffer_limit(None); // what is sealed is taken out at once
+        connection.set_buffer_limit(None); // encrypted bytes are drained at once
         Self(Box::new(connection))
     }
 

@@ -11,7 +11,7 @@ use crate::slots;
 /// size.
 const ONCE_BYTES_MAX: usize = 32;
 
-/// What path a request takes.
+/// The path that a request takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RequestClass {
     /// Only gets, read commands or a range. Needs no log entry.

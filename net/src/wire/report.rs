@@ -51,7 +51,7 @@ pub struct Report {
     pub requests_per_second: u64,
     /// Among the nodes that could lead a group, those with the highest priority do.
     pub leader_priority: u32,
-    /// Groups it leads, or a part of them.
+    /// Some or all of the groups that the node leads.
     pub groups: Vec<ReportedGroup>,
     /// The topology's text, if the receiver may not know it; otherwise empty.
     pub topology: String,

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use super::load::LoadOptions;
 use super::rights::Need;
 
-/// What every run is given.
+/// The inputs common to all runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Environment<'a> {
     /// The binary `ringraft`.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::ports::{self, Http};
 use crate::{credentials, local_certificates};
 
-/// What a cluster is made of.
+/// The parameters of a new cluster.
 #[derive(Clone, Debug)]
 pub struct Shape {
     /// Node processes.
@@ -77,13 +77,13 @@ pub struct NodeEntry {
     pub pid: Option<u32>,
     /// Listen address of each shard.
     pub addresses: Vec<String>,
-    /// Where it serves HTTP, and gRPC with it.
+    /// Its address for HTTP and gRPC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
     /// The network namespace it runs in; none: that of this process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// It came to a running cluster.
+    /// It joined a running cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joined: bool,
     /// Further arguments of this node alone.

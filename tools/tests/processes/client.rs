@@ -1,6 +1,6 @@
-//! A small client of its own for tests: blocking, one session, the same sequence until it is answered.
+//! A small blocking test client with one session. It retries with the same sequence number until it gets a reply.
 //!
-//! It shares nothing with `ringraft_client`, so that the two cannot be wrong in the same way.
+//! It shares no code with `ringraft_client`, so that the two cannot be wrong in the same way.
 
 use std::thread;
 use std::time::{Duration, Instant};

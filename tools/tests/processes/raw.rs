@@ -16,9 +16,9 @@ use ringraft_tools::{admin::PATIENCE, credentials};
 /// A frame, copied out of the receive buffer.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnedFrame {
-    /// What it is.
+    /// The frame type.
     pub(crate) kind: FrameKind,
-    /// The number of the question.
+    /// The correlation number of the request.
     pub(crate) correlation: u32,
     /// Its archive or text.
     pub(crate) head: Vec<u8>,
@@ -75,7 +75,7 @@ impl RawConnection {
         self.greet_as(hello, None)
     }
 
-    /// The same for whoever claims to be a node, which introduces itself.
+    /// Like `greet`, but can also send the introduction of a peer node.
     ///
     /// # Errors
     /// See [`RawConnection::greet`].

@@ -103,7 +103,7 @@ fn audit_file(cluster: &TestCluster, node: u64) -> PathBuf {
 fn users_do_what_their_roles_allow_and_nothing_else() {
     let secured = Secured::start();
     ["shop", "bob"].into_iter().for_each(|name| secured.certificate(name));
-    secured.allows("shop", "put other 1"); // a certificate is enough as yet
+    secured.allows("shop", "put other 1"); // a certificate is still sufficient
     secured.denies("admin", "access on", "you could not change the users any more");
     secured.allows("admin", "access user admin --role admin");
     secured.denies("admin", "access user shop --role shop", "which does not exist");

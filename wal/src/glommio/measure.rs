@@ -56,7 +56,7 @@ pub async fn measure(
     folder::check_direct_io(directory)?;
     let path = directory.join("wal.measure");
     let measured = time_writes(&path, block_bytes, rounds, on_progress).await;
-    let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // a full disk needs its room
+    let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // free the space even after a failure
     let measured = measured?;
     removed.map(|()| measured)
 }

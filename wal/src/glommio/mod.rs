@@ -155,7 +155,7 @@ impl GlommioDisk {
             ::glommio::timer::sleep(Duration::from_millis(1)).await;
         }
         for file in self.folder.files.take() {
-            file.close_rc().await.ok(); // nothing is under way: there is nothing left to lose
+            file.close_rc().await.ok(); // no I/O is in flight, so an error loses nothing
         }
     }
 

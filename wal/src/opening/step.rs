@@ -7,7 +7,7 @@ use crate::disk::FileNumber;
 pub enum OpenStep {
     /// Lock this file, which waits until no earlier process has a write in flight to it.
     Lock(FileNumber),
-    /// Flush what stands in this file.
+    /// Flush this file.
     Flush(FileNumber),
     /// Flush the folder: names, sizes and `wal.meta` as they were found.
     FlushFolder,

@@ -5,7 +5,7 @@ use ringraft_wal::{EntryBytes, WalConfig};
 use crate::common::{BLOCK, Log, config, read, small};
 use crate::reference::bytes::Record;
 
-/// What a durable batch with one entry of 100 bytes counts: header, record and bookkeeping.
+/// The cache size of a durable batch with one entry of 100 bytes: header, record and bookkeeping.
 const BATCH_COST: usize = 64 + 136 + 256;
 
 /// The entries of group 1 that are in memory. Their bytes must be right.

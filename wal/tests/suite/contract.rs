@@ -34,7 +34,7 @@ impl Event {
 struct Run {
     log: Log,
     random: Random,
-    /// What the last start found, the events since then with their batches, and the result of both.
+    /// The state recovered at the last start, the events since then with their batches, and the resulting state.
     recovered: Groups,
     journal: Vec<(u64, Event)>,
     groups: Groups,

@@ -53,7 +53,7 @@ fn records(image: &[u8], start: usize, end: usize) -> Vec<(usize, usize)> {
 fn sign(disk: &mut MemDisk) {
     let mut files: Vec<FileNumber> = disk.files().keys().copied().collect();
     files.sort_by_key(|file| number(&disk.files()[file][16..24]));
-    let mut previous = None; // of the first one it stays as it is
+    let mut previous = None; // the first one keeps its value
     for file in files {
         let image = disk.files_mut().get_mut(&file).unwrap();
         for (start, end) in batches(image) {
@@ -262,7 +262,7 @@ fn an_index_that_no_log_reaches_is_damage() {
             log.entry(1, 1, 1, 100)
         };
         log.flush();
-        log.wal.append_mark(&mut log.disk).unwrap(); // calls it durable
+        log.wal.append_mark(&mut log.disk).unwrap(); // declares it durable
         log.flush();
         let mut disk = log.crashed();
         let change = Change::Set(index);

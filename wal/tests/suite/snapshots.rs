@@ -206,13 +206,13 @@ fn marks_fit_the_log() {
     log.mark(1, 3, false);
     log.mark(1, 4, false);
     assert_eq!(log.wal.reclaim(1, 6), Err(WalError::NotCovered { group: 1, before_index: 6, covered: 4 }));
-    log.mark(1, 3, false); // as of an older entry: the one above is void
+    log.mark(1, 3, false); // a mark at an older entry voids the one above
     assert_eq!(log.wal.snapshot_marks(1), [mark(1, 3, false)]);
     assert_eq!(log.try_mark(1, 3, true), refused(3, 3));
     log.wal.reclaim(1, 4).unwrap();
     assert!(matches!(log.try_mark(1, 2, false), Err(WalError::SnapshotMark { first: 4, last: 5, .. })));
     assert_eq!(log.try_entry(1, 1, 3, 1), Err(WalError::Covered { group: 1, index: 3, covered: 3 }));
-    log.entry(1, 2, 4, 1); // what is behind it may be replaced
+    log.entry(1, 2, 4, 1); // entries after the mark may be replaced
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn endless_appends_with_snapshots_keep_the_segments_bounded_and_any_crash_recove
     let mut tracked = Tracked::new(config.validate(crate::common::identity()).unwrap());
     let mut numbers = Numbers(1);
     let (mut crashes, mut recycled) = (0, 0);
-    tracked.entry(3, 1, 1, 50); // a group that says nothing more
+    tracked.entry(3, 1, 1, 50); // this group stays idle from now on
     for round in 0_u64..70_000 {
         let group = 1 + numbers.below(2) as u32;
         let index = tracked.next_index(group);

@@ -86,7 +86,7 @@ fn order_is_checked() {
     let mut log = Log::new(config());
     assert!(matches!(log.try_entry(1, 1, 0, 1), Err(WalError::Gap { .. })));
     assert_eq!(log.try_entry(1, 1, 5, 1), Err(WalError::Gap { group: 1, index: 5, next: 1 }));
-    log.mark(1, 4, true); // a log begins behind a snapshot that came from the leader
+    log.mark(1, 4, true); // the log starts after a snapshot from the leader
     log.entry(1, 1, 5, 1);
     assert_eq!(log.try_entry(1, 1, 7, 1), Err(WalError::Gap { group: 1, index: 7, next: 6 }));
     assert_eq!(log.try_entry(1, 1, 4, 1), Err(WalError::Covered { group: 1, index: 4, covered: 4 }));

@@ -1,4 +1,4 @@
-//! Protobuf messages of gRPC, in buffers that fit most of them.
+//! The Protobuf codec for gRPC, with buffers sized for typical messages.
 //!
 //! tonic begins each message, read or written, with a buffer of 8 KiB, and most messages need less than 200 bytes. Buffers
 //! still grow as needed.

@@ -81,7 +81,7 @@ async fn record(Shared(profiles): Shared<Profiles>, uri: Uri) -> HandlerResult {
     let stop = StopOnDrop(Arc::default());
     let (stopped, profiler) = (Arc::clone(&stop.0), profiles.profiler);
     let recorded = spawn_blocking(move || {
-        let _one = one; // until it has ended, also if nobody waits for it any more
+        let _one = one; // held until the profile ends, even if the caller has left
         profiler(Duration::from_secs(seconds), &stopped).map(|profile| encode_cpu(&profile))
     });
     match recorded.await {

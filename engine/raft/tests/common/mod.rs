@@ -52,7 +52,7 @@ pub struct SnapshotOnItsWay {
     pub entries: Vec<Entry>,
 }
 
-/// What a node finds on its disk.
+/// A node's durable state.
 pub struct Recovered {
     pub base: EntryId,
     pub entries: Vec<Entry>,

@@ -32,7 +32,7 @@ pub(crate) struct CommandModel {
     /// Entry index and resulting time of each clock operation.
     times: Vec<(Index, u64)>,
     pub(super) writes: BTreeMap<Vec<u8>, Vec<CommandWrite>>,
-    /// Names of writes that were done.
+    /// The names of the named writes that were applied.
     names: BTreeSet<Vec<u8>>,
 }
 
@@ -121,7 +121,7 @@ impl CommandModel {
         last.is_there(self.now_ms).then_some(&last.value)
     }
 
-    /// Keys with a value, in the end.
+    /// The final keys and values.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&Vec<u8>, &[u8])> {
         self.writes.keys().filter_map(|key| Some((key, self.value(key)?)))
     }

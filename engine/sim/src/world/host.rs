@@ -187,7 +187,7 @@ impl World {
             return Ok(());
         };
         if verdict == DiskVerdict::Failed {
-            place.may_fail |= !kind.is_of_snapshot(); // such an error fails a snapshot, it is no reason to stop
+            place.may_fail |= !kind.is_of_snapshot(); // a snapshot error must not stop the node
             self.note(format_args!("n{} shard {shard}: a disk {kind:?} fails", node + 1));
         }
         match kind {

@@ -1,6 +1,6 @@
 //! Links to peers: takes the steps of a sender with a virtual resolver and network.
 //!
-//! The counterpart of `engine/src/host/peer.rs`.
+//! The counterpart of `engine/src/host/executor/peer.rs`.
 
 use ringraft_engine::node::{AfterGreeting, SenderId, SenderStep};
 use ringraft_net::buffer::ReceiveBuffer;

@@ -47,7 +47,7 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
                 continue;
             }
         };
-        let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // it is gone already
+        let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // already closed
         let link = ConnectionHandle::new(stream);
         let guest = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
         glommio::spawn_local(welcome(Rc::clone(&host), link, guest)).detach();
@@ -67,7 +67,7 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut guest: Guest<C
                 None => serving.await,
             }
         }
-        Ok(false) => {} // the server has told why
+        Ok(false) => {} // the server has reported the reason
         Err(reason) => debug!(reason, "a connection ended during its handshake"),
     }
     host.server.borrow_mut().left(guest);
@@ -192,7 +192,7 @@ impl ShardHost {
         }
         let mut count = 0;
         loop {
-            let now = now(); // after the bytes came: leases are counted up to here
+            let now = now(); // read the clock after the bytes arrive: lease checks use this time
             let taken = self.server.borrow_mut().received(guest, &mut received, count, now);
             self.work.raise();
             let read = match taken {

@@ -83,7 +83,7 @@ async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> R
         match answered {
             AfterGreeting::Read => {}
             AfterGreeting::Up => {
-                host.node.wake_keeper(); // a founder may take part when others have let it in
+                host.node.wake_keeper(); // a founder may participate once its peers have admitted it
                 return Ok(true);
             }
             AfterGreeting::Over => return Ok(false),
@@ -105,6 +105,6 @@ impl ShardHost {
 /// Waits for the other side to close.
 async fn watch(link: ConnectionHandle) {
     let mut nothing = ReceiveBuffer::new();
-    let _ = link.stream().read_some(&mut nothing, NOTHING_BYTES).await; // whatever comes, it is over
+    let _ = link.stream().read_some(&mut nothing, NOTHING_BYTES).await; // any input ends the link
     link.hang_up();
 }

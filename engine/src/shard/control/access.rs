@@ -172,7 +172,7 @@ impl<D: Disk> Shard<D> {
             return Err((AdminRefusal::Pending, String::from(message)));
         }
         if self.control.users.stored.as_deref() == Some(text.as_bytes()) {
-            self.io.reply_admin(requester, &AdminReply::Access { text }); // it was asked for before
+            self.io.reply_admin(requester, &AdminReply::Access { text }); // a repeated request
             return Ok(());
         }
         let next = Document::decode(text.as_bytes()).map_err(|error| not_allowed(error.to_string()))?;

@@ -201,7 +201,7 @@ impl<D: Disk> Shard<D> {
         let groups: Vec<ReportedGroup> = board.led().map(reported).collect();
         let mut pages: Vec<Vec<ReportedGroup>> = groups.chunks(REPORT_GROUPS_MAX).map(<[_]>::to_vec).collect();
         if pages.is_empty() {
-            pages.push(Vec::new()); // who leads nothing is alive too
+            pages.push(Vec::new()); // a node that leads nothing must still report that it is alive
         }
         let epoch = self.settings.topology.epoch();
         let reports = &self.control.gossip.reports;

@@ -248,7 +248,7 @@ impl<D: Disk> Shard<D> {
     fn write_topology(&mut self, next: &Topology) {
         let value = next.encode();
         if value.len() > self.settings.limits.value_bytes_max as usize {
-            return; // a change is refused before; a plan adds no more than a few digits
+            return; // oversized changes are refused earlier; a plan adds only a few digits
         }
         let before = self.control.stored.clone();
         self.write_control_key(Requester::NOBODY, TOPOLOGY_KEY, before.as_deref(), &value);

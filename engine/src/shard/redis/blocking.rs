@@ -63,7 +63,7 @@ impl<D: Disk> Shard<D> {
         if let (Next::Taken, Some(client)) = (&next, client) {
             let group = GroupId(slots::group_of_slot(slot, self.settings.groups));
             client.blocked = Some(Blocked { text: words.text().to_vec(), group, slot, until_us, is_parked: false });
-            self.io.clients.blocked.retain(|waiting| *waiting != connection); // it waited before, and stands behind the others now
+            self.io.clients.blocked.retain(|waiting| *waiting != connection); // move it to the back of the queue
             self.io.clients.blocked.push(connection);
         }
         next

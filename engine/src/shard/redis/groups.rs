@@ -140,7 +140,7 @@ impl<D: Disk> Shard<D> {
         keys: usize,
         batch: &mut RequestBatch,
     ) -> Next {
-        const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15; // the golden ratio: near numbers are far apart then
+        const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15; // the golden ratio spreads consecutive numbers
         let number = self.io.now_us.wrapping_mul(SPREAD);
         let mut left = (number >> 20) as usize % keys.max(1);
         let has_it = |group: &&GroupId| {

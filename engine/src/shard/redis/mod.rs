@@ -240,7 +240,7 @@ impl<D: Disk> Shard<D> {
         let cost_bytes = self.groups.get(group).map_or(0, |replica| replica.state.cost_bytes(&asked.operations));
         let under_way = batch.cost_bytes + self.groups.get(group).map_or(0, |replica| replica.writes.cost_bytes());
         if under_way > 0 && under_way + cost_bytes > COSTLY_BYTES {
-            return Next::Waits; // a pipeline of them goes on when some are done
+            return Next::Waits; // the pipeline resumes when some commands finish
         }
         batch.cost_bytes += cost_bytes;
         self.begin(connection, Destination { group, slot }, asked, then, batch);

@@ -191,7 +191,7 @@ impl<D: Disk> Shard<D> {
     pub(in crate::shard) fn repeat_scripts(&mut self) {
         for connection in std::mem::take(&mut self.io.clients.outrun) {
             if self.scripts_us > TICK_US {
-                self.io.clients.outrun.push(connection); // with a later tick
+                self.io.clients.outrun.push(connection); // retry at a later tick
                 continue;
             }
             let running = self.io.clients.redis(connection).and_then(|client| client.running.take());

@@ -32,11 +32,11 @@ const SETTINGS: &[(&str, &str)] = &[
 impl<D: Disk> Shard<D> {
     pub(super) fn reply_here(&mut self, connection: ConnectionId, action: Here, words: &Words<'_>) -> Next {
         if self.io.clients.take(connection, 1, 0, self.io.now_us).is_err() {
-            return Next::WaitsForTick; // its user has a limit
+            return Next::WaitsForTick; // the user is rate-limited
         }
         let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
         if matches!(action, Here::Hello | Here::Reset | Here::Quit | Here::Wait) && !client.is_idle() {
-            return Next::Waits; // the replies before it come first, in the protocol version from before
+            return Next::Waits; // send earlier replies first, in the old protocol version
         }
         let (version, mut out) = (client.version, Vec::new());
         match action {
@@ -300,7 +300,7 @@ fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
     reply::array(out, 0); // categories
     reply::array(out, command.tips().len());
     command.tips().iter().for_each(|tip| reply::bulk(out, tip.as_bytes()));
-    (0..2).for_each(|_| reply::array(out, 0)); // specifications of keys, parts
+    (0..2).for_each(|_| reply::array(out, 0)); // key specifications, subcommands
 }
 
 fn tell_settings(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {

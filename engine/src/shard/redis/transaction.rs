@@ -128,7 +128,7 @@ impl<D: Disk> Shard<D> {
         if !matches!(next, Next::Taken)
             && let Some(client) = self.io.clients.redis(connection)
         {
-            (client.transaction, client.watched) = (Some(transaction), watched); // it comes again
+            (client.transaction, client.watched) = (Some(transaction), watched); // restore them for the retry
         }
         next
     }

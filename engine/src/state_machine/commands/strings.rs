@@ -8,7 +8,7 @@ use ringraft_net::redis::{Version, Words, reply};
 use super::expiry::Expiry;
 use super::{Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 
-/// What must hold for a `SET` to take effect.
+/// The condition under which a `SET` takes effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Condition<'a> {
     Always,
@@ -88,7 +88,7 @@ pub(super) fn set_new<'a>(
     pairs: impl Iterator<Item = (&'a [u8], &'a [u8])>,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
-    let pairs: BTreeMap<_, _> = pairs.collect(); // of a key that stands there twice, the last value counts
+    let pairs: BTreeMap<_, _> = pairs.collect(); // for a duplicate key, the last value wins
     let is_done = pairs.keys().all(|key| keys.store.get(key).is_none());
     if is_done {
         set_each(keys, pairs.iter().map(|(key, value)| (*key, *value)))?;

@@ -269,7 +269,7 @@ mod tests {
             let (mut table, mut model) = (Table::new(), BTreeMap::new());
             for (key, kind, twisted) in steps {
                 let key = if twisted { key % 50 } else { key };
-                let hash = spread(key) >> narrow << (narrow / 2); // fewer and fewer different ones
+                let hash = spread(key) >> narrow << (narrow / 2); // forces more and more collisions
                 let is_it = |item: &Item| item.key() == key.to_le_bytes();
                 prop_assert_eq!(table.find(hash, is_it).is_some(), model.contains_key(&key));
                 if kind == 0 {

@@ -15,7 +15,7 @@ pub struct Completion<'a> {
     pub tag: u64,
     /// The request's position in its group's log; all zero if it has no result.
     pub position: Position,
-    /// The term there, see [`ReplyRef::term`](ringraft_net::wire::ReplyRef::term).
+    /// The term at that position, see [`ReplyRef::term`](ringraft_net::wire::ReplyRef::term).
     pub term: u64,
     /// The results, or the error.
     pub result: Result<Results<'a>, ClientError>,

@@ -6,22 +6,22 @@ use ringraft_net::wire::{NodeInfo, Topology};
 
 use super::{Core, CoreStatistics};
 
-/// What the client knows of its cluster.
+/// The client's view of its cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterInfo {
-    /// Its id.
+    /// The cluster's id.
     pub cluster: [u8; 16],
     /// The version of the topology.
     pub epoch: u64,
     /// Number of groups.
     pub groups: u32,
-    /// Shards of each node.
+    /// Number of shards per node.
     pub shards: u16,
     /// Its nodes.
     pub nodes: Vec<u64>,
     /// Where each shard of each node listens, `host:port`.
     pub addresses: BTreeMap<(u64, u16), String>,
-    /// Who leads each group, as far as known.
+    /// The leader of each group, if known.
     pub leaders: Vec<Option<u64>>,
     /// The latest connection error.
     pub problem: Option<String>,

@@ -70,31 +70,31 @@ impl ConnectionId {
     }
 }
 
-/// What the driver has to do.
+/// An instruction for the driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Open a socket; report `connected` or `disconnected`.
     Connect {
-        /// Its name from now on.
+        /// The id of the new connection.
         connection: ConnectionId,
         /// The server's address.
         address: Address,
     },
     /// Close the socket; nothing is reported for it any more.
     Close {
-        /// Which.
+        /// The connection to close.
         connection: ConnectionId,
     },
 }
 
-/// What a caller wants done.
+/// A request submitted by the caller.
 #[derive(Clone, Copy, Debug)]
 pub struct Submission<'a> {
-    /// Comes back with the completion.
+    /// An id that is returned with the completion.
     pub tag: u64,
     /// The operations, applied atomically. All keys must be in one group.
     pub operations: &'a [OperationRef<'a>],
-    /// For requests that only read.
+    /// The consistency of a read-only request.
     pub consistency: Consistency,
     /// Maximum age of the result of a stale read; 0 means no limit.
     pub max_staleness_ms: u32,
@@ -113,23 +113,23 @@ impl<'a> Submission<'a> {
 /// Counters since the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CoreStatistics {
-    /// Requests sent, every try counted.
+    /// Requests sent, including retries.
     pub sends: u64,
     /// Requests put back to be sent again.
     pub retries: u64,
     /// Replies that redirected the client.
     pub redirects: u64,
-    /// Connections asked for.
+    /// Connection attempts.
     pub connects: u64,
     /// Connections that were ready and broke.
     pub breaks: u64,
     /// Sessions opened.
     pub sessions: u64,
-    /// Times that other nodes were learnt.
+    /// How often the client learnt a new set of nodes.
     pub topologies: u64,
 }
 
-/// Durations of the options, as numbers.
+/// The durations from the options, in microseconds.
 #[derive(Clone, Copy, Debug)]
 struct Times {
     request_us: u64,
@@ -152,7 +152,7 @@ struct Bootstrap {
     refreshed_at_us: u64,
 }
 
-/// The client. See the head of this file for the duty of its driver.
+/// The client's state machine. The module documentation lists the duties of its driver.
 #[derive(Debug)]
 pub struct Core {
     options: Options,
@@ -223,7 +223,7 @@ impl Core {
         self.bootstrap(now_us);
     }
 
-    /// The cluster is known: its groups, shards and nodes.
+    /// Whether the cluster's groups, shards and nodes are known.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.routing.is_known()
@@ -336,7 +336,7 @@ impl Core {
     /// [`ClientError::BadRequest`] when no such shard is known, [`ClientError::Overloaded`].
     pub fn submit_status(&mut self, tag: u64, node: u64, shard: u16, now_us: u64) -> Result<(), ClientError> {
         if self.routing.is_known() && self.routing.find(node, shard).is_none() {
-            // It may have joined since.
+            // The node may have joined since the last topology refresh.
             self.look_again(now_us);
             return Err(ClientError::no_such_shard(node, shard));
         }
@@ -422,7 +422,7 @@ impl Core {
         }
     }
 
-    /// What the driver has to do next.
+    /// The next action for the driver.
     pub fn poll_action(&mut self) -> Option<Action> {
         self.actions.pop_front()
     }

@@ -69,7 +69,7 @@ pub(super) struct Slot {
     pub(super) place: SlotLocation,
     /// An earlier attempt was sent and got no definite reply.
     pub(super) maybe_applied: bool,
-    /// Replicas that could not answer it.
+    /// The number of replicas that could not answer it.
     pub(super) refusals: u32,
     /// When the leader first reported a full disk; 0 if it does not report one.
     pub(super) disk_full_since_us: u64,

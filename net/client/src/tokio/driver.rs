@@ -81,7 +81,7 @@ impl Driver {
         micros(self.epoch.elapsed())
     }
 
-    /// Takes requests of the handles. `Ready`: the last handle is gone.
+    /// Receives requests from the handles. Returns `Ready` once the last handle is dropped.
     fn poll_commands(&mut self, context: &mut Context<'_>) -> Poll<()> {
         for _ in 0..TURN_MAX {
             match self.commands.poll_recv(context) {
@@ -119,7 +119,7 @@ impl Driver {
                 self.waiting.insert(tag, reply);
             }
             Err(error) => {
-                // A handle that is gone does not want to know.
+                // The caller may have stopped waiting.
                 let _ = reply.send(Err(error));
             }
         }
@@ -131,7 +131,7 @@ impl Driver {
         if self.ready_waiters.len() < QUEUE_MAX {
             self.ready_waiters.push(reply);
         } else {
-            // A handle that is gone does not want to know.
+            // The caller may have stopped waiting.
             let _ = reply.send(Err(ClientError::Overloaded { what: "calls until the cluster is known" }));
         }
     }
@@ -211,7 +211,7 @@ impl Driver {
         while let Some(completion) = self.core.next_completion() {
             let Some(reply) = self.waiting.remove(&completion.tag) else { continue };
             let place = (completion.position, completion.term);
-            // A handle that is gone does not want to know.
+            // The caller may have stopped waiting.
             let _ = reply.send(completion.result.map(|results| match results {
                 Results::Status(json) => (place, CallReply::Status(json)),
                 results => (place, CallReply::Results(results.into_owned())),
@@ -228,7 +228,7 @@ impl Driver {
         }
     }
 
-    /// Sets the timer; `true`: it is due already.
+    /// Sets the timer. Returns `true` if it is already due.
     fn poll_timer(&mut self, context: &mut Context<'_>) -> bool {
         let Some(deadline_us) = self.core.next_deadline_us() else { return false };
         let at = self.epoch + Duration::from_micros(deadline_us);
@@ -286,7 +286,7 @@ fn poll_read(
     Ok(())
 }
 
-/// Writes what the socket takes.
+/// Writes as many bytes as the socket accepts.
 fn poll_write(stream: &mut OpenSocket, core: &mut Core, context: &mut Context<'_>) -> io::Result<()> {
     stream.blocked = false;
     let Some(outgoing) = core.outgoing(stream.id) else { return Ok(()) };
@@ -303,7 +303,7 @@ fn poll_write(stream: &mut OpenSocket, core: &mut Core, context: &mut Context<'_
     match Pin::new(&mut stream.stream).poll_flush(context) {
         Poll::Ready(flushed) => flushed,
         Poll::Pending => {
-            stream.blocked = true; // some of it is sealed and not sent
+            stream.blocked = true; // some encrypted bytes are still unsent
             Ok(())
         }
     }

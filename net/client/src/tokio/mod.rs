@@ -9,7 +9,7 @@
 //! the latest, also when it takes several requests; calls and dials that wait are bounded in number and time; when the last
 //! handle is dropped the driver ends.
 //!
-//! It decides nothing.
+//! The core makes all decisions.
 
 mod admin;
 mod commands;
@@ -47,17 +47,17 @@ const READ_BYTES: usize = 64 << 10;
 pub struct Answer<T> {
     /// The result.
     pub value: T,
-    /// Its place.
+    /// The position in the log.
     pub position: Position,
     /// The term of a write's entry, or of the replica that served a read. It is 0 if no longer known, which can only
     /// happen for a retried write.
     pub term: u64,
 }
 
-/// Why there is no client.
+/// Why connecting failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// The options contradict themselves.
+    /// The options are invalid.
     #[error(transparent)]
     Options(#[from] OptionsError),
     /// An address cannot be resolved.
@@ -69,12 +69,12 @@ pub enum ConnectError {
     /// Nobody answered in time.
     #[error("no node of the cluster answered within {within:?}{}", problem.as_ref().map(|problem| format!("; last: {problem}")).unwrap_or_default())]
     NoAnswer {
-        /// How long it was tried.
+        /// How long the client tried.
         within: Duration,
-        /// The latest thing that went wrong.
+        /// The latest connection error.
         problem: Option<String>,
     },
-    /// The cluster does not want this client.
+    /// The cluster refused this client.
     #[error(transparent)]
     Refused(ClientError),
 }
@@ -236,7 +236,7 @@ impl Client {
         }
     }
 
-    /// What the client knows of its cluster.
+    /// Returns the client's view of its cluster.
     ///
     /// # Errors
     /// [`ClientError::Closed`].

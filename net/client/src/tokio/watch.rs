@@ -108,7 +108,7 @@ impl Client {
         };
         ::tokio::spawn(async move {
             if let Err(error) = task.run().await {
-                // If the stream is gone, nobody wants to know.
+                // The stream may have been dropped.
                 let _ = task.stream.send(StreamItem::Failed(error)).await;
             }
         });
@@ -216,7 +216,7 @@ impl LinkTask {
             Ok(Err(refusal)) => refusal,
             Err(_) => None,
         };
-        // If the watch is gone, nobody wants to know.
+        // The watch may have ended.
         let _ = self.events.send(LinkEvent::Closed(self.id, refusal)).await;
     }
 

@@ -128,7 +128,7 @@ pub(crate) struct Replace {
     target: ClusterArgs,
 }
 
-/// What is said of a new node.
+/// The description of a new node.
 #[derive(Debug, Args)]
 struct Newcomer {
     /// Address of the new node: `host:port` of its first shard, the other shards use the next ports; or one address per

@@ -254,7 +254,7 @@ impl Model {
         Self { groups: groups.collect() }
     }
 
-    /// The same without entries below `first` of each group: a recovery may find more old entries than a host still wants.
+    /// A copy without each group's entries below `first`. Recovery may find old entries that the host no longer needs.
     pub(crate) fn wanted_from(mut self, first: &BTreeMap<u32, u64>) -> Self {
         for (group, found) in &mut self.groups {
             let from = first.get(group).copied().unwrap_or(0);

@@ -156,7 +156,7 @@ fn relocate(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Re
     let (mut rest, mut built) = (Built::new(Kind::Set), Built::new(Kind::Set));
     let mut members = keys.view().parts(source, Kind::Set)?;
     if members.clone().next().is_none() {
-        return integer(0, out); // whatever the other one is
+        return integer(0, out); // regardless of the other key's type
     }
     let mut others = keys.view().parts(destination, Kind::Set)?;
     let is_there = members.any(|member| member == moved);

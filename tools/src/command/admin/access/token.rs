@@ -93,7 +93,7 @@ impl SetToken {
         if is_lost {
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
             if is_new {
-                let _ = fs::remove_dir_all(folder); // it was made for this
+                let _ = fs::remove_dir_all(folder); // this command created the folder
             }
         }
         if made.as_ref().is_ok_and(|outcome| *outcome == SUCCESS) && !is_enforced.get() {

@@ -87,7 +87,7 @@ pub(crate) struct DeleteBatch {
     batch: BatchArgs,
 }
 
-/// What the three share.
+/// The arguments common to the three batch commands.
 #[derive(Debug, Args)]
 struct BatchArgs {
     #[command(flatten)]

@@ -400,7 +400,7 @@ fn heartbeats() {
 }
 
 #[test]
-fn questions_of_followers() {
+fn follower_read_requests() {
     check_peer_messages(vec![
         (
             "read index",

@@ -112,7 +112,7 @@ fn bare_system_calls(path: &Path, bytes: usize, slice: Duration, dsync: bool) ->
     batches as f64 / start.elapsed().as_secs_f64()
 }
 
-/// The same by glommio's calls.
+/// Measures the bare device through glommio, in batches per second.
 async fn bare_glommio(path: &Path, bytes: usize, slice: Duration, dsync: bool) -> f64 {
     let mut options = OpenOptions::new();
     options.read(true).write(true);

@@ -66,7 +66,7 @@ fn sleep(core: &RaftCore, events: &[Event]) -> usize {
                 awake.tick();
                 let quiesced_cores = quiesced.tick(ticks, now_us, |to, message| received.push((to, message)));
                 if !received.is_empty() {
-                    awake.observe_time(now_us); // what is not said needs no time
+                    awake.observe_time(now_us); // the time matters only when a message is sent
                 }
                 assert!(!quiesced_cores || quiesced.due() > ticks, "what was due is done");
                 quiesced_cores

@@ -51,7 +51,7 @@ settings! {
         tick_ms: u64 = 25, 1..=1_000, "milliseconds", "RINGRAFT_TICK_MS", own;
         /// Time between two heartbeats of a leader.
         heartbeat_ticks: u32 = 4, 1..=1_000, "ticks", "RINGRAFT_HEARTBEAT_TICKS", own;
-        /// Shortest election timeout: how long a follower hears nothing from its leader before it starts an election.
+        /// Shortest election timeout: how long a follower waits for a silent leader before it starts an election.
         /// Each timeout is random, up to election_ticks_max. Must be at least twice heartbeat_ticks.
         election_ticks_min: u32 = 20, 2..=10_000, "ticks", "RINGRAFT_ELECTION_TICKS_MIN", own;
         /// Longest election timeout. Must be at least 1.5 times election_ticks_min, and at least 4 ticks longer.
@@ -207,7 +207,7 @@ settings! {
         /// Share of requests to trace, unless the caller decides it with a traceparent header. 1: all. Changes of role,
         /// leader and term are always traced.
         tracing_sample_ratio: Ratio = "1", "0 to 1, in steps of 0.000001", "RINGRAFT_TRACING_SAMPLE_RATIO", own;
-        /// Which connections use TLS, of nodes, clients and HTTP. off: none. accept: those of whoever begins with it, while
+        /// Which connections use TLS, of nodes, clients and HTTP. off: none. accept: those that start with TLS, while
         /// this node connects to others without it. prefer: this node connects to others with it. require: all; others
         /// are refused. Only require protects the cluster.
         tls: Mode = "off", "off, accept, prefer or require", "RINGRAFT_TLS", own;

@@ -96,7 +96,7 @@ fn a_node_that_is_reached_where_it_was_and_told_to_be_elsewhere() {
 }
 
 #[test]
-fn a_caller_that_only_listens_hears_of_nodes_by_looking() {
+fn a_caller_that_only_listens_learns_of_nodes_by_looking() {
     let mut world = World::new(1, 1, options());
     world.get(0, "a");
     world.settle();

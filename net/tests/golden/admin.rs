@@ -6,7 +6,7 @@ use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, EntryTime
 use super::check;
 
 #[test]
-fn questions() {
+fn admin_requests() {
     let addresses = || vec![String::from("a:7000"), String::from("10.0.0.4:7001")];
     let requests = [
         (

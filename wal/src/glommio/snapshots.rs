@@ -173,7 +173,7 @@ impl SnapshotFolder {
             self.spare.set(Some(snapshot));
             return Ok(());
         }
-        self.handle.sync().await?; // whatever is cut off, no finished file has its name
+        self.handle.sync().await?; // make the rename durable before truncating
         let file = OpenOptions::new().write(true).dma_open(&part).await?;
         let freed = Self::shrink_to(&file, 0, on_progress).await;
         close(file, freed).await?;

@@ -11,7 +11,7 @@ use crate::common::{BLOCK, Log, config, read};
 
 /// The offset and width of each numeric field of a batch header.
 const HEADER_FIELDS: &[(usize, usize)] = &[(6, 2), (8, 8), (16, 8), (24, 8), (32, 4), (36, 4), (44, 4), (56, 4)];
-/// The same for a record.
+/// The offset and width of each numeric field of a record.
 const RECORD_FIELDS: &[(usize, usize)] =
     &[(4, 4), (8, 1), (9, 1), (10, 2), (12, 4), (16, 8), (24, 8), (32, 8), (40, 8)];
 

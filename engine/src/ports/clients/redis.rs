@@ -69,7 +69,7 @@ pub(crate) struct RedisClient {
     pub(crate) running: Option<Running>,
     /// The keys that the script read have changed, so it must run again.
     is_outrun: bool,
-    /// Bytes of commands received while the client is blocked.
+    /// Bytes of commands in the receive buffer. Limits how much a blocked client may send.
     pub(crate) unread_bytes: usize,
     /// Partial results of a command that spans several groups.
     gathered: Gathered,

@@ -205,7 +205,7 @@ impl<D: Disk> Shard<D> {
         self.control.stored = text;
         match decoded {
             Some(Ok(topology)) if topology.epoch() >= self.settings.topology.epoch() => self.adopt(Arc::new(topology)),
-            Some(Ok(_)) | None => {} // this node stored a topology at least as new before it restarted
+            Some(Ok(_)) | None => {} // this node stored a newer topology before it restarted
             Some(Err(error)) => self.io.storage.fail(Fatal::Topology(error)),
         }
     }

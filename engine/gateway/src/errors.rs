@@ -151,9 +151,9 @@ impl From<Unanswered> for Failure {
     }
 }
 
-/// Converts the refusal of an admin request.
-impl From<(AdminRefusal, String)> for Failure {
-    fn from((refusal, message): (AdminRefusal, String)) -> Self {
+impl Failure {
+    /// Converts the refusal of an admin request.
+    pub(crate) fn of_refusal(refusal: AdminRefusal, message: String) -> Self {
         let code = match refusal {
             AdminRefusal::UnknownGroup | AdminRefusal::UnknownNode => Code::NotFound,
             AdminRefusal::NotAVoter | AdminRefusal::NotAllowed => Code::NotAllowed,

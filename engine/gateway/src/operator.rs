@@ -203,7 +203,7 @@ fn lost(problem: &str) -> Failure {
 
 fn judged(reply: AdminReply) -> AdminAnswer {
     match reply {
-        AdminReply::Refused { code, message } => Err((code, message).into()),
+        AdminReply::Refused { code, message } => Err(Failure::of_refusal(code, message)),
         AdminReply::NotLeader { leader, .. } => {
             let failure = Failure::new(Code::NotLeader, "this replica does not lead the group");
             Err(Failure { leader, ..failure })

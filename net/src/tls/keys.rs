@@ -160,7 +160,7 @@ impl Keys {
         let takes_tokens = Arc::<AtomicBool>::default();
         let wrong = |error| content(&files.certificate, error);
         let client = dialing(cluster, &authorities, Some((&chain, &key))).map_err(wrong)?;
-        let server = accepting(cluster, &authorities, (&chain, &key), &takes_tokens).map_err(wrong)?;
+        let server = accepting(cluster, &authorities, &chain, &key, &takes_tokens).map_err(wrong)?;
         let mut http = server.clone();
         http.alpn_protocols = HTTP_PROTOCOLS.map(Vec::from).to_vec();
         let (server, http) = (Arc::new(server), Arc::new(http));
@@ -260,7 +260,8 @@ fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<
 fn accepting(
     cluster: [u8; 16],
     authorities: &Arc<RootCertStore>,
-    (chain, key): Own<'_>,
+    chain: &[CertificateDer<'static>],
+    key: &PrivateKeyDer<'static>,
     takes_tokens: &Arc<AtomicBool>,
 ) -> Result<ServerConfig, String> {
     let text = |error: &dyn fmt::Display| error.to_string();

@@ -1,8 +1,8 @@
 //! Recovers the log from a folder that this process has locked: locks, flushes and reads the files.
 //!
-//! Invariants: the steps of [`steps`] come before the first segment is read; nothing is changed in a folder that is
-//! refused; every finished step is reported, so that a start on a slow disk is not mistaken for a hang. [`Recovery`]
-//! decides what the log contains.
+//! Invariants: the steps of [`steps`] come before the first segment is read; no record and no finished snapshot is
+//! changed in a folder that is refused; every finished step is reported, so that a start on a slow disk is not mistaken
+//! for a hang. [`Recovery`] decides what the log contains.
 
 use std::fs;
 use std::io;

@@ -190,7 +190,7 @@ impl RaftCore {
             Message::PreVote { term, last } => self.step_pre_vote(from, term, last),
             Message::PreVoteResponse { term, granted } => self.step_pre_vote_response(from, term, granted),
             Message::RequestVote { term, last, forced } => {
-                self.step_request_vote(VoteRequest { candidate: from, term, last, forced })
+                self.step_request_vote(VoteRequest { candidate: from, term, last, forced });
             }
             Message::RequestVoteResponse { term, granted } => self.step_vote_response(from, term, granted),
             Message::AppendEntries { term, prev, leader_commit, count } => {

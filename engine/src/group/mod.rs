@@ -289,7 +289,7 @@ impl Group {
     ) {
         match owner {
             ReadOwner::Follower(node) => {
-                self.replication.on_read(node, ticket, records, &mut io.storage, &mut io.peers)
+                self.replication.on_read(node, ticket, records, &mut io.storage, &mut io.peers);
             }
             ReadOwner::Apply if self.state.end_fetch(ticket) => {
                 let (core, replies) = (&self.replication.core, &mut io.replies(&mut self.stats.tally));

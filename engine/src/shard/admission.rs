@@ -197,9 +197,9 @@ impl<D: Disk> Shard<D> {
                 let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
                 let proposal = if is_new { proposal.in_new_form() } else { proposal };
                 if is_command {
-                    replica.writes.push_commands(proposal, replica.state.machine())
+                    replica.writes.push_commands(proposal, replica.state.machine());
                 } else {
-                    replica.writes.push(proposal)
+                    replica.writes.push(proposal);
                 }
             }
         }
@@ -335,7 +335,7 @@ impl<D: Disk> Shard<D> {
                 self.change_nodes(TopologyChange::Add { node: NodeId(node), addresses, instance }, requester);
             }
             AdminRequest::RemoveNode { node } => {
-                self.change_nodes(TopologyChange::Remove { node: NodeId(node) }, requester)
+                self.change_nodes(TopologyChange::Remove { node: NodeId(node) }, requester);
             }
             AdminRequest::ReplaceNode { old, node, addresses, instance } => {
                 let (old, node) = (NodeId(old), NodeId(node));

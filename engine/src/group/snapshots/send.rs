@@ -141,7 +141,7 @@ impl SnapshotSender {
             }
             // A file that came from another node may have longer chunks than this node writes.
             Some((_, Ok(length))) if length <= ChunkBytes::MAX.get() => {
-                stream.start_read(length, catalog, port.storage)
+                stream.start_read(length, catalog, port.storage);
             }
             _ => {
                 self.fail(to, mark.index, catalog, core, port);

@@ -36,7 +36,7 @@ fn append(out: &mut VecDeque<u8>, session: &SessionState) {
         match answer {
             CachedAnswer::Missing => {}
             CachedAnswer::Small { place, small } => {
-                records::append_answer(out, ahead, place.as_u64(), &[small.result()])
+                records::append_answer(out, ahead, place.as_u64(), &[small.result()]);
             }
             CachedAnswer::Large(large) => {
                 let results: Vec<_> = large.results.iter().map(OperationResult::as_result_ref).collect();

@@ -223,7 +223,7 @@ impl Core {
                 self.pause(group, 0, now_us);
             }
             Outcome::BadRequest { message } if kind == RequestKind::OpenSession => {
-                self.no_session(index, group, &message)
+                self.no_session(index, group, &message);
             }
             Outcome::SessionExpired | Outcome::TooStale | Outcome::OutcomeUnknown
                 if kind == RequestKind::OpenSession =>

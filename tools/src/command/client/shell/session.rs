@@ -153,7 +153,7 @@ impl<'a> ShellSession<'a> {
         }
         let deadline = Instant::now() + CHANGE_PATIENCE;
         let complete = admin::wait_for(&mut TopologyPoller::new(&endpoints), &Goal::of(request), deadline, |line| {
-            eprintln!("{line}")
+            eprintln!("{line}");
         })?;
         ensure!(
             complete,

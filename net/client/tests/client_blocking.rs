@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use ringraft_client::blocking::{BlockingClient, ShardConnection};
 use ringraft_client::core::ProtocolError;
 use ringraft_client::tls::Tls;
-use ringraft_client::tokio::ConnectError;
+use ringraft_client::tokio::{ConnectError, Connector};
 use ringraft_client::watch::{WatchFrom, WatchMessage};
 use ringraft_client::wire::{AdminReply, AdminRequest, RefusalCode, Refused};
 use ringraft_client::{AdminError, ClientError, ConnectionError, Options};
@@ -87,6 +87,26 @@ fn an_admin_call_whose_answer_is_lost_is_not_repeated() {
             assert!(matches!(client.administrate(0, &TRANSFER), Err(AdminError::AnswerLost(_))));
         },
     );
+}
+
+#[test]
+fn an_admin_call_is_not_sent_after_its_deadline() {
+    served::run(async {
+        let topology = served::serve(1).await.0.borrow().topology.clone();
+        let connector = Connector { cluster: None, tls: Tls::default(), timeout: LONG };
+        let result = connector.ask_leader(topology, 0, &TRANSFER, tokio::time::Instant::now()).await;
+        assert!(matches!(result, Err(AdminError::NoLeader { .. })), "{result:?}");
+    });
+}
+
+#[test]
+fn a_node_that_describes_a_cluster_without_shards_is_refused() {
+    served::run(async {
+        let (cluster, addresses) = served::serve(1).await;
+        cluster.borrow_mut().topology.shards = 0;
+        let error = tokio::task::spawn_blocking(move || open_error(&addresses[0].to_string(), LONG)).await.unwrap();
+        assert!(error.to_string().contains("without shards or groups"), "{error}");
+    });
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn an_answer_of_the_wrong_kind_is_an_error() {
     let mut conversation = greeted(Destination::any_shard(None)).unwrap();
     conversation.administrate(&AdminRequest::Topology);
     conversation.incoming().extend(&status_frame(1, "{}"));
-    assert_eq!(conversation.poll_admin_reply().unwrap_err().to_string(), "answered an admin question with StatusReply");
+    assert_eq!(conversation.poll_admin_reply().unwrap_err().to_string(), "answered an admin request with StatusReply");
 }
 
 proptest! {

@@ -68,10 +68,16 @@ impl Conversation {
 
     /// Returns the answer to the greeting.
     pub fn poll_welcome(&mut self) -> Polled<Welcome> {
-        self.poll("a hello", |message| match message {
+        let welcome = self.poll("a hello", |message| match message {
             NodeMessage::Welcome(welcome) => Some(*welcome),
             _ => None,
-        })
+        })?;
+        match welcome {
+            Some(Welcome { topology, .. }) if topology.shards == 0 || topology.groups == 0 => {
+                Err(ProtocolError::EmptyTopology)
+            }
+            welcome => Ok(welcome),
+        }
     }
 
     /// Returns the answer to a request.
@@ -84,7 +90,7 @@ impl Conversation {
 
     /// Returns the answer to an admin call.
     pub fn poll_admin_reply(&mut self) -> Polled<AdminReply> {
-        self.poll("an admin question", |message| match message {
+        self.poll("an admin request", |message| match message {
             NodeMessage::Admin(reply) => Some(*reply),
             _ => None,
         })
@@ -92,7 +98,7 @@ impl Conversation {
 
     /// Returns the shard's status as JSON text.
     pub fn poll_status(&mut self) -> Polled<String> {
-        self.poll("a status question", |message| match message {
+        self.poll("a status request", |message| match message {
             NodeMessage::Status(json) => Some(json.to_owned()),
             _ => None,
         })

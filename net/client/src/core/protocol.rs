@@ -48,8 +48,11 @@ pub enum ProtocolError {
     #[error(transparent)]
     Wire(#[from] WireError),
     /// A status is not UTF-8.
-    #[error("the status is no text")]
+    #[error("the status is not UTF-8")]
     StatusNotText,
+    /// No key can be routed with the topology that the node has sent.
+    #[error("the node describes a cluster without shards or groups")]
+    EmptyTopology,
     /// The node answered with the wrong kind of frame.
     #[error("answered {call} with {kind:?}")]
     WrongAnswer {

@@ -14,6 +14,9 @@ use super::stream::NodeStream;
 use crate::AdminError;
 use crate::core::{Destination, LeaderSearch};
 
+/// An admin call refreshes a topology that is older than this, for the calls after it.
+const TOPOLOGY_AGE_MAX: Duration = Duration::from_secs(1);
+
 /// Opens connections to single shards.
 #[derive(Clone, Debug)]
 pub struct Connector {
@@ -56,6 +59,8 @@ impl Connector {
         loop {
             let (node, address) = search.candidate()?;
             let (pause, problem) = match self.open(&address).await {
+                // A call that is sent now could take effect, although nobody waits for its answer.
+                Ok(_) if Instant::now() >= deadline => (Duration::ZERO, format!("node {node} was reached too late")),
                 Ok((mut connection, welcome)) => match timeout_at(deadline, connection.administrate(request)).await {
                     Ok(Ok(AdminReply::NotLeader { leader, .. })) => {
                         (search.redirected(node, leader, welcome.topology), format!("node {node} does not lead it"))
@@ -66,7 +71,8 @@ impl Connector {
                 },
                 Err(error) => (search.skip(), error.to_string()),
             };
-            if Instant::now() >= deadline {
+            // After the pause, the next node needs some time to answer.
+            if Instant::now() + 2 * pause >= deadline {
                 return Err(AdminError::NoLeader { group, problem });
             }
             sleep(pause).await;
@@ -82,6 +88,7 @@ impl Client {
     /// [`AdminError`]. A refusal is not an error but an [`AdminReply::Refused`].
     pub async fn administrate(&self, group: u32, request: &AdminRequest) -> Result<AdminReply, AdminError> {
         let deadline = Instant::now() + self.request_timeout;
+        self.look(TOPOLOGY_AGE_MAX).await?; // a client that sends no requests learns of new nodes only here
         let info = self.known_info().await?;
         let connector = Connector { cluster: Some(info.cluster), tls: self.tls.clone(), timeout: self.connect_timeout };
         connector.ask_leader(info.topology(), group, request, deadline).await

@@ -112,7 +112,7 @@ fn a_leader_that_gets_no_answers_gives_up_although_it_is_idle() {
     assert!(!led(&cluster, 1).is_empty());
     cluster.cut = vec![(2, 1), (3, 1)];
     cluster.tick(25);
-    assert_eq!(led(&cluster, 1), [0_u32; 0], "a quorum was not heard for an election timeout");
+    assert_eq!(led(&cluster, 1), [0_u32; 0], "no quorum answered for an election timeout");
 }
 
 #[test]

@@ -291,7 +291,7 @@ fn leadership_is_handed_to_a_follower_that_has_everything() {
     cluster.cut.clear();
     cluster.core(1).unreachable(NodeId(2));
     tick(&mut cluster, 12);
-    assert_eq!(cluster.leader(), Some(NodeId(2)), "while everybody still heard the old leader");
+    assert_eq!(cluster.leader(), Some(NodeId(2)), "while everybody still followed the old leader");
     assert_eq!(cluster.core(1).role(), Role::Follower);
     assert_eq!(cluster.core(2).term(), 2, "one election");
 }
@@ -465,7 +465,7 @@ fn a_change_in_the_log_says_after_a_restart_that_the_one_before_it_is_committed(
     assert_eq!(restarted(&[]), (10, None));
     assert_eq!(restarted(&[(13, learner.clone())]), (10, None), "it may be given up");
     let two = [(13, learner), (16, joint.clone())];
-    assert_eq!(restarted(&two), (13, Some(13)), "the host hears of it");
+    assert_eq!(restarted(&two), (13, Some(13)), "the host is notified");
     let [first, second] = two;
     assert_eq!(restarted(&[first, second, (18, joint.leave_joint())]), (16, Some(16)));
 }

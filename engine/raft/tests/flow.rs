@@ -187,7 +187,7 @@ fn a_leader_that_lacks_what_is_compacted_asks_for_a_snapshot_once_per_attempt() 
     let ready = solo.ready();
     assert!(ready.snapshots.is_empty() && appends(2, &ready).is_empty(), "it is on its way");
     solo.core.snapshot_failed(NodeId(2));
-    assert!(solo.ready().snapshots.is_empty(), "not before it is heard again");
+    assert!(solo.ready().snapshots.is_empty(), "not before it answers again");
     solo.tick(1);
     solo.step(2, Message::HeartbeatResponse { term: 6, read_sequence: 0, sent_us: 0, shield_us: 0 });
     assert_eq!(solo.ready().snapshots, [NodeId(2)]);

@@ -77,7 +77,7 @@ fn two_nodes_join_and_get_their_share_and_one_leaves() {
     let told = cluster.node(2).shard(0).peer_bytes(NodeId(1), &[]);
     assert!(
         told.unwrap_err().contains("removed"),
-        "a link that it still has is closed: it hears why when it dials again"
+        "a link that it still has is closed: it learns why when it dials again"
     );
     // The removed node cannot rejoin, whatever its disk holds.
     cluster.node(1).removed = false;
@@ -176,7 +176,7 @@ fn a_leader_that_knows_only_an_older_topology_brings_back_no_removed_node() {
         cluster.tick(1);
     }
     assert_eq!(cluster.newest().removed(), [gone]);
-    assert!(cluster.node(behind).topology().unwrap().removed().is_empty(), "it has not heard of it");
+    assert!(cluster.node(behind).topology().unwrap().removed().is_empty(), "it does not know of it");
 
     lead_by(&mut cluster, group, behind);
     for _ in 0..100 {

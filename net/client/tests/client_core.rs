@@ -95,7 +95,7 @@ fn without_a_leader_the_nodes_are_asked_with_growing_pauses() {
     world.run(1_000_000, 1);
     assert!(world.ended.is_empty());
     let asked = world.cluster.received.len();
-    assert!((8..60).contains(&asked), "{asked} questions in a second");
+    assert!((8..60).contains(&asked), "{asked} requests in a second");
     let nodes: BTreeSet<_> = world.cluster.received.iter().map(|received| received.node).collect();
     assert_eq!(nodes.len(), 3, "all were asked");
     world.cluster.leaders = vec![2];

@@ -243,7 +243,7 @@ fn a_leader_nobody_knows_is_not_looked_for_in_a_tight_loop() {
     let (before, asked) = (world.core.statistics().connects, world.cluster.received.len());
     world.run(1_000_000, 6);
     let (connects, asked) = (world.core.statistics().connects - before, world.cluster.received.len() - asked);
-    assert!((4..60).contains(&connects) && (8..60).contains(&asked), "{connects} connects, {asked} questions");
+    assert!((4..60).contains(&connects) && (8..60).contains(&asked), "{connects} connects, {asked} requests");
     assert_eq!(world.connected(), BTreeSet::from([1, 2, 3]));
     assert!(world.sockets.len() <= 4, "connections for the topology alone are closed: {}", world.sockets.len());
 }

@@ -69,7 +69,7 @@ fn a_question_that_failed_answers_all_who_came_before_it() {
             assert_eq!(view.unwrap(), None);
         }
         let asked = fake.script().statuses;
-        assert!(asked <= 2, "{asked} questions for 20 callers");
+        assert!(asked <= 2, "{asked} requests for 20 callers");
         fake.script().answers = true;
         assert!(state.view().await.is_some(), "a failure is not remembered for those who come later");
     });

@@ -10,13 +10,13 @@ use ringraft_raft::{Message, NodeId, QuiescedStep, RaftCore, Ready};
 pub fn said(core: &mut RaftCore) -> Vec<(NodeId, Message)> {
     let mut ready = Ready::new();
     core.ready(&mut ready);
-    assert!(ready.has_only_messages() && ready.after_flush.is_empty(), "a doze is no news: {ready:?}");
+    assert!(ready.has_only_messages() && ready.after_flush.is_empty(), "quiescing changes nothing: {ready:?}");
     ready.messages
 }
 
 pub fn assert_same(mut awake: RaftCore, mut slept: RaftCore) {
     assert_eq!(said(&mut awake), [], "all was said");
-    assert_eq!(said(&mut slept), [], "all was said in the doze");
+    assert_eq!(said(&mut slept), [], "all messages were sent while quiesced");
     assert_eq!(format!("{awake:?}"), format!("{slept:?}"));
 }
 

@@ -38,7 +38,7 @@ fn a_write_with_a_name_is_done_once_whichever_node_it_comes_to() {
     };
     let taken = named("PUT /kv/lock?ttl_ms=60000", "c", &[("If-None-Match", "*")], "{\"value\":\"me\"}").ok();
     let again = named("PUT /kv/lock?ttl_ms=60000", "c", &[("If-None-Match", "*")], "{\"value\":\"me\"}").ok();
-    assert_eq!(again.header("etag"), taken.header("etag"), "whoever has the lock hears that he has it");
+    assert_eq!(again.header("etag"), taken.header("etag"), "the holder gets the same version again");
     assert_eq!(named("PUT /kv/lock", "d", &[("If-None-Match", "*")], "{\"value\":\"you\"}").status, 412);
     for _ in 0..2 {
         assert_eq!(named("DELETE /kv/lock", "e", &[], "").ok().json()["existed"], true);

@@ -153,5 +153,5 @@ pub(crate) fn lead(cluster: &TestCluster, id: u64, group: u32) {
         });
         all.then_some(())
     });
-    connected.expect("the nodes hear of each other");
+    connected.expect("the nodes connect to each other");
 }

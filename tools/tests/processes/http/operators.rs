@@ -23,7 +23,7 @@ fn every_group_has_a_row_and_every_node_its_addresses() {
     assert_eq!((&status["liveNodes"], &status["totalNodes"]), (&json!(3), &json!(3)));
     let elected = status["electedAt"].as_str().unwrap();
     assert!(elected.len() == 20 && elected.ends_with('Z'), "{elected}");
-    let nodes = connected.expect("the nodes hear of each other");
+    let nodes = connected.expect("the nodes connect to each other");
     for (row, node) in nodes.as_array().unwrap().iter().zip(&cluster.file().nodes) {
         assert_eq!(row["httpAddr"], json!(node.http));
         assert_eq!(row["addresses"], json!(node.addresses));

@@ -11,7 +11,7 @@
 //! Relations: a node votes once per term, and responds only when the vote is durable. A candidate sends `RequestVote`
 //! only when its own vote and its whole log are durable; otherwise a vote could outlive the log it was granted for. For
 //! `election_ticks_min` after a message from a leader, a node neither becomes a candidate nor votes, even if it learns
-//! of a later term (thesis 4.2.3, 9.6). Leases rely on this.
+//! of a later term (thesis 4.2.3, 9.6). Leases rely on this. Only a transfer by the leader overrides it.
 //!
 //! Deliberately absent: priorities. Leadership transfer is in `transfer.rs`.
 
@@ -33,7 +33,7 @@ impl RaftCore {
         self.check();
     }
 
-    /// Makes a leader or candidate step down, because its disk is stalled or full or the node is stopping. The other
+    /// Makes a leader or candidate step down, because its disk is stalled or full. The other
     /// members elect a leader after their timeout.
     pub fn step_down(&mut self) {
         if !matches!(self.role, RoleState::Follower(_)) {

@@ -92,7 +92,8 @@ pub(crate) fn delete_conflicting_entries(
     if new_entries.is_empty() { None } else { core.make_room(first_new) }
 }
 
-/// A follower acknowledges entries only when they are durable (Raft figure 2).
+/// A follower acknowledges entries only when they are durable (Raft figure 2). The next `Ready` lists `append_response`
+/// under `after_flush`.
 #[inline]
 pub(crate) fn acknowledge_after_flush(outbox: &mut Outbox, leader: NodeId, response: Message) {
     outbox.append_response = Some((leader, response));

@@ -128,7 +128,7 @@ impl AppliedState {
         self.serving = self.serving || self.has_caught_up();
     }
 
-    /// The time by which keys expire, in milliseconds since 1970, or 0 if the host has no wall clock.
+    /// The local time, which a leader writes into the log. It is in milliseconds since 1970, or 0 without a wall clock.
     ///
     /// Normally it is the wall clock. If the log time is ahead of that, time runs on from the log time, a little slower,
     /// until the wall clock catches up. So a clock that was wrong for a moment cannot make a lock last forever.

@@ -19,7 +19,7 @@ const FULL_PAUSE_ELECTIONS: u32 = 5;
 pub(crate) enum LeaderChange {
     /// Start an election here at once.
     Campaign,
-    /// Hand over to any reachable voter, because the node stops or its disk is full. If that fails, keep leading.
+    /// Hand over to the best reachable voter, because the node stops or its disk is full. If that fails, keep leading.
     HandOver,
     /// Step down at once, because the disk has stalled (etcd #15247). A reachable voter is told to start an election.
     StepDown,

@@ -438,7 +438,7 @@ mod tests {
     fn half_batches_merge() {
         let mut model = Model::new();
         model.closed_loop(64, 2_000);
-        assert_eq!(model.latest(), (TAKES_US + STEP_US, 64), "all of them in each round, and none waits for nobody");
+        assert_eq!(model.latest(), (TAKES_US + STEP_US, 64), "each round has all clients, and no needless delay");
     }
 
     #[test]

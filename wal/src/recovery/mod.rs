@@ -2,9 +2,9 @@
 //!
 //! It is a pure function, without I/O or clock. `FORMAT.md` has the decision table, and `tests/suite/recovery_*.rs` have a
 //! test for each row.
-//! Invariants: recovery never drops a batch that may have been acknowledged (a bad batch that a later header calls durable
+//! Invariants: recovery never drops a batch that a later header calls durable (if such a batch is bad, the result
 //! is [`RecoveryError::Corruption`]); a second recovery gives the same result; recovery writes nothing.
-//! It does not repair a log from peers.
+//! Damage in the very last batches looks like a torn write (row 27). Recovery does not repair a log from peers.
 
 mod link;
 mod recovered;
@@ -27,7 +27,7 @@ use scan::SegmentScan;
 /// A finding of recovery that is not an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
-    /// The last batch was not completely written; it was never acknowledged. Writing goes on in a new segment.
+    /// The last batch is incomplete, and no header calls it durable. Writing goes on in a new segment.
     TornTail {
         /// Where the log ends.
         file: FileNumber,

@@ -481,6 +481,7 @@ impl Core {
         }
         if slot.kind == RequestKind::Write && sent_total > slot.stream_offset {
             slot.maybe_applied = true;
+            // Sequence 0 means that the write has no session, so a retry could apply it twice.
             if slot.sequence == 0 {
                 return self.fail(index, ClientError::OutcomeUnknown);
             }

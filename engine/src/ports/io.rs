@@ -1,12 +1,12 @@
 //! The resources that the groups of a shard share, and the narrow ports through which a part of a group reaches them.
 //!
-//! Only the shard and `Group` see all of [`Io`]. A part of a group gets single fields of it, or these ports:
+//! Only the shard and `Group` see all of `Io`. A part of a group gets single fields of it, or these ports:
 //!
 //! | port | storage | peers | clients |
 //! |---|---|---|---|
-//! | [`AppendPort`] | yes | no | no |
-//! | [`SnapshotPort`] | yes | yes | no |
-//! | [`Replies`] | no | no | yes |
+//! | `AppendPort` | yes | no | no |
+//! | `SnapshotPort` | yes | yes | no |
+//! | `Replies` | no | no | yes |
 //!
 //! Invariant: after a fatal error nothing more is sent or answered. The host ends the process.
 

@@ -52,6 +52,23 @@ fn a_secured_cluster_can_be_loaded() {
 }
 
 #[test]
+fn a_sweep_shows_an_earlier_build_beside_this_one() {
+    let _one = exclusive();
+    let sweep = |load: &[&str]| {
+        let mut command = Command::new(binary());
+        command.args(["bench", "sweep", "--json", "--rates=200", "--before"]).arg(binary());
+        command.arg("--").args(load).output().expect("it runs")
+    };
+    let output = sweep(&["--nodes=1", "--warmup=0s", "--duration=500ms"]);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let systems = &report["points"][0]["systems"];
+    assert_eq!([&systems[0]["target"], &systems[1]["target"]], ["ringraft", "ringraft, before"]);
+    let refused = sweep(&["--endpoints", "127.0.0.1:1"]);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("leave out --endpoints"));
+}
+
+#[test]
 fn a_running_node_gives_profiles() {
     let mut cluster = TestCluster::prepare(&shape(1));
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));

@@ -17,9 +17,12 @@ use ringraft_bench::plot::{self, PlotLine};
 use serde::Serialize;
 
 use super::reports::{self, System};
+use crate::command::shared::outcome::Usage;
 
 /// A system keeps up with a rate if it answers this share of it.
 const KEEPS_UP: f64 = 0.95;
+/// The flags of `ringraft bench` that name another system. Each takes one value.
+const RIVAL_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
 const REPORT: &str = "sweep.json";
 
 const EXAMPLES: &str = "\
@@ -29,7 +32,9 @@ Examples:
   ringraft bench sweep --rates 1000,10000,100000 --output results -- --duration 10s --nodes 5
       three rates for a cluster of five nodes; figures and plots go to the folder results
   ringraft bench sweep -- --duration 10s --redis 127.0.0.1:6379
-      the same load for Redis, in the same table";
+      the same load for Redis, in the same table
+  ringraft bench sweep --before old/ringraft -- --duration 10s
+      an earlier build too, in turns with this one";
 
 /// Measures latency and CPU at rising rates, and says up to which rate each system keeps its p99 below a limit.
 #[derive(Clone, Debug, Args)]
@@ -42,6 +47,9 @@ pub(crate) struct Sweep {
     /// The p99 that a system must keep, for example 10ms
     #[arg(long, value_name = "TIME", default_value = "10ms", value_parser = duration::parse)]
     limit: Duration,
+    /// Also measure this earlier build of ringraft at each rate, on a temporary cluster of its own
+    #[arg(long, value_name = "BINARY")]
+    before: Option<PathBuf>,
     /// Write sweep.json, latency.svg and cpu.svg to this folder
     #[arg(long, value_name = "DIR")]
     output: Option<PathBuf>,
@@ -76,6 +84,9 @@ struct Curve<'a> {
 }
 
 pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
+    if arguments.before.is_some() && arguments.bench_arguments.iter().any(|word| word.starts_with("--endpoints")) {
+        return Err(Usage::of("with --before, each build starts its own cluster: leave out --endpoints").into());
+    }
     if let Some(folder) = &arguments.output {
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         let report = folder.join(REPORT);
@@ -91,8 +102,14 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
         let load = [[String::from("--rate"), rate.to_string()].as_slice(), &arguments.bench_arguments].concat();
         let report =
             reports::run(&binary, &load).with_context(|| format!("the run with {rate} operations/s failed"))?;
+        let mut systems = vec![report.system];
+        if let Some(before) = arguments.before.as_ref().filter(|_| !stop.load(Ordering::Relaxed)) {
+            let failed = || format!("the run of {} with {rate} operations/s failed", before.display());
+            let system = reports::run(before, &without_rivals(&load)).with_context(failed)?.system;
+            systems.push(System { target: format!("{}, before", system.target), ..system });
+        }
         ensure!(!stop.load(Ordering::Relaxed), "stopped at {rate} operations/s");
-        let point = Point { rate, systems: [vec![report.system], report.rivals].concat() };
+        let point = Point { rate, systems: [systems, report.rivals].concat() };
         let is_last = !point.systems.iter().any(|system| point.keeps_up(system));
         points.push(point);
         if is_last {
@@ -112,6 +129,19 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
         tell(&curve, arguments.limit);
     }
     Ok(())
+}
+
+/// Removes the other systems from arguments of `ringraft bench`, so that they are measured only once at each rate.
+fn without_rivals(arguments: &[String]) -> Vec<String> {
+    let (mut words, mut kept) = (arguments.iter(), Vec::new());
+    while let Some(word) = words.next() {
+        match word.split_once('=') {
+            Some((flag, _)) if RIVAL_FLAGS.contains(&flag) => {}
+            None if RIVAL_FLAGS.contains(&word.as_str()) => _ = words.next(),
+            _ => kept.push(word.clone()),
+        }
+    }
+    kept
 }
 
 fn highest(points: &[Point], limit_us: f64) -> BTreeMap<String, u64> {
@@ -195,6 +225,12 @@ mod tests {
             steal_percent: None,
         };
         Point { rate, systems: vec![system] }
+    }
+
+    #[test]
+    fn the_earlier_build_gets_the_load_without_the_other_systems() {
+        let arguments = ["--redis", "a:1", "--protocol", "redis", "--etcd=b:2", "--nodes=5"].map(String::from);
+        assert_eq!(without_rivals(&arguments), ["--protocol", "redis", "--nodes=5"]);
     }
 
     #[test]

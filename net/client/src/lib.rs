@@ -1,6 +1,6 @@
 //! ringraft-client: the Rust client of a ringraft cluster.
 //!
-//! Applications use [`tokio::Client`] or [`blocking::BlockingClient`]. Both run the same [`core`], which decides
+//! Applications use [`tokio::Client`] or [`blocking::BlockingClient`]. Both run the same [core logic](crate::core), which decides
 //! and does no I/O. A program with its own event loop, such as the load generator, drives the core directly.
 //!
 //! | what happens | read | write in a session | write without a session |

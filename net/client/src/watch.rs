@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 /// Where a watch begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WatchFrom {
-    /// At the next entry that is applied.
+    /// At the next entry that is applied when the request reaches a node. To be sure to see a write, wait for the
+    /// [`WatchMessage::Started`] of its group before you make it.
     Now,
     /// At this index in every group. The log starts at 1, but a cluster with many writes no longer has those changes.
     Index(u64),

@@ -79,3 +79,22 @@ fn a_client_that_only_watches_follows_when_all_nodes_are_replaced() {
         assert_eq!(client.info().await.unwrap().nodes, [4, 5, 6]);
     });
 }
+
+#[test]
+fn positions_never_pass_a_change_that_was_not_read() {
+    run(async {
+        let (cluster, addresses, _cut) = begin().await;
+        let mut items = Vec::new();
+        for key in [b"a", b"b"] {
+            push(&mut items, &ItemRef { key, value: None, version: version_at(5, 0) });
+        }
+        cluster.borrow_mut().watch_answer = (6, items);
+        let client = Client::connect(&addresses, Options::default()).await.unwrap();
+        let mut watch = client.watch("", WatchFrom::Positions([(0, 3)].into())).await.unwrap();
+        assert_eq!(watch.positions().get(&0), Some(&3), "a group keeps its start before its first message");
+        for (read, position) in [("the start", 5), ("half of the entry", 5), ("all of the entry", 6)] {
+            next(&mut watch).await;
+            assert_eq!(watch.positions()[&0], position, "{read}");
+        }
+    });
+}

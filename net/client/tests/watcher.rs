@@ -57,13 +57,13 @@ fn a_watch_resumes_within_an_entry_on_the_next_node_and_ignores_the_old_link() {
     let mut watcher = watcher(1);
     let old = connects(&mut watcher, 2, 5);
     watcher.receive(old, changes(7, &[7]), 0).unwrap();
-    assert!(matches!(tick(&mut watcher, 0)[..], [Deliver(WatchMessage::Started { index: 5, .. }), Deliver(_)]));
+    assert!(matches!(tick(&mut watcher, 0)[..], [Deliver(WatchMessage::Started { index: 5, .. }, 7), Deliver(_, 7)]));
     watcher.closed(old, None, 0).unwrap();
     let new = connects(&mut watcher, 3, 7);
     watcher.receive(old, changes(10, &[9]), 0).unwrap();
     watcher.receive(new, changes(8, &[7, 7]), 0).unwrap();
     let actions = tick(&mut watcher, 0);
-    assert!(matches!(&actions[..], [Deliver(WatchMessage::Change(change))] if change.version == version_at(7, 1)));
+    assert!(matches!(&actions[..], [Deliver(WatchMessage::Change(change), 8)] if change.version == version_at(7, 1)));
     watcher.receive(new, changes(20, &[]), 0).unwrap();
     assert_eq!(tick(&mut watcher, 0), [Advance { group: 0, index: 20 }]);
 }
@@ -94,7 +94,7 @@ fn forgotten_changes_are_reported_and_the_watch_goes_on_behind_them() {
     let mut watcher = watcher(1);
     let link = connects(&mut watcher, 2, 5);
     watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
-    assert_eq!(watcher.poll_action(), Some(Deliver(WatchMessage::Compacted { group: 0, first_index: 40 })));
+    assert_eq!(watcher.poll_action(), Some(Deliver(WatchMessage::Compacted { group: 0, first_index: 40 }, 40)));
     assert!(matches!(&tick(&mut watcher, 0)[..], [Send(on, request)] if *on == link && request.from == 40));
 }
 

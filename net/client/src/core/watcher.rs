@@ -48,8 +48,8 @@ pub enum WatchAction {
         /// A topology younger than this is good enough.
         fresh_us: u64,
     },
-    /// Pass this message to the application.
-    Deliver(WatchMessage),
+    /// Pass this message to the application. After it, a later watch of its group can resume at this index.
+    Deliver(WatchMessage, u64),
     /// Record that a group advanced without a change to the watched keys.
     Advance {
         /// The group.
@@ -235,7 +235,15 @@ impl Watcher {
         if messages.is_empty() && group.progress.next() > 0 {
             self.actions.push_back(WatchAction::Advance { group: number, index: group.progress.next() });
         }
-        self.actions.extend(messages.into_iter().map(WatchAction::Deliver));
+        let mut messages = messages.into_iter().peekable();
+        while let Some(message) = messages.next() {
+            // The index of the first unread change. It stays the same until all changes of an entry are read.
+            let resume_at = match messages.peek() {
+                Some(WatchMessage::Change(unread)) => unread.index,
+                _ => group.progress.next(),
+            };
+            self.actions.push_back(WatchAction::Deliver(message, resume_at));
+        }
         Ok(())
     }
 

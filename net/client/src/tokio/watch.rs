@@ -22,7 +22,7 @@ use super::Client;
 use super::shard::ShardConnection;
 use super::stream::NodeStream;
 use crate::core::{Destination, WatchAction, WatchLinkId, Watcher, micros};
-use crate::watch::{WatchFrom, WatchMessage};
+use crate::watch::{Change, WatchFrom, WatchMessage};
 use crate::{Address, ClientError, ConnectionError};
 
 /// The most messages that wait in a stream.
@@ -37,7 +37,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 enum StreamItem {
     /// The permit holds the message's share of [`MESSAGES_BYTES_MAX`] until it is read.
-    Message(WatchMessage, Option<OwnedSemaphorePermit>),
+    Message {
+        message: WatchMessage,
+        resume_at: u64,
+        _permit: Option<OwnedSemaphorePermit>,
+    },
     Advanced {
         group: u32,
         index: u64,
@@ -58,24 +62,25 @@ impl WatchStream {
     /// # Errors
     /// The client was closed, the cluster refuses the watch, or a node sent malformed changes.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
-        let message = loop {
+        loop {
             match self.items.recv().await? {
-                StreamItem::Message(message, _permit) => break message,
+                StreamItem::Message { message, resume_at, .. } => {
+                    let (WatchMessage::Change(Change { group, .. })
+                    | WatchMessage::Compacted { group, .. }
+                    | WatchMessage::Started { group, .. }) = message;
+                    self.positions.insert(group, resume_at);
+                    return Some(Ok(message));
+                }
                 StreamItem::Advanced { group, index } => _ = self.positions.insert(group, index),
                 StreamItem::Failed(error) => return Some(Err(error)),
             }
-        };
-        match &message {
-            WatchMessage::Change(change) => self.positions.insert(change.group, change.index + 1),
-            WatchMessage::Compacted { group, first_index: index } | WatchMessage::Started { group, index } => {
-                self.positions.insert(*group, *index)
-            }
-        };
-        Some(Ok(message))
+        }
     }
 
     /// Returns where each group resumes after the messages read so far, for [`WatchFrom::Positions`].
-    /// An entry with several changes counts as read once its first change was read.
+    ///
+    /// A watch that resumes there misses no change. If only some changes of an entry were read, it reports those again.
+    /// A group that is watched from now on has no position until its [`WatchMessage::Started`] is read.
     #[must_use]
     pub fn positions(&self) -> &BTreeMap<u32, u64> {
         &self.positions
@@ -84,6 +89,7 @@ impl WatchStream {
 
 impl Client {
     /// Reports every change of the keys that begin with `prefix`, starting at `from`.
+    /// It returns before the nodes have started the watch; see [`WatchFrom::Now`].
     ///
     /// # Errors
     /// [`ClientError`].
@@ -94,6 +100,8 @@ impl Client {
             return Err(ClientError::BadRequest { message });
         }
         let info = self.known_info().await?;
+        let starts = (0..info.groups).map(|group| (group, from.of_group(group)));
+        let positions = starts.filter(|(_, index)| *index > 0).collect();
         let (stream, items) = mpsc::channel(MESSAGES_MAX);
         let (event_sender, events) = mpsc::channel(EVENTS_MAX);
         let mut task = WatchTask {
@@ -112,7 +120,7 @@ impl Client {
                 let _ = task.stream.send(StreamItem::Failed(error)).await;
             }
         });
-        Ok(WatchStream { items, positions: BTreeMap::new() })
+        Ok(WatchStream { items, positions })
     }
 }
 
@@ -178,13 +186,13 @@ impl WatchTask {
             }
             WatchAction::Close(id) => _ = self.links.remove(&id),
             WatchAction::RefreshTopology { fresh_us } => self.client.look(Duration::from_micros(fresh_us)).await?,
-            WatchAction::Deliver(message) => {
+            WatchAction::Deliver(message, resume_at) => {
                 let bytes = match &message {
                     WatchMessage::Change(change) => change.key.len() + change.value.as_ref().map_or(0, Vec::len),
                     _ => 0,
                 };
                 let permit = Arc::clone(&self.room).acquire_many_owned(bytes.min(MESSAGES_BYTES_MAX) as u32).await;
-                self.deliver(StreamItem::Message(message, permit.ok())).await?;
+                self.deliver(StreamItem::Message { message, resume_at, _permit: permit.ok() }).await?;
             }
             WatchAction::Advance { group, index } => self.deliver(StreamItem::Advanced { group, index }).await?,
         }

@@ -195,7 +195,7 @@ impl RingraftWal {
             self.wal.begin_entry(group, 1, index, self.payload.len(), &mut self.disk).expect("room");
             self.wal.put(&index.to_le_bytes());
             self.wal.put(&self.payload[8..]);
-            self.wal.finish_entry(1).expect("finished");
+            self.wal.finish_entry(1);
         }
     }
 

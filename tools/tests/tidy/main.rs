@@ -63,7 +63,7 @@ fn read_repository() -> Vec<SourceFile> {
             let path = entry.expect("readable folder").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             if path.is_dir() {
-                if name != "target" && !name.starts_with('.') {
+                if name != "target" && name != "generated" && !name.starts_with('.') {
                     folders.push(path);
                 }
             } else if name.ends_with(".rs") || name.ends_with(".md") || name == "Cargo.toml" {

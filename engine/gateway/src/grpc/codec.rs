@@ -14,7 +14,7 @@ const BUFFER_BYTES: usize = 512;
 /// A message stream is flushed when this many bytes are buffered; tonic's default.
 const YIELD_BYTES: usize = 32 << 10;
 
-/// The codec of the generated services; `build.rs` names it.
+/// The codec of the generated services; `tests/generated.rs` names it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MessageCodec<T, U>(PhantomData<(T, U)>);
 

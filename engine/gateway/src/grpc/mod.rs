@@ -1,7 +1,7 @@
 //! gRPC: the key-value, admin, health and reflection services, as routes that are merged with the HTTP routes.
 //!
 //! ```text
-//!   proto/*.proto ──build.rs──▶ proto::{kv, admin}: messages and service traits
+//!   proto/*.proto ──generated─▶ proto::{kv, admin}: messages and service traits
 //!   call ──▶ kv.rs, batch.rs, watch.rs, admin.rs ──▶ State ──▶ answer, or status.rs: code and details
 //! ```
 //!
@@ -34,22 +34,22 @@ use self::proto::kv::kv_service_server::KvServiceServer;
 use crate::answers::Bounded;
 use crate::state::GatewayState;
 
-/// Code generated from the `.proto` files.
+/// Code generated from the `.proto` files by `tests/generated.rs`.
 #[allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic, reason = "generated")]
 pub mod proto {
     /// `kv.v1`.
     pub mod kv {
-        tonic::include_proto!("kv.v1");
+        include!("../../proto/generated/kv.v1.rs");
     }
 
     /// `admin.v1`.
     pub mod admin {
-        tonic::include_proto!("admin.v1");
+        include!("../../proto/generated/admin.v1.rs");
     }
 }
 
 /// The `.proto` files, compiled.
-const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+const DESCRIPTORS: &[u8] = include_bytes!("../../proto/generated/descriptors.bin");
 
 /// Maximum response size: the default receive limit of gRPC clients.
 const ANSWER_BYTES_MAX: usize = 4 << 20;

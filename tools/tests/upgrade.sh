@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rolls a cluster under load from one release to the next, node by node, and one node back again.
+# Rolls a cluster under load from one release to the next, node by node, and one node back again if the log allows it.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
 # Run it before a release with the binary of the release before: no operation may fail.
@@ -45,9 +45,18 @@ for id in 1 2 3; do
     roll "$id" "$after"
     echo "node $id runs the new release"
 done
-roll 2 "$before"
-echo 'node 2 runs the release before again'
-roll 2 "$after"
+log_version() { "$1" --version | grep -o 'write-ahead log [0-9]*'; }
+if [ "$(log_version "$before")" = "$(log_version "$after")" ]; then
+    roll 2 "$before"
+    echo 'node 2 runs the release before again'
+    roll 2 "$after"
+elif roll 2 "$before" 2>/dev/null || ! grep -q 'wal.meta has version' "$cluster/node-2/log"; then
+    echo 'the release before has not refused the newer version of the log' >&2
+    exit 1
+else
+    echo 'the release before refuses the newer log of node 2'
+    "$after" cluster start --dir "$cluster" >/dev/null
+fi
 for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
 done

@@ -21,7 +21,9 @@ pub const HEADER_BYTES: usize = 64;
 /// First bytes of every batch.
 pub const MAGIC: u32 = u32::from_le_bytes(*b"RWAL");
 /// Version of the format.
-pub const VERSION: u16 = 1;
+pub const VERSION: u16 = 2;
+/// The version before, whose `identity` has no salt. It is read, but not written.
+pub const UNSALTED_VERSION: u16 = 1;
 /// This batch is the first of its segment.
 pub const FLAG_FIRST: u16 = 1;
 /// This batch is the last of its segment; its record names the next one.
@@ -31,6 +33,7 @@ pub const FLAG_SEAL: u16 = 2;
 /// overflow.
 const NUMBER_MAX: u64 = u64::MAX >> 1;
 
+pub(crate) const PREVIOUS_CRC_AT: usize = 48;
 const HEADER_CRC_AT: usize = 60;
 const _: () = assert!(HEADER_CRC_AT + 4 == HEADER_BYTES);
 
@@ -57,7 +60,7 @@ pub struct BatchHeader {
     pub record_count: u32,
     /// Header checksum of the batch before.
     pub previous_crc: u32,
-    /// Checksum of the WAL's identity (cluster, node, shard).
+    /// Checksum of the WAL's identity (cluster, node, shard), XOR its salt.
     pub identity: u32,
     /// `segment_id` minus the oldest segment that is still needed.
     pub live_segments: u32,
@@ -104,12 +107,12 @@ impl BatchHeader {
             body_length: read_u32(block, 36),
             records_crc: read_u32(block, 40),
             record_count: read_u32(block, 44),
-            previous_crc: read_u32(block, 48),
+            previous_crc: read_u32(block, PREVIOUS_CRC_AT),
             identity: read_u32(block, 52),
             live_segments: read_u32(block, 56),
             header_crc,
         };
-        if header.version != VERSION {
+        if ![UNSALTED_VERSION, VERSION].contains(&header.version) {
             return Err(HeaderError::Version(header.version));
         }
         let first = header.flags & FLAG_FIRST != 0;

@@ -22,7 +22,7 @@ pub struct WalIdentity {
 }
 
 impl WalIdentity {
-    /// The checksum of the identity, which every batch header stores.
+    /// The checksum of the identity, which every batch header stores in salted form.
     #[must_use]
     pub fn checksum(&self) -> u32 {
         let crc = crc32c::crc32c(&self.cluster);
@@ -99,6 +99,7 @@ pub struct WalConfigError {
 pub struct ValidConfig {
     config: WalConfig,
     identity: WalIdentity,
+    salt: Option<u32>,
 }
 
 impl std::ops::Deref for ValidConfig {
@@ -114,6 +115,17 @@ impl ValidConfig {
     #[must_use]
     pub fn identity(&self) -> &WalIdentity {
         &self.identity
+    }
+
+    /// This configuration with the salt of a `wal.meta` ([`Meta::salt`](crate::meta::Meta::salt)), to recover its log.
+    /// Opening a folder does this. Without it the salt is 0, which suits a log in memory.
+    #[must_use]
+    pub fn with_salt(&self, salt: Option<u32>) -> Self {
+        Self { salt, ..self.clone() }
+    }
+
+    pub(crate) fn salt(&self) -> Option<u32> {
+        self.salt
     }
 
     /// Blocks of a segment.
@@ -182,7 +194,7 @@ impl WalConfig {
         check((1..=64).contains(&flushes), "flushes_in_flight_max", flushes as u64, "from 1 to 64")?;
         let backlog = self.backlog_bytes_max;
         check(backlog >= record + batch, "backlog_bytes_max", backlog as u64, "record_bytes_max + batch_bytes_max")?;
-        Ok(ValidConfig { config: self, identity })
+        Ok(ValidConfig { config: self, identity, salt: Some(0) })
     }
 }
 

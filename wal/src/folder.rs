@@ -74,7 +74,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// Whether the disk is full and nothing else is wrong: an existing log can be used without more space.
+    /// Whether the disk is full and nothing else is wrong: an existing log of this version needs no more space.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
         match self {

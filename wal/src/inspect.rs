@@ -150,7 +150,7 @@ fn read_meta(directory: &Path) -> Result<(Meta, ValidConfig), InspectError> {
         record_bytes_max: defaults.record_bytes_max.min(room.saturating_sub(5 * block_bytes)),
         ..defaults
     };
-    let config = config.validate(meta.identity).map_err(|_| RecoveryError::Meta)?;
+    let config = config.validate(meta.identity).map_err(|_| RecoveryError::Meta)?.with_salt(meta.salt);
     Ok((meta, config))
 }
 
@@ -358,7 +358,7 @@ fn dump_segment(
             header.record_count,
             header.used_bytes(),
             header.live_segment(),
-            header.header_crc
+            header.records_crc // the checksums of two headers would reveal the salt
         )?;
         if options.records {
             let start = offset as usize + crate::batch::HEADER_BYTES;
@@ -367,7 +367,7 @@ fn dump_segment(
     }
     let end = scanned.stop_block * config.block_bytes as u64;
     writeln!(out, "  {end:>12}  end: {}", scanned.stop)?;
-    for (segment_id, claim) in &scanned.claims {
+    for (segment_id, claim) in scanned.unsalted_claims.iter().chain(&scanned.claims) {
         writeln!(
             out,
             "                behind it: headers of segment {segment_id} from batch {} on, calling {} durable",

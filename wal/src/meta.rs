@@ -1,13 +1,14 @@
-//! `wal.meta`: the identity of a WAL and the number of its segment files.
+//! `wal.meta`: the identity and the salt of a WAL, and the number of its segment files.
 //!
 //! ```text
-//!  0             8         10    12            16              24           28    32        48     56      60
-//!  | "RWALMETA" | version | 0   | block_bytes | segment_bytes | file_count | 0   | cluster | node | shard | crc32c |
+//!  0             8         10    12            16              24           28     32        48     56      60
+//!  | "RWALMETA" | version | 0   | block_bytes | segment_bytes | file_count | salt | cluster | node | shard | crc32c |
 //! ```
 //!
 //! The file has 8192 bytes and holds two copies, at 0 and at 4096. It is replaced whole (temporary file, flush, rename,
 //! directory flush) before a new segment file is used. So a missing segment file is always noticed.
 
+use crate::batch::{UNSALTED_VERSION, VERSION};
 use crate::config::{ValidConfig, WalIdentity};
 use crate::record::{read_u32, read_u64};
 use crate::recovery::RecoveryError;
@@ -19,7 +20,6 @@ pub const FILE_BYTES: usize = 2 * COPY_BYTES;
 
 const COPY_BYTES: usize = 4096;
 const MAGIC: &[u8; 8] = b"RWALMETA";
-const VERSION: u16 = 1;
 const CRC_AT: usize = 60;
 
 /// The content of `wal.meta`.
@@ -33,6 +33,9 @@ pub struct Meta {
     pub segment_bytes: u64,
     /// Segment files that were made.
     pub file_count: u32,
+    /// A random number that never leaves the folder. A client cannot imitate a batch header in a value without it.
+    /// `None` in a file of version 1.
+    pub salt: Option<u32>,
 }
 
 impl Meta {
@@ -44,6 +47,7 @@ impl Meta {
             block_bytes: config.block_bytes as u32,
             segment_bytes: config.segment_bytes,
             file_count,
+            salt: config.salt(),
         }
     }
 
@@ -51,13 +55,15 @@ impl Meta {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut file = vec![0; FILE_BYTES];
+        let (version, salt) = self.salt.map_or((UNSALTED_VERSION, 0), |salt| (VERSION, salt));
         for start in [0, COPY_BYTES] {
             let copy = &mut file[start..start + COPY_BYTES];
             copy[0..8].copy_from_slice(MAGIC);
-            copy[8..10].copy_from_slice(&VERSION.to_le_bytes());
+            copy[8..10].copy_from_slice(&version.to_le_bytes());
             copy[12..16].copy_from_slice(&self.block_bytes.to_le_bytes());
             copy[16..24].copy_from_slice(&self.segment_bytes.to_le_bytes());
             copy[24..28].copy_from_slice(&self.file_count.to_le_bytes());
+            copy[28..32].copy_from_slice(&salt.to_le_bytes());
             copy[32..48].copy_from_slice(&self.identity.cluster);
             copy[48..56].copy_from_slice(&self.identity.node.to_le_bytes());
             copy[56..60].copy_from_slice(&self.identity.shard.to_le_bytes());
@@ -70,7 +76,7 @@ impl Meta {
     /// Reads the file: the first copy that is intact.
     ///
     /// # Errors
-    /// Both copies are damaged, or it was written by another version.
+    /// Both copies are damaged, or it was written by an unknown version.
     pub fn decode(file: &[u8]) -> Result<Self, RecoveryError> {
         let copies = [0, COPY_BYTES].map(|start| file.get(start..start + CRC_AT + 4));
         let intact = copies
@@ -78,10 +84,11 @@ impl Meta {
             .flatten()
             .find(|copy| &copy[0..8] == MAGIC && crc32c::crc32c(&copy[..CRC_AT]) == read_u32(copy, CRC_AT));
         let copy = intact.ok_or(RecoveryError::Meta)?;
-        let version = u16::from_le_bytes([copy[8], copy[9]]);
-        if version != VERSION {
-            return Err(RecoveryError::MetaVersion { version });
-        }
+        let salt = match u16::from_le_bytes([copy[8], copy[9]]) {
+            VERSION => Some(read_u32(copy, 28)),
+            UNSALTED_VERSION => None,
+            version => return Err(RecoveryError::MetaVersion { version }),
+        };
         let mut cluster = [0; 16];
         cluster.copy_from_slice(&copy[32..48]);
         Ok(Self {
@@ -89,6 +96,7 @@ impl Meta {
             block_bytes: read_u32(copy, 12),
             segment_bytes: read_u64(copy, 16),
             file_count: read_u32(copy, 24),
+            salt,
         })
     }
 

@@ -162,7 +162,7 @@ impl<D: Disk> Wal<D> {
         segments.release_dead();
         let batches = VecDeque::with_capacity((config.cache_bytes_max / CACHED_BATCH_BYTES).min(CACHED_BATCHES_MAX));
         let mut wal = Self {
-            identity: config.identity().checksum(),
+            identity: config.identity().checksum() ^ recovered.salt.expect("a log gets its salt before it is written"),
             buffers: Buffers::new(config.block_bytes),
             config,
             groups,

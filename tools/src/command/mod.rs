@@ -70,8 +70,9 @@ static VERSIONS: LazyLock<String> = LazyLock::new(|| {
     let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
     format!(
         "{}\nprotocol between nodes: {PROTOCOL_VERSION}, also {PROTOCOL_VERSION_BEFORE}; of clients: {CLIENT_PROTOCOL_VERSION}\n\
-         formats: write-ahead log {log}, snapshot {snapshot}, backup {backup}",
-        env!("CARGO_PKG_VERSION")
+         formats: write-ahead log {log} (also reads {}), snapshot {snapshot}, backup {backup}",
+        env!("CARGO_PKG_VERSION"),
+        ringraft_wal::batch::UNSALTED_VERSION
     )
 });
 

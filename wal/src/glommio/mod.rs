@@ -108,7 +108,7 @@ pub async fn open(
     let lock = lock(directory)?;
     check_direct_io(directory)?;
     let handle = Rc::new(Directory::open(directory).await.map_err(glommio_error("open the folder", directory))?);
-    let opened = Folder {
+    let mut opened = Folder {
         path: directory.clone(),
         snapshots: SnapshotFolder::new(directory.clone(), Rc::clone(&handle)),
         handle,

@@ -8,6 +8,8 @@ use std::fs;
 use std::io;
 use std::rc::Rc;
 
+use rustix::rand::{GetRandomFlags, getrandom};
+
 use super::files::{glommio_error, lock_when_written, wait_for_direct_writes};
 use super::folder::Folder;
 use crate::disk::{DiskError, FileNumber};
@@ -18,7 +20,7 @@ use crate::recovery::{Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
 
 impl Folder {
-    pub(crate) async fn recover(&self, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
+    pub(crate) async fn recover(&mut self, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.read_meta().await?;
         if let Some(error) = folder::uncounted(&self.path, file_count).map_err(io_error("look into", &self.path))? {
             return Err(self.refused(error));
@@ -27,23 +29,39 @@ impl Folder {
         self.prepare(file_count, on_progress).await?;
         self.make_first_segments(on_progress).await?;
         let snapshots = self.snapshots.clear_parts(on_progress).await?;
-        self.read(snapshots, on_progress).await
+        let mut recovered = self.read(snapshots, on_progress).await?;
+        // Convert a log of version 1 last, so that the earlier release can still read a folder that is refused.
+        if recovered.salt.is_none() {
+            self.add_salt(recovered.file_count).await?;
+            recovered.salt = self.config.salt();
+        }
+        Ok(recovered)
     }
 
-    /// The number of segment files; makes `wal.meta` in a new folder.
-    async fn read_meta(&self) -> Result<u32, OpenError> {
+    /// Draws a salt and makes it durable.
+    async fn add_salt(&mut self, file_count: u32) -> Result<(), OpenError> {
+        let (path, mut salt) = (self.path.join(meta::FILE_NAME), [0; 4]);
+        let drawn = rustix::io::retry_on_intr(|| getrandom(&mut salt, GetRandomFlags::empty()));
+        drawn.map_err(io::Error::from).map_err(io_error("get random bytes for", &path))?;
+        self.config = self.config.with_salt(Some(u32::from_le_bytes(salt)));
+        self.write_meta(file_count).await.map_err(glommio_error("write", &path))
+    }
+
+    /// Takes over the salt, and returns the number of segment files. Makes `wal.meta` in a new folder.
+    async fn read_meta(&mut self) -> Result<u32, OpenError> {
         let path = self.path.join(meta::FILE_NAME);
         match fs::read(&path) {
             Ok(bytes) => {
                 let meta = Meta::decode(&bytes).map_err(|error| self.refused(error))?;
                 meta.check(&self.config).map_err(|error| self.refused(error))?;
+                self.config = self.config.with_salt(meta.salt);
                 Ok(meta.file_count)
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 if folder::has_segments(&self.path).map_err(io_error("read the folder", &self.path))? {
                     return Err(self.refused(RecoveryError::MetaMissing));
                 }
-                self.write_meta(0).await.map_err(glommio_error("write", &path))?;
+                self.add_salt(0).await?;
                 Ok(0)
             }
             Err(error) => Err(io_error("read", &path)(error)),

@@ -10,6 +10,7 @@ use super::recovered::{Recovered, RecoveredSegment, WriteCursor};
 use super::scan::{Claim, SegmentScan, StopReason};
 use super::scanned_record::ScannedRecord;
 use super::{LogDamage, LostRange, Note, RecoveryError};
+use crate::batch::VERSION;
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::rules;
@@ -32,12 +33,16 @@ struct Break {
     missing: Option<u64>,
 }
 
-pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32) -> Result<Recovered, RecoveryError> {
-    let order = newest_first(scans)?;
+pub(super) fn link(
+    config: &ValidConfig,
+    mut scans: Vec<SegmentScan>,
+    file_count: u32,
+) -> Result<Recovered, RecoveryError> {
+    let order = newest_first(&scans)?;
     let mut parts = Vec::new();
     let mut first_break = None;
     for top in 0..order.len() {
-        match chain_down(scans, &order[top..]) {
+        match chain_down(&scans, &order[top..]) {
             Ok(found) => {
                 parts = found;
                 break;
@@ -47,6 +52,16 @@ pub(super) fn link(config: &ValidConfig, scans: &[SegmentScan], file_count: u32)
             }
         }
     }
+    // A value can imitate an unsalted header. All real ones are older than any salted batch, so they add nothing to it.
+    if !parts.first().is_some_and(|part| scans[part.place].ends_salted()) {
+        scans.iter_mut().for_each(SegmentScan::trust_unsalted_claims);
+        // No batch of this log confirms the salt. A wrong `wal.meta` must not hide what was written after the conversion.
+        let hidden = scans.iter().find_map(|scan| Some((scan.file, scan.other_salt_block?)));
+        if let Some((file, block)) = hidden {
+            return Err(RecoveryError::Version { file, offset: block * config.block_bytes as u64, version: VERSION });
+        }
+    }
+    let scans = &scans[..];
     let end = parts.first().map_or(0, |part| part.last_sequence);
     let live_first = parts.last().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
     let claims = claims_beyond(scans, &parts, live_first);

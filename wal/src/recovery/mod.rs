@@ -59,6 +59,8 @@ pub enum Note {
         /// The one that is missing or has another size.
         snapshot: SnapshotName,
     },
+    /// The log has format version 1. Opening it changes that for good.
+    OldFormat,
 }
 
 impl fmt::Display for Note {
@@ -76,6 +78,9 @@ impl fmt::Display for Note {
             Self::SnapshotSkipped { snapshot } => {
                 write!(formatter, "{snapshot} is missing or has another size; the log can do without it")
             }
+            Self::OldFormat => formatter.write_str(
+                "the log has format version 1. This release continues it in version 2, which earlier releases cannot read",
+            ),
         }
     }
 }
@@ -220,7 +225,8 @@ pub enum RecoveryError {
     },
     /// A batch of another format version.
     #[error(
-        "{file} at byte {offset} has format version {version}, this program knows version 1: use the program that wrote it"
+        "{file} at byte {offset} has format version {version}, which does not match this program or wal.meta: \
+         use the program that wrote it, and the latest wal.meta"
     )]
     Version {
         /// The file.
@@ -256,7 +262,7 @@ pub enum RecoveryError {
     #[error("wal.meta is damaged in both copies: restore it, or replace this replica")]
     Meta,
     /// `wal.meta` was written by another version.
-    #[error("wal.meta has version {version}, this program knows version 1: use the program that wrote it")]
+    #[error("wal.meta has version {version}, this program knows versions 1 and 2: use the program that wrote it")]
     MetaVersion {
         /// The version found.
         version: u16,
@@ -345,7 +351,7 @@ impl Recovery {
             }
         }
         let scans: Vec<SegmentScan> = self.scans.into_values().filter(|scan| scan.file.0 < self.file_count).collect();
-        let mut recovered = link::link(&self.config, &scans, self.file_count)?;
+        let mut recovered = link::link(&self.config, scans, self.file_count)?;
         recovered.snapshots = self.snapshots;
         recovered.snapshots.sort_unstable();
         Ok(recovered)

@@ -122,6 +122,8 @@ pub struct Recovered {
     pub snapshots: Vec<SnapshotFile>,
     pub(crate) next_sequence: u64,
     pub(crate) previous_crc: u32,
+    /// The salt for new batches.
+    pub(crate) salt: Option<u32>,
     /// Oldest first.
     pub(crate) segments: Vec<RecoveredSegment>,
     pub(crate) free_files: Vec<FileNumber>,
@@ -135,10 +137,11 @@ impl Recovered {
     pub(crate) fn empty(config: &ValidConfig, file_count: u32) -> Self {
         Self {
             groups: BTreeMap::new(),
-            notes: Vec::new(),
+            notes: config.salt().map_or(vec![Note::OldFormat], |_| Vec::new()),
             snapshots: Vec::new(),
             next_sequence: 1,
             previous_crc: config.identity().checksum(),
+            salt: config.salt(),
             segments: Vec::new(),
             free_files: Vec::new(),
             next_segment_id: 1,

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 
 use super::scanned_record::ScannedRecord;
 use super::{Note, RecoveryError};
-use crate::batch::{self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError};
+use crate::batch::{
+    self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION, VERSION,
+};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::locations::Location;
@@ -63,7 +65,7 @@ pub enum StopReason {
     #[error("the checksum of the batch header does not match")]
     HeaderChecksum,
     /// A header of another format version.
-    #[error("the batch has format version {0}, this program knows version 1")]
+    #[error("the batch has format version {0}, which does not match this program or wal.meta")]
     Version(u16),
     /// A header that contradicts itself.
     #[error("the batch header contradicts itself")]
@@ -117,12 +119,27 @@ pub(crate) struct SegmentScan {
     pub(crate) stop: StopReason,
     /// By segment id.
     pub(crate) claims: BTreeMap<u64, Claim>,
+    /// The claims of headers of version 1, which a value can imitate.
+    pub(crate) unsalted_claims: BTreeMap<u64, Claim>,
+    /// The first block after the intact batches whose header has a salt that `wal.meta` does not have.
+    pub(crate) other_salt_block: Option<u64>,
     pub(crate) notes: Vec<Note>,
 }
 
 impl SegmentScan {
     pub(crate) fn first_sequence(&self) -> u64 {
         self.batches.first().map_or(0, |batch| batch.header.sequence)
+    }
+
+    /// Whether the last intact batch has a salted header.
+    pub(crate) fn ends_salted(&self) -> bool {
+        self.batches.last().is_some_and(|batch| batch.header.version != UNSALTED_VERSION)
+    }
+
+    /// Adds the unsalted claims to the others. If a segment has both, the salted ones are newer and claim more.
+    pub(crate) fn trust_unsalted_claims(&mut self) {
+        self.unsalted_claims.append(&mut self.claims);
+        self.claims = std::mem::take(&mut self.unsalted_claims);
     }
 
     /// The intact batch of this sequence.
@@ -168,6 +185,8 @@ impl Scan {
             stop_block: 0,
             stop: StopReason::Full,
             claims: BTreeMap::new(),
+            unsalted_claims: BTreeMap::new(),
+            other_salt_block: None,
             notes: Vec::new(),
         };
         Self { config: config.clone(), found, claims_from: None, read_bytes: 0 }
@@ -241,7 +260,7 @@ impl Scanner<'_> {
             if !self.has(scan.stop_block, 1) {
                 return false;
             }
-            let header = self.header(scan.stop_block);
+            let header = self.next_header(scan);
             if header.is_ok_and(|header| !self.has(scan.stop_block, header.blocks(self.config.block_bytes))) {
                 return false;
             }
@@ -261,6 +280,17 @@ impl Scanner<'_> {
                 }
             }
         }
+    }
+
+    /// The header after the intact batches. After a salted batch, a header of another version must name its checksum,
+    /// which no client knows. Otherwise it is left over from an earlier use of the file, perhaps inside a value.
+    fn next_header(&self, scan: &SegmentScan) -> Result<BatchHeader, StopReason> {
+        let header = self.header(scan.stop_block);
+        let has_other_version =
+            matches!(header, Ok(BatchHeader { version: UNSALTED_VERSION, .. }) | Err(StopReason::Version(_)));
+        let named = record::read_u32(self.block(scan.stop_block), PREVIOUS_CRC_AT);
+        let names_last = scan.batches.last().is_some_and(|last| last.header.header_crc == named);
+        if has_other_version && scan.ends_salted() && !names_last { Err(StopReason::NotABatch) } else { header }
     }
 
     fn next_batch(&self, header: BatchHeader, scan: &mut SegmentScan) -> Result<BatchHeader, StopReason> {
@@ -290,7 +320,11 @@ impl Scanner<'_> {
             HeaderError::Version(version) => StopReason::Version(version),
             HeaderError::Contradiction => StopReason::Contradiction,
         })?;
-        if header.identity != self.identity {
+        let salt = match header.version {
+            UNSALTED_VERSION => 0,
+            version => self.config.salt().ok_or(StopReason::Version(version))?,
+        };
+        if header.identity != self.identity ^ salt {
             return Err(StopReason::Foreign);
         }
         if u64::from(header.block_offset) != block {
@@ -394,12 +428,19 @@ impl Scanner<'_> {
             if record::read_u32(self.block(block), 0) != batch::MAGIC {
                 continue;
             }
-            let Ok(header) = self.header(block) else { continue };
+            let Ok(header) = self.header(block) else {
+                let is_salted_here =
+                    |header: BatchHeader| header.version == VERSION && u64::from(header.block_offset) == block;
+                if BatchHeader::decode(self.block(block)).is_ok_and(is_salted_here) {
+                    scan.other_salt_block.get_or_insert(block);
+                }
+                continue;
+            };
             if !self.has(block, header.blocks(self.config.block_bytes)) {
                 return block;
             }
-            let claim = scan
-                .claims
+            let claims = if header.version == UNSALTED_VERSION { &mut scan.unsalted_claims } else { &mut scan.claims };
+            let claim = claims
                 .entry(header.segment_id)
                 .or_insert_with(|| Claim { sequence_min: header.sequence, ..Claim::default() });
             claim.sequence_min = claim.sequence_min.min(header.sequence);

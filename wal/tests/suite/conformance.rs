@@ -43,7 +43,7 @@ fn both_write_the_same_bytes_with_every_block_size() {
         writer.batch(&[Record::hard_state(7, 3, Some(2)), Record::configuration(7, 3, 1), Record::entry(7, 3, 2, 601)]);
         writer.batch(&[Record::mark(7, 2, false)]);
         assert_same_files(&log, &writer);
-        assert_eq!(Meta::new(&log.config, 3).encode(), meta_file(&log.config, 1, 3));
+        assert_eq!(Meta::new(&log.config, 3).encode(), meta_file(&log.config, 2, 3, 0));
     }
 }
 

@@ -9,7 +9,7 @@ use ringraft_wal::glommio::{DiskCompletions, FlushMethod, OpenError, file_system
 use ringraft_wal::opening::OpenProgress;
 use ringraft_wal::{FileNumber, Recovered, RecoveryError, ValidConfig, inspect};
 
-use crate::common::files::{PAGE, folder, folder_of, names, open, paged, run};
+use crate::common::files::{PAGE, folder, folder_of, names, open, paged, run, salt_of};
 use crate::reference::bytes::{Record, meta_file};
 use crate::reference::writer::Writer;
 use crate::reference::{content_of, reader};
@@ -62,7 +62,8 @@ fn a_new_folder_gets_exactly_the_files_of_the_format() {
     assert_eq!(start(&directory, &config).unwrap().last_sequence(), 0);
     let files = names(&directory, "");
     assert_eq!(files, ["0000.segment", "0001.segment", "wal.lock", "wal.meta"]);
-    let expected = [vec![0; 323 * PAGE], vec![0; 323 * PAGE], Vec::new(), meta_file(&config, 1, 2)];
+    let expected =
+        [vec![0; 323 * PAGE], vec![0; 323 * PAGE], Vec::new(), meta_file(&config, 2, 2, salt_of(&directory))];
     for (name, expected) in files.iter().zip(expected) {
         assert!(fs::read(directory.join(name)).unwrap() == expected, "{name}");
     }
@@ -75,7 +76,10 @@ fn a_start_creates_the_ready_files_within_the_limit_and_never_removes_one() {
         let config = paged(|config| (config.segments_ready, config.segments_max) = (ready, limit));
         start(folder.path(), &config).unwrap();
         assert_eq!(names(folder.path(), ".segment").len(), files);
-        assert!(fs::read(folder.path().join("wal.meta")).unwrap() == meta_file(&config, 1, files as u64));
+        assert!(
+            fs::read(folder.path().join("wal.meta")).unwrap()
+                == meta_file(&config, 2, files as u64, salt_of(folder.path()))
+        );
     }
 }
 
@@ -84,10 +88,10 @@ fn a_first_start_that_crashed_after_any_step_is_completed() {
     let steps = [
         ("wal.probe", Vec::new()),
         ("wal.meta.new", vec![0xEE; 100]),
-        ("wal.meta", meta_file(&config(), 1, 0)),
+        ("wal.meta", meta_file(&config(), 2, 0, 0)),
         ("0000.segment", vec![0; PAGE]),
         ("0000.segment", vec![0; 16 * PAGE]),
-        ("wal.meta", meta_file(&config(), 1, 1)),
+        ("wal.meta", meta_file(&config(), 2, 1, 0)),
         ("0001.segment", Vec::new()),
     ];
     for done in 1..=steps.len() {
@@ -130,7 +134,7 @@ fn an_old_wal_meta_does_not_make_a_start_overwrite_a_segment() {
     let writer = written();
     let folder = folder_of(&writer);
     for counted in [0, 1] {
-        fs::write(folder.path().join("wal.meta"), meta_file(&config(), 1, counted.into())).unwrap();
+        fs::write(folder.path().join("wal.meta"), meta_file(&config(), 2, counted.into(), 0)).unwrap();
         let file = FileNumber(counted);
         assert_eq!(start(folder.path(), &config()).err(), Some(RecoveryError::Uncounted { file, counted }));
         assert!(fs::read(folder.path().join(file.to_string())).unwrap() == writer.files[counted as usize]);
@@ -153,8 +157,8 @@ fn a_refused_start_names_the_file_and_releases_its_locks() {
         (|writer| writer.files[3].push(0), RecoveryError::FileSize { file, expected: 65_536, found: 65_537 }),
         (|writer| _ = writer.forged(&[], |header| header.identity ^= 1), RecoveryError::ForeignSegment { file }),
         (
-            |writer| _ = writer.forged(&[], |header| header.version = 2),
-            RecoveryError::Version { file, offset: 0, version: 2 },
+            |writer| _ = writer.forged(&[], |header| header.version = 3),
+            RecoveryError::Version { file, offset: 0, version: 3 },
         ),
         (
             |writer| _ = writer.confirm(),

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk};
 use ringraft_wal::{Disk, DiskError, DiskOperation, Done, FileName, FileNumber, SnapshotName, Ticket, Wal, inspect};
 
-use crate::common::files::{PAGE, folder, names, next_completion, open, paged, run};
+use crate::common::files::{PAGE, folder, names, next_completion, open, paged, run, salt_of};
 use crate::common::{Log, mark};
 use crate::reference::bytes::Record;
 
@@ -88,7 +88,9 @@ fn append_round<D: Disk>(wal: &mut Wal<D>, disk: &mut D, index: u64) {
 #[test]
 fn real_files_get_the_same_bytes_as_the_disk_in_memory_also_when_they_are_reused() {
     let config = paged(|config| (config.segments_ready, config.segments_max) = (2, 3));
-    let (folder, mut expected, mut durables) = (folder(), Log::new(config.clone()), Vec::new());
+    let (folder, mut durables) = (folder(), Vec::new());
+    run(async { open(folder.path(), &config).await.unwrap().disk.close().await });
+    let mut expected = Log::new(config.with_salt(Some(salt_of(folder.path()))));
     run(async {
         let opened = open(folder.path(), &config).await.unwrap();
         let mut disk = opened.disk;

@@ -37,6 +37,7 @@ mod recovery_snapshots;
 mod recovery_table;
 mod reference;
 mod room;
+mod salt;
 mod segment_pool;
 mod snapshot_files;
 mod snapshot_limits;

@@ -93,7 +93,7 @@ fn a_header_contradicts_itself_one_step_beyond_each_limit() {
 
 #[test]
 fn the_version_is_judged_after_the_checksum_and_before_the_other_fields() {
-    for version in [0_u16, 2, 257] {
+    for version in [0_u16, 3, 257] {
         let mut bytes = Header { version: version.into(), sequence: 0, ..header() }.encode();
         assert_eq!(BatchHeader::decode(&bytes), Err(HeaderError::Version(version)));
         bytes[63] ^= 1;
@@ -125,7 +125,7 @@ fn the_blocks_of_a_batch_include_its_header_and_do_not_overflow() {
 
 #[test]
 fn a_truncated_wal_meta_serves_while_one_copy_is_whole() {
-    let mut file = meta_file(&config(), 1, 6);
+    let mut file = meta_file(&config(), 2, 6, 0);
     for end in [64, 4_096 + 64] {
         assert_eq!(Meta::decode(&file[..end]), Ok(Meta::new(&config(), 6)));
         assert_eq!(Meta::decode(&file[..end - 1]), Err(RecoveryError::Meta));
@@ -135,8 +135,8 @@ fn a_truncated_wal_meta_serves_while_one_copy_is_whole() {
 
 #[test]
 fn wal_meta_of_another_version_is_refused_even_beside_a_readable_copy() {
-    let file = [&meta_file(&config(), 2, 6)[..4_096], &meta_file(&config(), 1, 6)[4_096..]].concat();
-    assert_eq!(Meta::decode(&file), Err(RecoveryError::MetaVersion { version: 2 }));
+    let file = [&meta_file(&config(), 3, 6, 0)[..4_096], &meta_file(&config(), 2, 6, 0)[4_096..]].concat();
+    assert_eq!(Meta::decode(&file), Err(RecoveryError::MetaVersion { version: 3 }));
 }
 
 /// Both have 60 bytes and then their checksum.

@@ -139,7 +139,7 @@ fn the_highest_claim_counts_wherever_it_stands() {
 #[test]
 fn a_header_of_another_wal_block_or_version_claims_nothing() {
     let edits: [Edit; 3] =
-        [|header| header.identity ^= 1, |header| header.block_offset += 1, |header| header.version = 2];
+        [|header| header.identity ^= 1, |header| header.block_offset += 1, |header| header.version = 3];
     for edit in edits {
         let mut writer = three();
         writer.lost(|writer| writer.confirm().confirm()).forged(&[Record::filler(32)], edit);

@@ -55,9 +55,9 @@ fn row_20_another_format_version() {
     let (log, _) = ten();
     for (place, offset) in [(0, 0), (9, 9 * BLOCK as u64)] {
         let mut disk = log.crashed();
-        patch(&mut disk, place, 4, &2_u16.to_le_bytes());
+        patch(&mut disk, place, 4, &3_u16.to_le_bytes());
         let error = refused(&log.config, &disk);
-        assert_eq!(error, RecoveryError::Version { file: FileNumber(0), offset, version: 2 });
+        assert_eq!(error, RecoveryError::Version { file: FileNumber(0), offset, version: 3 });
     }
 }
 

@@ -180,7 +180,7 @@ impl Image {
                 Some(_) => {}
             }
         }
-        let mut recovery = Recovery::new(config, meta.file_count);
+        let mut recovery = Recovery::new(&config.with_salt(meta.salt), meta.file_count);
         for number in 0..meta.file_count {
             let file = FileNumber(number);
             recovery.segment(file, &self.files[&file])?;

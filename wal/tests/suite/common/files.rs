@@ -28,7 +28,8 @@ pub(crate) fn folder() -> tempfile::TempDir {
 pub(crate) fn folder_of(writer: &Writer) -> tempfile::TempDir {
     let folder = folder();
     let write = |name: &str, bytes: &[u8]| fs::write(folder.path().join(name), bytes).unwrap();
-    write("wal.meta", &meta_file(&writer.config, 1, writer.files.len() as u64));
+    let (version, salt) = writer.salt.map_or((1, 0), |salt| (2, salt));
+    write("wal.meta", &meta_file(&writer.config, version, writer.files.len() as u64, salt));
     for (number, image) in writer.files.iter().enumerate() {
         write(&format!("{number:04}.segment"), image);
     }
@@ -36,6 +37,11 @@ pub(crate) fn folder_of(writer: &Writer) -> tempfile::TempDir {
         write(&format!("{:08x}-{:016x}.snapshot", name.group, name.index), bytes);
     }
     folder
+}
+
+/// The salt field of a folder's `wal.meta`.
+pub(crate) fn salt_of(directory: &Path) -> u32 {
+    u32::from_le_bytes(fs::read(directory.join("wal.meta")).unwrap()[28..32].try_into().unwrap())
 }
 
 /// The sorted names of the files that contain `pattern`.

@@ -55,8 +55,14 @@ pub(crate) fn identity_checksum(identity: &WalIdentity) -> u64 {
 }
 
 /// The whole file `wal.meta`.
-pub(crate) fn meta_file(config: &ValidConfig, version: u64, file_count: u64) -> Vec<u8> {
-    let sizes = fields(&[(version, 4), (config.block_bytes as u64, 4), (config.segment_bytes, 8), (file_count, 8)]);
+pub(crate) fn meta_file(config: &ValidConfig, version: u64, file_count: u64, salt: u32) -> Vec<u8> {
+    let sizes = fields(&[
+        (version, 4),
+        (config.block_bytes as u64, 4),
+        (config.segment_bytes, 8),
+        (file_count, 4),
+        (salt.into(), 4),
+    ]);
     let mut copy = with_checksum([b"RWALMETA".to_vec(), sizes, identity_bytes(config.identity())].concat());
     copy.resize(4_096, 0);
     copy.repeat(2)

@@ -23,6 +23,8 @@ pub(crate) struct Writer {
     pub(crate) previous_crc: u64,
     /// A header calls the batch before it durable, but none above this one.
     pub(crate) durable_max: u64,
+    /// `None` writes version 1.
+    pub(crate) salt: Option<u32>,
 }
 
 impl Writer {
@@ -41,6 +43,7 @@ impl Writer {
             sequence: 1,
             previous_crc: identity_checksum(config.identity()),
             durable_max: u64::MAX,
+            salt: Some(0),
             config,
         }
     }
@@ -67,7 +70,7 @@ impl Writer {
     pub(crate) fn forged(&mut self, records: &[Record], edit: impl FnOnce(&mut Header)) -> &mut Self {
         let body = records.iter().map(Record::encode).collect::<Vec<_>>().concat();
         let mut header = Header {
-            version: 1,
+            version: if self.salt.is_some() { 2 } else { 1 },
             flags: (self.block == 0).into(),
             segment_id: self.segment_id,
             sequence: self.sequence,
@@ -77,7 +80,7 @@ impl Writer {
             records_crc: records_checksum(records),
             record_count: records.len() as u64,
             previous_crc: self.previous_crc,
-            identity: identity_checksum(self.config.identity()),
+            identity: identity_checksum(self.config.identity()) ^ u64::from(self.salt.unwrap_or(0)),
             live_segments: self.segment_id - self.oldest_needed,
         };
         edit(&mut header);
@@ -148,6 +151,6 @@ impl Writer {
 
     /// Runs the crate's recovery.
     pub(crate) fn recover(&self) -> Result<Recovered, RecoveryError> {
-        self.disk().recover(&self.config)
+        self.disk().recover(&self.config.with_salt(self.salt))
     }
 }

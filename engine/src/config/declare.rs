@@ -2,6 +2,10 @@
 //!
 //! Invariant: every setting has a flag, a file key, an environment variable, a default, bounds and a help text.
 
+use clap::{Arg, ArgMatches, Command};
+
+use super::SETTINGS;
+
 /// One setting, for help texts, documents and error messages.
 #[derive(Clone, Copy, Debug)]
 pub struct SettingInfo {
@@ -21,11 +25,47 @@ pub struct SettingInfo {
     pub shared: bool,
     /// Whether the setting can be reloaded without a restart.
     pub reload: bool,
+    /// The help text with unit, default and bounds.
+    pub(super) long_help: &'static str,
+    /// Other spellings of the flag, not shown in the help.
+    pub(super) aliases: &'static [&'static str],
 }
 
-/// Other spellings of a flag, not shown in the help.
-pub(super) fn hidden_flags(names: &'static [&'static str]) -> Vec<&'static str> {
-    names.to_vec()
+/// The values that flags and environment variables give to settings, by key.
+#[derive(Clone, Debug, Default)]
+pub struct GivenSettings(Vec<(&'static str, String)>);
+
+impl GivenSettings {
+    pub(super) fn get(&self, key: &str) -> Option<&str> {
+        self.0.iter().rfind(|(given, _)| *given == key).map(|(_, value)| value.as_str())
+    }
+}
+
+// A loop over the settings compiles much faster than a derived parser with a field for each.
+impl clap::Args for GivenSettings {
+    fn augment_args(command: Command) -> Command {
+        command.args(SETTINGS.iter().map(|info| {
+            let flag = Arg::new(info.key).long(info.key.replace('_', "-")).aliases(info.aliases).env(info.environment);
+            let value_name = if info.unit == "text" { "TEXT" } else { "NUMBER" };
+            flag.value_name(value_name).help(info.text.trim_start()).long_help(info.long_help.trim_start())
+        }))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl clap::FromArgMatches for GivenSettings {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let given = SETTINGS.iter().filter_map(|info| Some((info.key, matches.get_one::<String>(info.key)?.clone())));
+        Ok(Self(given.collect()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0.extend(Self::from_arg_matches(matches)?.0);
+        Ok(())
+    }
 }
 
 macro_rules! help_text {
@@ -98,18 +138,9 @@ macro_rules! settings {
             /// come back empty under its old id.
             #[arg(long)]
             pub init: bool,
-            $(
-                #[doc = concat!($($text_doc),+)]
-                #[arg(long, env = $text_env, aliases = hidden_flags(&[$($text_flag),*]), value_name = "TEXT", help = concat!($($text_doc),+).trim_start(),
-                      long_help = help_of_text!($text_default, $form, $text_shared, $($text_doc),+).trim_start())]
-                pub $text_name: Option<String>,
-            )+
-            $(
-                #[doc = concat!($($doc),+)]
-                #[arg(long, env = $env, aliases = hidden_flags(&[$($flag),*]), value_name = "NUMBER", help = concat!($($doc),+).trim_start(),
-                      long_help = help_text!($unit, stringify!($default), stringify!($low to $high), $shared, $($doc),+).trim_start())]
-                pub $name: Option<String>,
-            )+
+            /// One flag for each of [`SETTINGS`].
+            #[command(flatten)]
+            pub settings: GivenSettings,
             /// Flags of other programs that stand for several settings.
             #[command(flatten)]
             pub documents: DocumentFlags,
@@ -129,12 +160,14 @@ macro_rules! settings {
             $( SettingInfo {
                 key: stringify!($text_name), environment: $text_env, text: concat!($($text_doc),+), unit: "text",
                 default: $text_default, bounds: $form, shared: is_shared!($text_shared),
-                reload: is_reloaded!($($text_reload)?),
+                reload: is_reloaded!($($text_reload)?), aliases: &[$($text_flag),*],
+                long_help: help_of_text!($text_default, $form, $text_shared, $($text_doc),+),
             }, )+
             $( SettingInfo {
                 key: stringify!($name), environment: $env, text: concat!($($doc),+), unit: $unit,
                 default: stringify!($default), bounds: stringify!($low to $high),
-                shared: is_shared!($shared), reload: is_reloaded!($($reload)?),
+                shared: is_shared!($shared), reload: is_reloaded!($($reload)?), aliases: &[$($flag),*],
+                long_help: help_text!($unit, stringify!($default), stringify!($low to $high), $shared, $($doc),+),
             }, )+
         ];
 
@@ -144,17 +177,6 @@ macro_rules! settings {
                     init: false,
                     $( $text_name: <$text_type as SettingText>::read($text_default).expect("tested"), )+
                     $( $name: $default, )+
-                }
-            }
-        }
-
-        impl NodeArgs {
-            /// The value given by the setting's flag or environment variable.
-            fn given(&self, key: &str) -> Option<&str> {
-                match key {
-                    $( stringify!($text_name) => self.$text_name.as_deref(), )+
-                    $( stringify!($name) => self.$name.as_deref(), )+
-                    _ => None,
                 }
             }
         }

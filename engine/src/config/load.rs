@@ -50,7 +50,7 @@ impl NodeArgs {
     pub(super) fn resolve_in(&self, environment: Environment<'_>) -> Result<Resolved, NodeConfigError> {
         let mut resolved = Resolved::default();
         resolved.config.init = self.init;
-        let id = self.given("id").map(str::to_owned).or_else(|| environment(documents::NODE_ID));
+        let id = self.settings.get("id").map(str::to_owned).or_else(|| environment(documents::NODE_ID));
         let id = id.as_deref().and_then(values::node_number);
         if let Some(path) = &self.config {
             let text = std::fs::read_to_string(path)
@@ -60,7 +60,7 @@ impl NodeArgs {
         let id = id.or(Some(resolved.config.id).filter(|id| *id != 0));
         documents::take_environment(&mut resolved, environment, id)?;
         for info in SETTINGS {
-            let Some(value) = self.given(info.key) else { continue };
+            let Some(value) = self.settings.get(info.key) else { continue };
             let origin = match environment(info.environment) {
                 Some(found) if found == value => info.environment.to_owned(),
                 _ => format!("--{}", info.key.replace('_', "-")),

@@ -20,8 +20,8 @@ mod values;
 
 use std::path::PathBuf;
 
-pub use declare::SettingInfo;
-use declare::{help_of_text, help_text, hidden_flags, is_reloaded, is_shared, settings, shared_note};
+pub use declare::{GivenSettings, SettingInfo};
+use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use documents::DocumentFlags;
 pub use file::{Format, complete_file, default_file};
 pub(crate) use groups::IDENTITY_FILE;

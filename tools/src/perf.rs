@@ -33,6 +33,8 @@ const BEGINNINGS: [&str; 6] = ["_start", "__clone3", "__clone", "clone3", "start
 const UNKNOWN: &str = "[unknown]";
 /// The interval for polling whether a recording should end.
 const LOOK: Duration = Duration::from_millis(20);
+/// How long `perf` may need to start.
+const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of error lines to keep from `perf`; its usage text follows them.
 const SAID_LINES: usize = 4;
 const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`";
@@ -140,9 +142,18 @@ fn is_running(pid: u32) -> bool {
 
 /// Ends the recording after `duration`, and returns the error output of `perf`.
 fn wait(perf: &mut Child, duration: Duration, stop: &AtomicBool) -> Result<String> {
-    let (mut handle, mut echo) = perf.stdin.take().zip(perf.stdout.take()).context("`perf` has no pipes")?;
+    let (mut handle, echo) = perf.stdin.take().zip(perf.stdout.take()).context("`perf` has no pipes")?;
     // `perf` may need seconds to start. It is recording once `cat` echoes. A failure shows in its exit code.
-    let _ = handle.write_all(b"\n").and_then(|()| echo.read_exact(&mut [0]));
+    let _ = handle.write_all(b"\n");
+    let began = Instant::now();
+    while rustix::io::ioctl_fionread(&echo)? == 0 && perf.try_wait()?.is_none() {
+        if began.elapsed() > START_TIME_MAX || stop.load(Ordering::Relaxed) {
+            perf.kill()?;
+            perf.wait()?;
+            bail!("stopped after {:.0?}, before `perf` had begun to record", began.elapsed());
+        }
+        thread::sleep(LOOK);
+    }
     let end = Instant::now() + duration;
     let mut stopped = false;
     while !stopped && Instant::now() < end && perf.try_wait()?.is_none() {
@@ -375,6 +386,14 @@ shard-0-2 7/8 10.001301: PERF_RECORD_SWITCH IN
 iou-wrk-8 7/9 11.000402: PERF_RECORD_SWITCH IN
 a line of another kind
 ";
+
+    #[test]
+    fn a_perf_that_never_begins_can_be_stopped() {
+        let mut silent = Command::new("sleep").arg("60").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let error = wait(&mut silent, Duration::ZERO, &AtomicBool::new(true)).unwrap_err().to_string();
+        assert!(error.ends_with("before `perf` had begun to record"), "{error}");
+        assert!(!silent.wait().unwrap().success());
+    }
 
     #[test]
     fn samples_become_stacks_of_running_and_of_waiting() {

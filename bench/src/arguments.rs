@@ -178,7 +178,7 @@ pub struct BenchArgs {
 
     /// Simulate a busy host: take this share of each core away from everything else, in pieces of 1 to 10 ms at random
     /// times. Uses real-time threads, which need root or `ulimit -r`
-    #[arg(long, value_name = "PERCENT", conflicts_with = "endpoints", help_heading = "Load",
+    #[arg(long, value_name = "PERCENT", help_heading = "Load",
           value_parser = clap::value_parser!(u8).range(1..=90))]
     pub steal: Option<u8>,
 
@@ -286,6 +286,9 @@ pub enum ArgumentsError {
     /// The preload would not end.
     #[error("--keys must be at most 100000000 when they are preloaded (--preload never reads without it)")]
     Keys,
+    /// The nodes of another machine would notice nothing.
+    #[error("--steal slows only this machine, so --endpoints must be loopback addresses such as 127.0.0.1:7100")]
+    StealElsewhere,
 }
 
 const OUTSTANDING_MAX: u64 = 1_000_000;
@@ -316,6 +319,11 @@ impl BenchArgs {
         }
         if self.preloads() && self.keys > PRELOAD_KEYS_MAX {
             return Err(ArgumentsError::Keys);
+        }
+        let is_here =
+            |endpoint: &String| endpoint.parse::<std::net::SocketAddr>().is_ok_and(|to| to.ip().is_loopback());
+        if self.steal.is_some() && !self.endpoints.iter().all(is_here) {
+            return Err(ArgumentsError::StealElsewhere);
         }
         Ok(())
     }
@@ -453,8 +461,9 @@ mod tests {
         }
         assert!(parse(&["--closed", "--rate", "5"]).is_err());
         assert!(parse(&["--deletes", "--read-percent", "5"]).is_err());
-        assert!(parse(&["--steal", "5", "--endpoints", "a:1"]).is_err());
+        assert!(parse(&["--steal", "5", "--endpoints", "127.0.0.1:1"]).unwrap().validate().is_ok());
         let refused = |words: &[&str]| parse(words).unwrap().validate().unwrap_err();
+        assert_eq!(refused(&["--steal", "5", "--endpoints", "10.0.0.1:1"]), ArgumentsError::StealElsewhere);
         assert_eq!(refused(&["--target", "etcd"]), ArgumentsError::Address("etcd"));
         assert_eq!(refused(&["--target", "valkey", "--redis", "d:4"]), ArgumentsError::Address("valkey"));
         assert_eq!(refused(&["--duration", "0s"]), ArgumentsError::Duration);

@@ -8,16 +8,20 @@
 //!   | 32 rounds to all | 32 rounds to a quorum | 960 rounds the faster way | 32 rounds to all | ...
 //! ```
 //! Invariants: the other followers receive their entries at least every 16th round. A quorum is kept only if its mean
-//! round was clearly shorter.
+//! round was clearly shorter, or if it was in recent trials and is not clearly longer now.
 
 /// Rounds that are timed each way.
-const TRIED: usize = 32;
+pub(super) const TRIED: usize = 32;
 /// Rounds from one trial to the next.
-const PERIOD: usize = 1_024;
+pub(super) const PERIOD: usize = 1_024;
 /// One in this many rounds always goes to all followers.
 const TO_ALL_EVERY: usize = 16;
 /// A quorum wins if it needs less than this share of the time.
 const WINNING_PERCENT: u64 = 95;
+/// On a busy machine one trial is easily off by a tenth. So if quorums won [`WINS_MIN`] of the last eight trials, a quorum
+/// is kept up to this share.
+const KEEPING_PERCENT: u64 = 115;
+const WINS_MIN: u32 = 3;
 
 /// The state of the trials of one shard.
 #[derive(Clone, Debug, Default)]
@@ -30,6 +34,8 @@ pub(super) struct Trial {
     is_in_round: bool,
     /// A round of the quorum trial had to go to all followers, which invalidates the trial.
     is_spoiled: bool,
+    /// One bit for each of the last eight valid trials: whether its quorum won.
+    wins: u8,
 }
 
 /// The sum and count of commit latencies.
@@ -50,21 +56,24 @@ impl Trial {
     pub(super) fn begin(&mut self, must_go_to_all: bool) -> Option<usize> {
         let (period, round) = (self.rounds / PERIOD, self.rounds % PERIOD);
         if round == 0 {
-            *self = Self { rounds: self.rounds, ..Self::default() };
+            let has_won = self.quorum_needs_less_than(WINNING_PERCENT);
+            let wins = if self.is_spoiled { self.wins } else { self.wins << 1 | u8::from(has_won) };
+            *self = Self { rounds: self.rounds, wins, ..Self::default() };
         }
         self.rounds += 1;
         self.is_in_round = true;
         let is_tried = round / TRIED == 1;
         self.is_spoiled |= is_tried && must_go_to_all;
-        let wants_quorum = !self.is_spoiled && (is_tried || self.quorum_wins());
+        let percent = if self.wins.count_ones() >= WINS_MIN { KEEPING_PERCENT } else { WINNING_PERCENT };
+        let wants_quorum = !self.is_spoiled && (is_tried || self.quorum_needs_less_than(percent));
         // Use the middle of each 16 rounds, so that a trial includes the cost of the other followers catching up.
         let goes_to_all = must_go_to_all || round % TO_ALL_EVERY == TO_ALL_EVERY / 2;
         (wants_quorum && !goes_to_all).then_some(period)
     }
 
-    fn quorum_wins(&self) -> bool {
+    fn quorum_needs_less_than(&self, percent: u64) -> bool {
         let means = self.to_quorum.mean_us().zip(self.to_all.mean_us());
-        means.is_some_and(|(quorum_us, all_us)| 100 * quorum_us < WINNING_PERCENT * all_us)
+        means.is_some_and(|(quorum_us, all_us)| 100 * quorum_us < percent * all_us)
     }
 
     /// A round begins that is not part of a trial.
@@ -106,6 +115,14 @@ mod tests {
         let mut trial = Trial::default();
         let kept = [400, 490, 900, 400].map(|us| period(&mut trial, |_, quorum| quorum.map_or(500, |_| us)) > TRIED);
         assert_eq!(kept, [true, false, false, true]);
+    }
+
+    #[test]
+    fn after_several_wins_a_quorum_survives_a_close_trial_but_not_for_ever() {
+        let mut trial = Trial::default();
+        let mut is_kept = |us| period(&mut trial, |_, quorum| quorum.map_or(500, |_| us)) > TRIED;
+        assert_eq!([400, 400, 400, 540, 900].map(&mut is_kept), [true, true, true, true, false]);
+        assert_eq!([540; 6].map(is_kept), [true, true, true, true, false, false]);
     }
 
     #[test]

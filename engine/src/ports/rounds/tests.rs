@@ -1,0 +1,301 @@
+//! Tests of the commit rounds, on a model of a shard.
+
+use proptest::prelude::*;
+
+use super::*;
+
+const STEP_US: u64 = 50;
+const TAKES_US: u64 = 600;
+
+/// Models a shard whose rounds all take `TAKES_US`, with one turn every `STEP_US`.
+struct Model {
+    rounds: Rounds,
+    now_us: u64,
+    queued: usize,
+    /// The end time and request count of each round in flight.
+    under_way: Vec<(u64, usize)>,
+    /// The latest rounds: when they began, and their requests.
+    began: Vec<(u64, usize)>,
+}
+
+impl Model {
+    fn new() -> Self {
+        let rounds = Rounds::new(4_000, LargeRound::default());
+        Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new() }
+    }
+
+    /// Adds `arrived` requests and runs a turn. Returns how many requests are answered.
+    fn step(&mut self, arrived: usize) -> usize {
+        self.now_us += STEP_US;
+        self.queued += arrived;
+        let now_us = self.now_us;
+        let (ended, under_way) = self.under_way.iter().partition(|(end_us, _)| *end_us <= now_us);
+        self.under_way = under_way;
+        let ended: Vec<(u64, usize)> = ended;
+        ended.iter().for_each(|_| self.rounds.applied(TAKES_US));
+        let proposed = self.under_way.iter().map(|(_, requests)| requests).sum();
+        let open = Open { queued: self.queued, queued_bytes: 200 * self.queued, proposed };
+        if self.rounds.begins(now_us, open, self.under_way.len() < 2) {
+            self.under_way.push((now_us + TAKES_US, self.queued));
+            self.began.push((now_us, std::mem::take(&mut self.queued)));
+        }
+        ended.iter().map(|(_, requests)| requests).sum()
+    }
+
+    /// Runs `clients` clients that each send the next request as soon as they get a reply.
+    fn closed_loop(&mut self, clients: usize, steps: usize) {
+        let mut back = clients / 2;
+        let mut late = clients - back; // the other half starts while the first is in flight
+        for step in 0..steps {
+            let arrived = std::mem::take(&mut back) + if step == 4 { std::mem::take(&mut late) } else { 0 };
+            back = self.step(arrived);
+        }
+    }
+
+    /// The shortest gap and the smallest batch among the latest rounds.
+    fn latest(&self) -> (u64, usize) {
+        let latest = &self.began[self.began.len() - 10..];
+        let gaps = latest.windows(2).map(|pair| pair[1].0 - pair[0].0);
+        (gaps.min().unwrap_or(0), latest.iter().map(|(_, requests)| *requests).min().unwrap_or(0))
+    }
+}
+
+#[test]
+fn a_lone_client_never_waits() {
+    let mut model = Model::new();
+    model.closed_loop(1, 2_000);
+    assert_eq!(model.latest(), (TAKES_US + STEP_US, 1), "the next round begins with the next request");
+}
+
+#[test]
+fn a_few_requests_now_and_then_do_not_wait() {
+    let mut model = Model::new();
+    for step in 0..4_000 {
+        model.step(usize::from(step % 20 == 0));
+        assert_eq!(model.rounds.held_until_us(), None, "one request a millisecond");
+    }
+}
+
+#[test]
+fn a_stream_gathers() {
+    let mut model = Model::new();
+    (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
+    let (gap_us, requests) = model.latest();
+    assert!((ROUND_GAP * TAKES_US..ROUND_GAP * TAKES_US + 2 * STEP_US).contains(&gap_us), "{gap_us}");
+    assert!(requests >= 17, "{requests} of 10,000 a second");
+}
+
+#[test]
+fn requests_gather_while_they_arrive_faster_than_rounds_end() {
+    let mut model = Model::new();
+    (0..4_000).for_each(|step| _ = model.step(usize::from(step % 10 == 0)));
+    assert!(model.latest().1 >= 3, "2,000 a second: {:?}", model.latest());
+    (0..4_000).for_each(|step| _ = model.step(usize::from(step % 20 == 0)));
+    assert_eq!(model.latest(), (1_000, 1), "1,000 a second");
+}
+
+#[test]
+fn stalls_hardly_widen_the_gap_but_a_slower_disk_does() {
+    let mut rounds = Rounds::new(100_000, LargeRound::default());
+    (0..160).for_each(|round| rounds.applied(if round % 8 == 7 { 10_000 } else { 500 }));
+    assert!(rounds.takes_us < 560, "{}", rounds.takes_us);
+    (0..160).for_each(|_| rounds.applied(5_000));
+    assert!(rounds.takes_us > 4_900, "{}", rounds.takes_us);
+}
+
+#[test]
+fn half_batches_stay_apart_only_if_the_clients_are_slow() {
+    // One thread serves all 64 clients. It handles so many answers in each step.
+    for (answers_per_step, merges) in [(64, true), (4, false)] {
+        let (mut model, mut answered) = (Model::new(), 64);
+        while model.began.len() < 2 * trial::PERIOD {
+            let arrived = answered.min(answers_per_step);
+            answered = answered - arrived + model.step(arrived);
+        }
+        assert_eq!(model.rounds.merging.is_on(), merges, "{answers_per_step} answers per step");
+        assert_eq!(model.latest().1 == 64, merges);
+    }
+}
+
+#[test]
+fn a_steady_stream_has_no_trial_of_merging() {
+    let mut model = Model::new();
+    while model.began.len() < trial::PERIOD {
+        model.step(1);
+        assert!(model.rounds.merging.is_on());
+    }
+}
+
+#[test]
+fn what_a_stream_sends_is_looked_at_when_a_round_is_due() {
+    let mut model = Model::new();
+    (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
+    let look_us = model.rounds.next_look_us().expect("nothing makes the next round begin sooner");
+    assert_eq!(look_us, model.rounds.began_us + ROUND_GAP * TAKES_US);
+    assert_eq!(model.rounds.unread_since_us(look_us - 1), look_us - 1, "who was not left unread");
+    assert_eq!(model.rounds.unread_since_us(look_us), model.rounds.began_us);
+    model.rounds.read(model.now_us);
+    model.step(0);
+    assert_eq!(model.rounds.next_look_us(), None, "who reads does not wait for a round");
+    (0..FORGET_US / STEP_US + 1).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
+    assert!(model.rounds.next_look_us().is_some(), "that was long ago");
+    (0..2 * ROUND_GAP * TAKES_US / STEP_US + 1).for_each(|_| _ = model.step(0)); // the last requests have their round
+    assert_eq!(model.rounds.next_look_us(), None, "the stream has ended");
+}
+
+#[test]
+fn a_stream_needs_only_a_quorum_unless_it_is_late_or_somebody_asks_another_replica() {
+    let mut model = Model::new();
+    (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
+    while !model.under_way.is_empty() || model.queued == 0 {
+        model.step(1);
+    }
+    while model.under_way.is_empty() {
+        assert_eq!(model.rounds.quorum_turn(), None, "no round is under way");
+        model.step(1);
+    }
+    let late_us = model.rounds.late_us().expect("a round of a stream");
+    assert_eq!(late_us, model.now_us + LATE * TAKES_US);
+    assert!(model.rounds.quorum_turn().is_some());
+    assert!(!model.rounds.is_late(late_us - 1) && model.rounds.is_late(late_us) && !model.rounds.is_late(late_us));
+    model.rounds.asked(model.now_us);
+    for _ in 0..(FORGET_US / 2) / STEP_US {
+        model.step(1);
+        assert_eq!(model.rounds.quorum_turn(), None);
+    }
+}
+
+#[test]
+fn where_many_rounds_are_late_they_go_to_all_for_a_while() {
+    let mut model = Model::new();
+    let mut turns = Vec::new();
+    for _ in 0..20_000 {
+        let rounds = model.began.len();
+        model.step(1);
+        if model.began.len() > rounds {
+            turns.push(model.rounds.quorum_turn().is_some());
+            model.rounds.is_late(u64::MAX); // the follower that got the entries is slow
+        }
+    }
+    let to_quorum = turns.iter().filter(|to_quorum| **to_quorum).count();
+    assert!(to_quorum > 2 && 5 * to_quorum < turns.len(), "{to_quorum} of {}", turns.len());
+}
+
+#[test]
+fn only_large_rounds_that_clients_wait_for_are_tried_with_a_quorum() {
+    for (clients, delay_max_us, expected) in [(1, 4_000, 0), (8, 4_000, 0), (64, 0, 0), (64, 4_000, 30)] {
+        let (mut model, mut back, mut to_quorum) = (Model::new(), clients, 0);
+        model.rounds.set_delay_max(delay_max_us);
+        while model.began.len() < 500 {
+            let rounds = model.began.len();
+            back = model.step(back);
+            to_quorum += usize::from(model.began.len() > rounds && model.rounds.quorum_turn().is_some());
+        }
+        assert_eq!(to_quorum, expected, "{clients} clients, and a quorum is no faster");
+    }
+}
+
+#[test]
+fn a_follower_puts_off_applying_for_one_turn_and_only_for_a_large_flush() {
+    let mut rounds = Rounds::new(4_000, LargeRound::default());
+    let much = rounds.large.bytes;
+    let turns = [(much - 1, true), (1, true), (much, false), (much, true), (much, true), (much, true)];
+    let put_off = turns.map(|(bytes, can_flush)| {
+        rounds.received(bytes);
+        rounds.flushes_first(can_flush)
+    });
+    assert_eq!(put_off, [false, false, false, true, false, true]);
+}
+
+#[test]
+fn clients_that_come_back_together_are_read_at_once() {
+    let mut model = Model::new();
+    (0..2_000).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
+    (model.queued, model.under_way) = (0, Vec::new());
+    // All 64 requests are waiting at every poll, so each poll starts a whole round.
+    model.closed_loop(64, 2 * ROUNDS * (ROUND_GAP * TAKES_US / STEP_US) as usize);
+    assert_eq!(model.rounds.next_look_us(), None);
+}
+
+#[test]
+fn half_batches_merge() {
+    let mut model = Model::new();
+    model.closed_loop(64, 1_000);
+    assert_eq!(model.latest(), (TAKES_US + STEP_US, 64), "each round has all clients, and no needless delay");
+}
+
+#[test]
+fn who_left_is_not_waited_for_for_long() {
+    let mut model = Model::new();
+    model.closed_loop(64, 2_000);
+    (model.queued, model.under_way) = (0, Vec::new());
+    model.closed_loop(32, 16 * 4_000 / STEP_US as usize);
+    assert_eq!(model.latest(), (TAKES_US + STEP_US, 32));
+}
+
+#[test]
+fn a_lone_client_after_a_burst_does_not_wait() {
+    let mut model = Model::new();
+    model.closed_loop(64, 400);
+    (model.queued, model.under_way) = (0, Vec::new());
+    model.now_us += 2 * FORGET_US;
+    for step in 0..400 {
+        model.step(usize::from(step % 20 == 0));
+        assert_eq!(model.rounds.held_until_us(), None);
+    }
+}
+
+/// A shard that expects more than one request.
+fn expectant() -> Rounds {
+    Rounds {
+        began_us: 1_000,
+        takes_us: 1_000,
+        past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS],
+        ..Rounds::new(2_000, LargeRound::default())
+    }
+}
+
+#[test]
+fn what_is_full_or_cannot_be_timed_does_not_wait() {
+    let one = Open { queued: 1, queued_bytes: 200, proposed: 0 };
+    let mut rounds = expectant();
+    assert!(!rounds.begins(1_500, one, true));
+    assert_eq!(rounds.held_until_us(), Some(3_000), "the bound, since three rounds take longer");
+    assert!(!rounds.begins(1_500, one, false), "the log takes no flush");
+    assert_eq!(rounds.held_until_us(), None, "a flush that ends brings the next turn");
+    assert!(expectant().begins(3_000, one, true));
+    assert!(expectant().begins(1_500, Open { queued: FULL_REQUESTS, ..one }, true));
+    assert!(expectant().begins(1_500, Open { queued_bytes: FULL_BYTES, ..one }, true));
+    let mut off = expectant();
+    off.set_delay_max(0);
+    assert!(off.begins(1_500, one, true));
+    let mut without_clock = Rounds {
+        past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS],
+        ..Rounds::new(2_000, LargeRound::default())
+    };
+    without_clock.applied(0);
+    assert!(without_clock.begins(0, one, true));
+}
+
+proptest! {
+    #[test]
+    fn nobody_waits_longer_than_the_bound(events in proptest::collection::vec((0u64..3_000, 0usize..9), 1..400)) {
+        let mut model = Model::new();
+        let mut waits_since_us = None;
+        for (pause_us, arrived) in events {
+            model.now_us += pause_us;
+            model.step(arrived);
+            let before = model.rounds.held_until_us();
+            if let Some(until_us) = before {
+                let since_us = *waits_since_us.get_or_insert(model.now_us);
+                prop_assert!(until_us > model.now_us && until_us <= since_us + 4_000);
+                let open = Open { queued: model.queued, queued_bytes: 0, proposed: 0 };
+                let mut rounds = model.rounds.clone();
+                prop_assert!(rounds.begins(until_us, open, true), "the wait is over then");
+            } else {
+                prop_assert!(model.queued == 0 || model.under_way.len() == 2, "nothing else holds requests back");
+                waits_since_us = None;
+            }
+        }
+    }
+}

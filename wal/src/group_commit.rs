@@ -24,19 +24,23 @@ const IDLE_MARKS: u32 = 2;
 /// The completion of an operation that the host requested.
 #[derive(Debug)]
 pub enum Completed<B> {
-    /// A read of entries.
-    Read(ReadDone),
+    /// The reads of entries that shared one disk operation, oldest first.
+    Reads(Vec<ReadDone>),
     /// An operation on a snapshot file.
     Snapshot(SnapshotDone<B>),
 }
 
 impl<D: Disk> Wal<D> {
     /// Submits waiting batches up to the limit of flushes in flight: closed batches first, then the open one. Returns
-    /// how many were submitted.
+    /// how many were submitted. It also starts queued reads, even if the WAL is poisoned.
     ///
     /// # Errors
     /// The WAL is poisoned.
     pub fn submit(&mut self, disk: &mut D) -> Result<usize, WalError> {
+        if let Some(read) = self.reader.start(self.config.block_bytes as u64, &mut self.tickets) {
+            self.stats.reads += 1;
+            disk.submit(read);
+        }
         self.check_poison()?;
         let mut submitted = 0;
         while self.in_flight() < self.config.flushes_in_flight_max {
@@ -88,8 +92,8 @@ impl<D: Disk> Wal<D> {
         true
     }
 
-    /// Handles a disk completion. Adds reports of newly durable records to `out`, in batch order. Returns the result of
-    /// a read or of an operation on a snapshot file. May submit new operations.
+    /// Handles a disk completion. Adds reports of newly durable records to `out`, in batch order. Returns the results
+    /// of reads or of an operation on a snapshot file. May submit new operations.
     ///
     /// # Errors
     /// A write failed, now or before: the WAL is poisoned.
@@ -123,8 +127,8 @@ impl<D: Disk> Wal<D> {
                 Ok(_) => Err(DiskError::Short { operation: "read", file: FileNumber(0).into(), done: 0, expected: 0 }),
                 Err(error) => Err(error),
             };
-            let read = self.reader.completed(ticket, buffer.as_ref().map(AsRef::as_ref), &self.groups);
-            return Ok(read.map(Completed::Read));
+            let reads = self.reader.completed(buffer.as_ref().map(AsRef::as_ref), &self.groups);
+            return Ok(Some(Completed::Reads(reads)));
         }
         let in_flight =
             self.batches.iter_mut().rev().filter(|batch| batch.ticket == Some(ticket)).find(|batch| !batch.done);

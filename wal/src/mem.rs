@@ -51,6 +51,7 @@ pub struct MemDisk {
     pending: Vec<DiskOperation<MemBuffer>>,
     block_bytes: usize,
     alive: Rc<()>,
+    read_bytes: usize,
     /// Maximum number of segment files; creating more fails with [`DiskError::NoSpace`].
     pub files_max: Option<u32>,
 }
@@ -68,6 +69,12 @@ impl MemDisk {
     #[must_use]
     pub fn pending(&self) -> &[DiskOperation<MemBuffer>] {
         &self.pending
+    }
+
+    /// Bytes of segments that were asked for since the disk was made or crashed. Recovery does not count.
+    #[must_use]
+    pub fn read_bytes(&self) -> usize {
+        self.read_bytes
     }
 
     /// The number of allocated buffers that have not been dropped.
@@ -230,16 +237,8 @@ impl MemDisk {
                 target[at..at + bytes].copy_from_slice(&(**buffer).as_ref()[start..start + bytes]);
             }
         }
-        let (snapshots, parts, pending) = (self.snapshots.clone(), BTreeMap::new(), Vec::new());
-        Self {
-            files,
-            snapshots,
-            parts,
-            pending,
-            block_bytes: self.block_bytes,
-            alive: Rc::default(),
-            files_max: self.files_max,
-        }
+        let Self { block_bytes, files_max, .. } = *self;
+        Self { files, snapshots: self.snapshots.clone(), block_bytes, files_max, ..Self::default() }
     }
 
     /// Recovers from the files.
@@ -280,6 +279,9 @@ impl Disk for MemDisk {
             assert!(buffer.bytes.len() == *length, "a buffer is trimmed to what is written of it");
             let is_aligned = length.is_multiple_of(self.block_bytes) && offset.is_multiple_of(self.block_bytes as u64);
             assert!(is_aligned, "direct I/O writes whole blocks, not {length} bytes at {offset}");
+        }
+        if let DiskOperation::Read { length, .. } = operation {
+            self.read_bytes += length;
         }
         self.pending.push(operation);
     }

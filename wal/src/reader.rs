@@ -1,12 +1,24 @@
 //! Reading entries back from the disk, for lagging followers and slow state machines.
 //!
 //! Data path 6b/9 when a follower lags behind the cache.
-//! Invariants: returned entries are verified (checksum, group, index) and contiguous; if the log changes while the disk
-//! reads, only entries that are still current are returned. Neighbouring records are read together. The reader caches
-//! nothing: the recent batches are the cache.
+//!
+//! The entries of all groups are mixed in one log. After a restart every group wants its part of every block, so reads
+//! share disk operations. Otherwise a shard with 64 groups would read its whole log 64 times.
+//!
+//! ```text
+//!   log        | window 0 | window 1 | window 2 |       a read ends with the window in which it begins
+//!   group 1                 x  x   x                    one operation serves all reads that wait for one window
+//!   group 2                  x    x
+//!   group 3       x  x x                                every second operation is for the earliest window, so a group
+//!                                                       that lags catches up and then shares with the others
+//! ```
+//! Invariants: returned entries are verified (checksum, group, index) and contiguous; if the log changes while a read
+//! waits, only entries that are still current are returned. At most one operation is in flight, so flushes never queue
+//! behind many reads. Every other operation serves the oldest read, so none starves. The reader caches nothing: the
+//! recent batches are the cache.
 
 use crate::disk::{DiskError, DiskOperation, FileNumber, Ticket, Tickets};
-use crate::error::{ReadError, WalError};
+use crate::error::ReadError;
 use crate::index::{GroupIndex, Groups};
 use crate::locations::Location;
 use crate::record;
@@ -29,201 +41,156 @@ pub struct ReadDone {
     pub result: Result<Vec<u8>, ReadError>,
 }
 
-/// Records further apart than this are not read with one operation.
-const GAP_BYTES_MAX: u64 = 64 << 10;
-/// One operation reads at most this, or one record.
-const RANGE_BYTES_MAX: u64 = 1 << 20;
+/// One operation reads the records that begin within this many bytes. The host handles all of them in one go.
+const WINDOW_BYTES: u64 = 256 << 10;
 
-/// One read operation: a range of blocks and the entries in it.
-#[derive(Debug)]
-pub(crate) struct Range {
-    ticket: Ticket,
+/// An aligned part of a segment. Windows sort in the order of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Window {
     segment_id: u64,
-    file: FileNumber,
-    offset: u64,
-    end: u64,
-    /// The range covers the positions `first..behind` in the read's list of locations.
-    first: usize,
-    behind: usize,
-    done: bool,
+    number: u64,
 }
 
+impl Window {
+    fn of(location: &Location, segments: &Segments) -> Self {
+        Self { segment_id: location.segment_id(segments.newest_id()), number: location.offset() / WINDOW_BYTES }
+    }
+}
+
+/// A read that has not ended. Its entries begin in one window.
 #[derive(Debug)]
 struct PendingRead {
     ticket: ReadTicket,
     group: u32,
     first_index: u64,
+    window: Window,
+    file: FileNumber,
     locations: Vec<Location>,
-    /// The offset of each record in `bytes`, followed by the total length.
-    places: Vec<usize>,
-    ranges: Vec<Range>,
-    bytes: Vec<u8>,
-    error: Option<ReadError>,
 }
 
-/// The reads in flight.
+/// The disk operation in flight, and the reads that it serves.
+#[derive(Debug)]
+struct SharedRead {
+    ticket: Ticket,
+    offset: u64,
+    reads: Vec<PendingRead>,
+}
+
+/// The reads of entries that have not ended.
 #[derive(Debug, Default)]
 pub(crate) struct EntryReader {
-    pending: Vec<PendingRead>,
+    /// Oldest first.
+    waiting: Vec<PendingRead>,
+    running: Option<SharedRead>,
+    /// The last operation was for the earliest window, so the next one is for the oldest read.
+    served_earliest: bool,
     next: u64,
 }
 
 impl EntryReader {
     pub(crate) fn under_way(&self) -> usize {
-        self.pending.len()
+        self.waiting.len() + self.running.as_ref().map_or(0, |running| running.reads.len())
     }
 
     pub(crate) fn knows(&self, ticket: Ticket) -> bool {
-        self.pending.iter().any(|read| read.ranges.iter().any(|range| range.ticket == ticket))
+        self.running.as_ref().is_some_and(|running| running.ticket == ticket)
     }
 
-    /// Notes a read of the entries from `first_index` on, whose operations are handed to the disk.
-    pub(crate) fn begin(
+    /// Queues a read of the entries at `locations`, which [`plan`] has chosen.
+    pub(crate) fn queue(
         &mut self,
         group: u32,
         first_index: u64,
         locations: Vec<Location>,
-        ranges: Vec<Range>,
+        segments: &Segments,
     ) -> ReadTicket {
-        let mut places = Vec::with_capacity(locations.len() + 1);
-        let mut total = 0;
-        for location in &locations {
-            places.push(total);
-            total += location.padded();
-        }
-        places.push(total);
-        let covered = ranges.first().zip(ranges.last()).map(|(first, last)| (first.first, last.behind));
-        assert!(covered == Some((0, locations.len())), "an entry is in no range");
+        assert!(!locations.is_empty(), "a read has at least one entry");
+        let window = Window::of(&locations[0], segments);
+        let file = segments.file_of(window.segment_id).expect("a live entry's segment is in the log");
         self.next += 1;
-        let (ticket, bytes) = (ReadTicket(self.next), vec![0; total]);
-        self.pending.push(PendingRead { ticket, group, first_index, locations, places, ranges, bytes, error: None });
+        let ticket = ReadTicket(self.next);
+        self.waiting.push(PendingRead { ticket, group, first_index, window, file, locations });
         ticket
     }
 
-    /// Handles the completion of one range. Returns the whole read after its last range.
-    pub(crate) fn completed(
-        &mut self,
-        ticket: Ticket,
-        bytes: Result<&[u8], &DiskError>,
-        groups: &Groups,
-    ) -> Option<ReadDone> {
-        let place = self.pending.iter().position(|read| read.ranges.iter().any(|range| range.ticket == ticket))?;
-        let read = &mut self.pending[place];
-        let (group, first_index) = (read.group, read.first_index);
-        let known = groups.get(&group);
-        let range = read.ranges.iter_mut().find(|range| range.ticket == ticket)?;
-        range.done = true;
-        for entry in range.first..range.behind {
-            let (location, index) = (read.locations[entry], first_index + entry as u64);
-            // Skip an entry that was replaced or reclaimed during the read.
-            if known.and_then(|known| known.get(index)) != Some(&location) {
-                continue;
-            }
-            let target = &mut read.bytes[read.places[entry]..read.places[entry + 1]];
-            let taken = bytes.map_err(|error| ReadError::Disk(error.clone())).and_then(|bytes| {
-                let start = (location.offset() - range.offset) as usize;
-                let found = bytes.get(start..start + location.padded()).unwrap_or_default();
-                take_record(found, group, index, target).map_err(|error| {
-                    let (file, offset) = (range.file, location.offset());
-                    ReadError::Damaged { group, index, file, offset, error }
-                })
-            });
-            if let Err(error) = taken {
-                read.error.get_or_insert(error);
-            }
+    /// The next operation for the disk; `None` if one is in flight or no read waits.
+    pub(crate) fn start<B>(&mut self, block_bytes: u64, tickets: &mut Tickets) -> Option<DiskOperation<B>> {
+        let oldest = self.waiting.first().filter(|_| self.running.is_none())?;
+        let earliest = self.waiting.iter().min_by_key(|read| read.window)?;
+        let &PendingRead { window, file, .. } = if self.served_earliest { oldest } else { earliest };
+        self.served_earliest = !self.served_earliest;
+        let reads: Vec<PendingRead> = self.waiting.extract_if(.., |read| read.window == window).collect();
+        let (mut offset, mut end) = (u64::MAX, 0);
+        for location in reads.iter().flat_map(|read| &read.locations) {
+            offset = offset.min(location.offset() / block_bytes * block_bytes);
+            end = end.max((location.offset() + location.padded() as u64).next_multiple_of(block_bytes));
         }
-        if read.ranges.iter().any(|range| !range.done) {
-            return None;
-        }
-        let mut read = self.pending.swap_remove(place);
-        let current = read.locations.iter().enumerate().take_while(|(entry, location)| {
-            known.and_then(|known| known.get(first_index + *entry as u64)) == Some(*location)
-        });
-        let entries = current.count();
-        read.bytes.truncate(read.places[entries]);
-        let result = match read.error {
-            Some(error) => Err(error),
-            None => Ok(read.bytes),
+        assert!(offset < end, "an operation serves at least one read");
+        let ticket = tickets.take();
+        self.running = Some(SharedRead { ticket, offset, reads });
+        Some(DiskOperation::Read { ticket, file, offset, length: (end - offset) as usize })
+    }
+
+    /// Ends the reads of the operation in flight, oldest first.
+    pub(crate) fn completed(&mut self, bytes: Result<&[u8], &DiskError>, groups: &Groups) -> Vec<ReadDone> {
+        let SharedRead { offset, reads, .. } = self.running.take().expect("the operation is known");
+        let end = |read: PendingRead| {
+            let result = read.take_records(bytes, offset, groups.get(&read.group));
+            ReadDone { ticket: read.ticket, group: read.group, first_index: read.first_index, result }
         };
-        Some(ReadDone { ticket: read.ticket, group, first_index, result })
+        reads.into_iter().map(end).collect()
     }
 }
 
-impl Range {
-    pub(crate) fn operation<B>(&self) -> DiskOperation<B> {
-        let length = (self.end - self.offset) as usize;
-        DiskOperation::Read { ticket: self.ticket, file: self.file, offset: self.offset, length }
+impl PendingRead {
+    /// Verifies and copies the records of this read. `bytes` were read from `offset` in its file.
+    fn take_records(
+        &self,
+        bytes: Result<&[u8], &DiskError>,
+        offset: u64,
+        known: Option<&GroupIndex>,
+    ) -> Result<Vec<u8>, ReadError> {
+        let mut records = Vec::with_capacity(self.locations.iter().map(Location::padded).sum());
+        for (index, location) in (self.first_index..).zip(&self.locations) {
+            if known.and_then(|known| known.get(index)) != Some(location) {
+                break; // the entry was replaced or reclaimed, so its bytes may be gone
+            }
+            let bytes = bytes.map_err(|error| ReadError::Disk(error.clone()))?;
+            let start = (location.offset() - offset) as usize;
+            let found = bytes.get(start..start + location.padded()).unwrap_or_default();
+            check_record(found, self.group, index).map_err(|error| {
+                let Self { group, file, .. } = *self;
+                ReadError::Damaged { group, index, file, offset: location.offset(), error }
+            })?;
+            records.extend_from_slice(found);
+        }
+        Ok(records)
     }
 }
 
-/// The locations to read: flushed ones only.
+/// The locations to read: flushed ones that begin in the window of the first.
 pub(crate) fn plan(
     known: &GroupIndex,
-    group: u32,
     first_index: u64,
     bytes_max: usize,
     durable_sequence: u64,
-) -> Result<Vec<Location>, WalError> {
-    let mut locations = Vec::new();
-    let mut bytes = 0;
-    let mut index = first_index;
-    while let Some(location) = known.get(index) {
-        let too_many = !locations.is_empty() && bytes + location.padded() > bytes_max;
-        if too_many || !location.is_durable(durable_sequence) {
+    segments: &Segments,
+) -> Vec<Location> {
+    let first = known.get(first_index).expect("the caller has checked the first entry");
+    let (window, mut locations, mut bytes) = (Window::of(first, segments), vec![*first], first.padded());
+    while let Some(location) = known.get(first_index + locations.len() as u64) {
+        bytes += location.padded();
+        if bytes > bytes_max || !location.is_durable(durable_sequence) || Window::of(location, segments) != window {
             break;
         }
-        bytes += location.padded();
         locations.push(*location);
-        index += 1;
     }
-    match locations.is_empty() {
-        false => Ok(locations),
-        true if known.get(first_index).is_some() => Err(WalError::NotFlushed { group, index: first_index }),
-        true => Err(WalError::Missing { group, index: first_index }),
-    }
+    locations
 }
 
-/// Joins neighbouring records into ranges of whole blocks.
-pub(crate) fn ranges(
-    locations: &[Location],
-    segments: &Segments,
-    block_bytes: usize,
-    tickets: &mut Tickets,
-) -> Vec<Range> {
-    let newest = segments.newest_id();
-    let block = block_bytes as u64;
-    let mut ranges: Vec<Range> = Vec::new();
-    for (place, location) in locations.iter().enumerate() {
-        let segment_id = location.segment_id(newest);
-        let offset = location.offset() / block * block;
-        let end = (location.offset() + location.padded() as u64).next_multiple_of(block);
-        if let Some(last) = ranges.last_mut()
-            && last.segment_id == segment_id
-            && offset >= last.offset
-            && offset <= last.end + GAP_BYTES_MAX
-            && end - last.offset <= RANGE_BYTES_MAX
-        {
-            last.end = last.end.max(end);
-            last.behind = place + 1;
-            continue;
-        }
-        let file = segments.file_of(segment_id).expect("a live entry's segment is in the log");
-        let ticket = tickets.take();
-        ranges.push(Range { ticket, segment_id, file, offset, end, first: place, behind: place + 1, done: false });
-    }
-    ranges
-}
-
-/// Verifies one record and copies it.
-fn take_record(found: &[u8], group: u32, index: u64, target: &mut [u8]) -> Result<(), record::RecordError> {
+/// Checks that `found` is exactly the intact record of this entry.
+fn check_record(found: &[u8], group: u32, index: u64) -> Result<(), record::RecordError> {
     let (view, _) = record::parse(found)?.ok_or(record::RecordError::Unexpected)?;
-    if view.kind != record::RecordKind::Entry
-        || view.group != group
-        || view.index != index
-        || view.bytes.len() != target.len()
-    {
-        return Err(record::RecordError::Unexpected);
-    }
-    target.copy_from_slice(view.bytes);
-    Ok(())
+    let is_expected = view.kind == record::RecordKind::Entry && view.group == group && view.index == index;
+    if is_expected && view.bytes.len() == found.len() { Ok(()) } else { Err(record::RecordError::Unexpected) }
 }

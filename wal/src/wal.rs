@@ -220,7 +220,7 @@ impl<D: Disk> Wal<D> {
         (self.submitted_sequence - self.durable_sequence) as usize
     }
 
-    /// The number of entry and snapshot reads in flight.
+    /// The number of entry and snapshot reads that have not ended.
     #[must_use]
     pub fn reads_in_flight(&self) -> usize {
         self.reader.under_way() + self.snapshot_files.reads()
@@ -301,24 +301,20 @@ impl<D: Disk> Wal<D> {
         cached.map_or(EntryBytes::OnDisk, EntryBytes::Cached)
     }
 
-    /// Reads entries of a group from the disk: contiguous from `first_index`, at least one, up to `bytes_max`.
-    /// [`Wal::complete`] returns the result. Callers must bound their reads in flight.
+    /// Queues a read of a group's entries: contiguous from `first_index`, at least one, at most `bytes_max` bytes. It
+    /// returns fewer if they lie far apart. [`Wal::submit`] starts it, and [`Wal::complete`] returns the result.
+    /// Callers must bound their reads that have not ended.
     ///
     /// # Errors
     /// The first entry is not in the log, or not flushed yet (then it is in the cache).
-    pub fn read_entries(
-        &mut self,
-        group: u32,
-        first_index: u64,
-        bytes_max: usize,
-        disk: &mut D,
-    ) -> Result<ReadTicket, WalError> {
-        let known = self.groups.get(&group).ok_or(WalError::Missing { group, index: first_index })?;
-        let locations = reader::plan(known, group, first_index, bytes_max, self.durable_sequence)?;
-        let ranges = reader::ranges(&locations, &self.segments, self.config.block_bytes, &mut self.tickets);
-        self.stats.reads += ranges.len() as u64;
-        ranges.iter().for_each(|range| disk.submit(range.operation()));
-        Ok(self.reader.begin(group, first_index, locations, ranges))
+    pub fn read_entries(&mut self, group: u32, first_index: u64, bytes_max: usize) -> Result<ReadTicket, WalError> {
+        let found = self.groups.get(&group).and_then(|known| Some((known, known.get(first_index)?)));
+        let (known, first) = found.ok_or(WalError::Missing { group, index: first_index })?;
+        if !first.is_durable(self.durable_sequence) {
+            return Err(WalError::NotFlushed { group, index: first_index });
+        }
+        let locations = reader::plan(known, first_index, bytes_max, self.durable_sequence, &self.segments);
+        Ok(self.reader.queue(group, first_index, locations, &self.segments))
     }
 
     /// The position of an entry on disk, whether or not it is written yet.

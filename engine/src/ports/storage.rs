@@ -73,7 +73,7 @@ impl<D: Disk> Storage<D> {
         if self.wal.marks_are_durable(group.0) { self.snapshot_index(group) } else { 0 }
     }
 
-    /// Starts to read about `bytes_max` bytes of entries, from index `first` on.
+    /// Queues a read of at most `bytes_max` bytes of entries, from index `first` on. The end of the turn starts it.
     pub(crate) fn read_entries(
         &mut self,
         owner: ReadOwner,
@@ -81,7 +81,7 @@ impl<D: Disk> Storage<D> {
         first: Index,
         bytes_max: usize,
     ) -> Result<ReadTicket, WalError> {
-        let ticket = self.wal.read_entries(group.0, first, bytes_max, &mut self.disk)?;
+        let ticket = self.wal.read_entries(group.0, first, bytes_max)?;
         self.read_owners.insert(ticket, owner);
         Ok(ticket)
     }

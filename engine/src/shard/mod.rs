@@ -360,9 +360,9 @@ impl<D: Disk> Shard<D> {
         let mut durables = std::mem::take(&mut self.durables);
         durables.clear();
         match self.io.storage.wal.complete(completion, &mut durables, &mut self.io.storage.disk) {
-            Ok(Some(Completed::Read(read))) => {
+            Ok(Some(Completed::Reads(reads))) => {
                 self.read_progress_tick = self.ticks;
-                self.read_done(&read);
+                reads.iter().for_each(|read| self.read_done(read));
             }
             Ok(Some(Completed::Snapshot(done))) => {
                 self.read_progress_tick = self.ticks;

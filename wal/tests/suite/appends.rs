@@ -292,8 +292,8 @@ fn an_error_is_retryable_exactly_if_the_same_call_succeeds_once_the_disk_has_cau
         |log| log.try_mark(1, 5, false).err(),
         |log| log.wal.reclaim(1, 4).err(),
         |log| log.wal.append_record(&[0; 32], &mut log.disk).err(),
-        |log| log.wal.read_entries(1, 4, 0, &mut log.disk).err(),
-        |log| log.wal.read_entries(1, 5, 0, &mut log.disk).err(),
+        |log| log.wal.read_entries(1, 4, 0).err(),
+        |log| log.wal.read_entries(1, 5, 0).err(),
     ];
     for call in calls {
         let mut log = with_backlog(4);

@@ -120,7 +120,7 @@ fn sequences_and_segment_ids_pass_the_limits_of_32_bits() {
         assert_same_files(&log, writer.entries(1, 6..=31).seal(1).entries(1, 32..=62).seal(2).entries(1, 63..=70));
         let expected: Vec<u8> = (1..=70).flat_map(|index| Record::entry(1, 1, index, 100).encode()).collect();
         for mut log in [log.restarted(), log] {
-            assert!(read(&mut log, 1, 1, usize::MAX) == expected);
+            assert!(crate::common::read_all(&mut log, 1) == expected);
             assert_eq!(log.reclaim(1, 63), 2);
         }
     }

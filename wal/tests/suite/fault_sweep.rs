@@ -72,7 +72,8 @@ impl Host {
         if self.acknowledged >= self.read_up_to + 10 {
             self.read_up_to = self.acknowledged;
             let (first, _) = self.log.wal.entry_range(1).unwrap();
-            self.log.wal.read_entries(1, first, 3_000, &mut self.log.disk).unwrap();
+            self.log.wal.read_entries(1, first, 3_000).unwrap();
+            self.log.submit();
         }
     }
 
@@ -132,7 +133,7 @@ impl Host {
 
     fn handle(&mut self, result: CompleteResult) {
         match result.unwrap() {
-            Some(Completed::Read(read)) => check_read(read),
+            Some(Completed::Reads(reads)) => reads.into_iter().for_each(check_read),
             Some(Completed::Snapshot(done)) => self.snapshot_done(&done),
             None => {}
         }
@@ -226,14 +227,11 @@ fn fail_next(mut host: Host, error: &DiskError) -> &'static str {
             assert_eq!(done.result.as_ref().err(), Some(error));
             host.snapshot_done(&done);
         }
-        Ok(mut completed) if kind == "read" => {
-            while completed.is_none() {
-                let other = host.log.disk.pending().iter().position(|operation| kind_of(operation) == "read");
-                completed = host.log.complete(other.unwrap()).unwrap();
+        Ok(Some(Completed::Reads(reads))) => {
+            for read in reads {
+                let was_reclaimed = host.log.wal.entry_place(1, read.first_index).is_none();
+                assert!(was_reclaimed || read.result == Err(ReadError::Disk(error.clone())));
             }
-            let Some(Completed::Read(read)) = completed else { panic!("{completed:?}") };
-            let was_reclaimed = host.log.wal.entry_place(1, read.first_index).is_none();
-            assert!(was_reclaimed || read.result == Err(ReadError::Disk(error.clone())));
         }
         Ok(completed) => assert!(completed.is_none() && kind == "create"),
     }

@@ -64,7 +64,7 @@ impl Host {
         }
         while let Some(completion) = self.completions.pop() {
             match self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap() {
-                Some(Completed::Read(read)) => self.reads.push(read),
+                Some(Completed::Reads(reads)) => self.reads.extend(reads),
                 Some(Completed::Snapshot(done)) => self.snapshots.push(done),
                 None => {}
             }
@@ -116,7 +116,8 @@ async fn write_read_restart(directory: std::path::PathBuf, method: FlushMethod) 
     host.flush().await;
     assert!(host.wal.stats().files > 2, "more than the first segments: {:?}", host.wal.stats());
     assert_eq!(host.wal.entry_bytes(1, 1), EntryBytes::OnDisk);
-    let ticket = host.wal.read_entries(1, 1, 300 << 10, &mut host.disk).unwrap();
+    let ticket = host.wal.read_entries(1, 1, 300 << 10).unwrap();
+    host.wal.submit(&mut host.disk).unwrap();
     while host.reads.is_empty() {
         host.pump().await;
     }
@@ -393,7 +394,8 @@ fn a_short_read_is_an_error_and_does_not_poison() {
     run(async move {
         let mut host = Host::open(&directory, FlushMethod::Fdatasync).await.unwrap();
         // The file loses its bytes behind our back.
-        host.wal.read_entries(1, 1, 1 << 20, &mut host.disk).unwrap();
+        host.wal.read_entries(1, 1, 1 << 20).unwrap();
+        host.wal.submit(&mut host.disk).unwrap();
         fs::File::options().write(true).open(directory.join("0000.segment")).unwrap().set_len(0).unwrap();
         while host.reads.is_empty() {
             host.pump().await;

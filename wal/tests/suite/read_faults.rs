@@ -1,15 +1,14 @@
-//! Reads of entries that take several disk operations, meet errors, or get wrong bytes.
+//! Reads of entries that meet errors or get wrong bytes.
 
 use std::ops::RangeInclusive;
 
 use ringraft_wal::record::RecordError;
 use ringraft_wal::{
-    Beginning, Completed, Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, ReadDone, ReadError,
-    WalError,
+    Beginning, Completed, Disk, DiskCompletion, DiskOperation, Done, FileNumber, ReadDone, ReadError, WalError,
 };
 
-use crate::common::operations::{CompleteResult, completion_orders, io_error};
-use crate::common::{BLOCK, Log, block, config, read, ten, three_segments};
+use crate::common::operations::{CompleteResult, io_error};
+use crate::common::{BLOCK, Log, begin_read, block, config, read, reads_of, ten, three_segments};
 use crate::reference::bytes::{FILLER, Record};
 
 fn records(indexes: RangeInclusive<u64>) -> Vec<u8> {
@@ -18,76 +17,56 @@ fn records(indexes: RangeInclusive<u64>) -> Vec<u8> {
 
 /// Begins a read of group 1 from `first` to its end.
 fn begin(log: &mut Log, first: u64) {
-    log.wal.read_entries(1, first, usize::MAX, &mut log.disk).unwrap();
+    begin_read(log, 1, first, usize::MAX);
 }
 
 #[track_caller]
 fn done(result: CompleteResult) -> ReadDone {
     match result {
-        Ok(Some(Completed::Read(read))) => read,
+        Ok(Some(Completed::Reads(mut reads))) if reads.len() == 1 => reads.remove(0),
         other => panic!("expected the end of a read: {other:?}"),
     }
 }
 
 #[test]
-fn a_read_asks_each_file_for_just_the_blocks_of_its_entries() {
+fn a_read_asks_for_just_the_blocks_of_its_entries_and_ends_with_its_segment() {
     let (mut log, _) = three_segments();
-    log.wal.read_entries(1, 30, 35 * 136, &mut log.disk).unwrap();
-    let blocks = log.disk.pending().iter().map(|operation| match operation {
-        DiskOperation::Read { file, offset, length, .. } => (file.0, *offset as usize, *length),
-        other => panic!("{other:?}"),
-    });
-    assert_eq!(Vec::from_iter(blocks), [(0, 29 * BLOCK, 2 * BLOCK), (1, 0, 31 * BLOCK), (2, 0, 2 * BLOCK)]);
-    assert_eq!((log.wal.reads_in_flight(), log.wal.stats().reads), (1, 3));
+    begin(&mut log, 30);
+    let [DiskOperation::Read { file: FileNumber(0), offset, length, .. }] = Vec::from_iter(log.disk.pending())[..]
+    else {
+        panic!("{:?}", log.disk.pending())
+    };
+    assert_eq!((*offset as usize, *length), (29 * BLOCK, 2 * BLOCK));
+    assert_eq!((log.wal.reads_in_flight(), log.wal.stats().reads), (1, 1));
+    assert_eq!(done(log.complete(0)).result, Ok(records(30..=31)));
 }
 
 #[test]
-fn a_read_ends_with_its_last_operation_in_any_order() {
-    let (mut log, _) = three_segments();
-    for order in completion_orders(3) {
-        begin(&mut log, 5);
-        assert!(order[..2].iter().all(|position| log.complete(*position).unwrap().is_none()));
-        assert_eq!(done(log.complete(0)).result, Ok(records(5..=80)), "{order:?}");
-    }
-}
-
-#[test]
-fn one_failed_operation_fails_the_whole_read_and_a_retry_works() {
-    let (mut log, _) = three_segments();
-    for failing in 0..3 {
-        begin(&mut log, 1);
-        let [first, second, third] =
-            [0, 1, 2].map(|at| if at == failing { log.fail(0, io_error()) } else { log.complete(0) });
-        assert!(first.unwrap().is_none() && second.unwrap().is_none());
-        assert_eq!(done(third).result, Err(ReadError::Disk(io_error())));
-        assert_eq!(read(&mut log, 1, 1, usize::MAX), records(1..=80));
-    }
-}
-
-#[test]
-fn a_read_reports_its_first_error() {
-    let (mut log, _) = three_segments();
-    begin(&mut log, 60);
-    log.fail(1, io_error()).unwrap();
-    assert_eq!(done(log.fail(0, DiskError::NoDescriptors)).result, Err(ReadError::Disk(io_error())));
+fn a_failed_operation_fails_all_its_reads_and_a_retry_works() {
+    let (mut log, _) = ten();
+    log.wal.read_entries(1, 7, 0).unwrap();
+    begin(&mut log, 1);
+    let reads = reads_of(Vec::from_iter(log.fail(0, io_error()).unwrap()));
+    assert_eq!(reads.len(), 2);
+    assert!(reads.iter().all(|read| read.result == Err(ReadError::Disk(io_error()))));
+    assert_eq!(read(&mut log, 1, 1, usize::MAX), records(1..=10));
 }
 
 #[test]
 fn an_error_that_hits_only_replaced_entries_does_not_count() {
-    let (mut log, _) = three_segments();
-    begin(&mut log, 60);
-    log.entry(1, 2, 63, 100);
-    log.fail(1, io_error()).unwrap();
-    assert_eq!(done(log.complete(0)).result, Ok(records(60..=62)));
+    let (mut log, _) = ten();
+    begin(&mut log, 6);
+    log.entry(1, 2, 6, 100);
+    assert_eq!(done(log.fail(0, io_error())).result, Ok(Vec::new()));
 }
 
 #[test]
-fn entries_that_are_replaced_after_their_bytes_arrived_are_dropped_too() {
-    let (mut log, _) = three_segments();
-    begin(&mut log, 60);
-    log.finish(1);
-    log.entry(1, 2, 70, 100);
-    assert_eq!(done(log.complete(0)).result, Ok(records(60..=69)));
+fn entries_that_are_replaced_while_their_read_waits_are_dropped() {
+    let (mut log, _) = ten();
+    log.wal.read_entries(1, 2, usize::MAX).unwrap();
+    log.entry(1, 2, 7, 100);
+    log.submit();
+    assert_eq!(done(log.complete(0)).result, Ok(records(2..=6)));
 }
 
 #[test]
@@ -100,19 +79,16 @@ fn a_read_does_not_hand_entries_of_a_dropped_replica_to_its_successor() {
 }
 
 #[test]
-fn overlapping_reads_get_their_own_results_in_any_order() {
+fn overlapping_reads_share_an_operation_and_get_their_own_results() {
     let (mut log, _) = ten();
-    for order in completion_orders(3) {
-        let mut pending =
-            Vec::from([2, 7, 2].map(|first| (log.wal.read_entries(1, first, 272, &mut log.disk).unwrap(), first)));
-        assert_ne!(pending[0], pending[2]);
-        for position in order {
-            let read = done(log.complete(position));
-            assert_eq!((read.ticket, read.first_index), pending.remove(position));
-            assert_eq!(read.result, Ok(records(read.first_index..=read.first_index + 1)));
-            assert_eq!(log.wal.reads_in_flight(), pending.len());
-        }
-    }
+    let asked = [2, 7, 2].map(|first| (log.wal.read_entries(1, first, 272).unwrap(), first));
+    assert_ne!(asked[0], asked[2]);
+    log.submit();
+    assert_eq!((log.disk.pending().len(), log.wal.reads_in_flight()), (1, 3));
+    let reads = reads_of(Vec::from_iter(log.complete(0).unwrap()));
+    assert_eq!(Vec::from_iter(reads.iter().map(|read| (read.ticket, read.first_index))), asked);
+    assert!(reads.iter().all(|read| read.result == Ok(records(read.first_index..=read.first_index + 1))));
+    assert_eq!(log.wal.reads_in_flight(), 0);
 }
 
 #[test]
@@ -159,7 +135,7 @@ fn a_read_stops_before_the_first_entry_that_is_not_durable() {
     let (mut log, _) = ten();
     log.entry(1, 1, 11, 100);
     log.submit();
-    assert_eq!(log.wal.read_entries(1, 11, 0, &mut log.disk), Err(WalError::NotFlushed { group: 1, index: 11 }));
+    assert_eq!(log.wal.read_entries(1, 11, 0), Err(WalError::NotFlushed { group: 1, index: 11 }));
     begin(&mut log, 9);
     assert_eq!(done(log.complete(1)).result, Ok(records(9..=10)));
 }
@@ -175,15 +151,19 @@ fn a_read_outside_the_log_does_not_reach_the_disk() {
     let (mut log, _) = ten();
     log.reclaim(1, 4);
     for (group, index) in [(1, 0), (1, 3), (1, 11), (1, u64::MAX), (2, 1)] {
-        assert_eq!(log.wal.read_entries(group, index, 0, &mut log.disk), Err(WalError::Missing { group, index }));
+        assert_eq!(log.wal.read_entries(group, index, 0), Err(WalError::Missing { group, index }));
     }
-    assert!(log.disk.pending().is_empty());
+    log.submit();
+    assert_eq!((log.wal.reads_in_flight(), log.wal.stats().reads), (0, 0));
 }
 
 #[test]
-fn a_pending_read_still_ends_after_the_log_was_poisoned() {
+fn running_and_waiting_reads_still_end_after_the_log_was_poisoned() {
     let (mut log, _) = ten();
     begin(&mut log, 10);
+    begin(&mut log, 9);
     log.poison();
     assert_eq!(done(log.complete(0)).result, Ok(records(10..=10)));
+    assert!(log.wal.submit(&mut log.disk).is_err());
+    assert_eq!(done(log.complete(0)).result, Ok(records(9..=10)));
 }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use ringraft_wal::{DiskOperation, WalConfig, record};
 
 use crate::common::steps::{Step, apply, step};
-use crate::common::{Log, Tracked, identity, payload, reads_of, small};
+use crate::common::{Log, Tracked, count_records, identity, payload, read, reads_of, small};
 
 /// Blocks of 4 KiB, batches up to 2 MiB.
 fn wide() -> Log {
@@ -29,33 +29,70 @@ fn ranges(log: &Log) -> Vec<(u64, u64)> {
     log.disk.pending().iter().filter_map(range).collect()
 }
 
-#[test]
-fn one_operation_reads_at_most_a_mebibyte_or_one_record() {
+const GROUPS: u32 = 64;
+const ENTRIES: u64 = 100;
+
+/// A log of 6.4 MB in which the entries of all groups take turns.
+fn mixed() -> Log {
     let mut log = wide();
-    for (index, bytes) in [(1, 300 << 10), (2, 300 << 10), (3, 300 << 10), (4, 300 << 10), (5, 2 << 20), (6, 100)] {
-        log.entry(1, 1, index, bytes);
+    for index in 1..=ENTRIES {
+        (0..GROUPS).for_each(|group| _ = log.entry(group, 1, index, 1_000));
+        log.flush();
     }
-    log.flush();
-    log.wal.read_entries(1, 1, 16 << 20, &mut log.disk).unwrap();
-    let lengths: Vec<u64> = ranges(&log).into_iter().map(|(_, length)| length).collect();
-    assert_eq!(lengths.len(), 4, "{lengths:?}");
-    assert!(lengths[0] > 900 << 10 && lengths[0] <= 1 << 20, "the first three");
-    assert!(lengths[1] < 400 << 10 && lengths[2] > 2 << 20 && lengths[3] == 4_096, "{lengths:?}");
-    let reads = reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
-    assert_eq!(reads[0].result.as_ref().unwrap().len(), 4 * (32 + (300 << 10)) + 32 + (2 << 20) + 136);
+    log
+}
+
+/// Runs one disk operation. Each group that it serves asks for its next entries, as a state machine does. Returns the
+/// length of the operation, and the groups that it served with their numbers of entries.
+fn serve(log: &mut Log) -> (u64, Vec<(u32, u64)>) {
+    log.submit();
+    let [(_, length)] = ranges(log)[..] else { panic!("one operation at a time: {:?}", ranges(log)) };
+    let mut served = Vec::new();
+    for done in reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap()) {
+        let count = count_records(&done.result.unwrap());
+        if done.first_index + count <= ENTRIES {
+            log.wal.read_entries(done.group, done.first_index + count, 256 << 10).unwrap();
+        }
+        served.push((done.group, count));
+    }
+    (length, served)
 }
 
 #[test]
-fn entries_are_read_together_if_at_most_64_kib_of_others_stand_between_them() {
-    for (between, operations) in [(60 << 10, 1), (80 << 10, 2)] {
-        let mut log = wide();
-        log.entry(1, 1, 1, 100);
-        log.entry(2, 1, 1, between);
-        log.entry(1, 1, 2, 100);
-        log.flush();
-        log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
-        assert_eq!(ranges(&log).len(), operations, "{between} bytes between them");
+fn a_read_ends_with_the_256_kib_in_which_it_begins_and_takes_at_least_one_record() {
+    let mut log = wide();
+    for (index, bytes) in [(1, 100 << 10), (2, 100 << 10), (3, 100 << 10), (4, 100), (5, 2 << 20), (6, 100)] {
+        log.entry(1, 1, index, bytes);
     }
+    log.flush();
+    assert_eq!([1, 3, 4, 5, 6].map(|first| count_records(&read(&mut log, 1, first, 16 << 20))), [3, 1, 2, 1, 1]);
+}
+
+#[test]
+fn groups_that_read_the_whole_log_share_operations_even_if_they_begin_at_different_times() {
+    // The second figure bounds how often the log is read.
+    for (groups_per_operation, times_max) in [(GROUPS, 1.1), (1, 6.0)] {
+        let mut log = mixed();
+        let (mut unstarted, mut bytes, mut entries) = (0..GROUPS, 0, 0);
+        while entries < ENTRIES * u64::from(GROUPS) {
+            for group in unstarted.by_ref().take(groups_per_operation as usize) {
+                log.wal.read_entries(group, 1, 256 << 10).unwrap();
+            }
+            let (length, served) = serve(&mut log);
+            bytes += length;
+            entries += served.iter().map(|(_, count)| count).sum::<u64>();
+        }
+        let times = bytes as f64 / log.wal.stats().bytes_written as f64;
+        assert!(times < times_max, "the log was read {times:.1} times");
+    }
+}
+
+#[test]
+fn a_group_that_is_far_behind_does_not_starve_one_that_reads_newer_entries() {
+    let mut log = mixed();
+    log.wal.read_entries(0, 1, 0).unwrap();
+    log.wal.read_entries(1, ENTRIES, 0).unwrap();
+    assert_eq!([(); 2].map(|()| serve(&mut log).1[0].0), [0, 1]);
 }
 
 /// Checks that `bytes` holds the log's current records from `first_index` on, whole and contiguous. Returns the next
@@ -92,7 +129,8 @@ proptest! {
         for (group, ahead, bytes_max) in asked {
             let Some((first, _)) = tracked.log.wal.entry_range(group) else { continue };
             let log = &mut tracked.log;
-            if let Ok(ticket) = log.wal.read_entries(group, first + ahead, bytes_max, &mut log.disk) {
+            if let Ok(ticket) = log.wal.read_entries(group, first + ahead, bytes_max) {
+                log.submit();
                 tickets.push((ticket, bytes_max));
             }
         }
@@ -104,7 +142,11 @@ proptest! {
             }
         }
         let log = &mut tracked.log;
-        let ended = reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
+        let mut ended = Vec::new();
+        for _ in &tickets {
+            log.submit();
+            ended.extend(reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap()));
+        }
         prop_assert_eq!(ended.len(), tickets.len());
         for done in ended {
             let (_, bytes_max) = tickets.iter().find(|(ticket, _)| *ticket == done.ticket).unwrap();

@@ -115,8 +115,8 @@ fn snapshot_operations_at_their_limit_hold_up_neither_flushes_nor_reads_of_entri
     log.submit();
     log.finish(OPERATIONS_MAX);
     assert_eq!(log.wal.durable_sequence(), sequence);
-    log.wal.read_entries(1, 11, 0, &mut log.disk).unwrap();
-    assert!(matches!(log.complete(OPERATIONS_MAX), Ok(Some(Completed::Read(_)))));
+    crate::common::begin_read(&mut log, 1, 11, 0);
+    assert!(matches!(log.complete(OPERATIONS_MAX), Ok(Some(Completed::Reads(_)))));
 }
 
 #[test]

@@ -20,7 +20,7 @@ impl Log {
         let ended = self.disk.run(&mut self.wal, &mut self.durables).unwrap();
         let snapshot = |completed| match completed {
             Completed::Snapshot(done) => Some(done),
-            Completed::Read(_) => None,
+            Completed::Reads(_) => None,
         };
         ended.into_iter().filter_map(snapshot).collect()
     }

@@ -204,15 +204,15 @@ fn reads_are_joined_bounded_and_only_of_flushed_entries() {
         }
     }
     let before = log.wal.stats().reads;
-    let bytes = read(&mut log, 1, 1, 1 << 20);
+    let bytes = crate::common::read_all(&mut log, 1);
     assert_eq!(bytes.len(), 50 * record::padded_length(100));
     assert!(log.wal.stats().reads - before <= 3, "neighbours are read together");
     assert_eq!(read(&mut log, 1, 7, 3 * record::padded_length(100)).len(), 3 * record::padded_length(100));
     assert_eq!(read(&mut log, 1, 7, 0).len(), record::padded_length(100), "at least one");
     log.entry(1, 1, 51, 100);
-    let refused = log.wal.read_entries(1, 51, 1, &mut log.disk);
+    let refused = log.wal.read_entries(1, 51, 1);
     assert_eq!(refused, Err(WalError::NotFlushed { group: 1, index: 51 }));
-    let refused = log.wal.read_entries(1, 52, 1, &mut log.disk);
+    let refused = log.wal.read_entries(1, 52, 1);
     assert_eq!(refused, Err(WalError::Missing { group: 1, index: 52 }));
 }
 
@@ -220,13 +220,13 @@ fn reads_are_joined_bounded_and_only_of_flushed_entries() {
 fn a_read_of_entries_that_are_replaced_meanwhile_returns_only_what_is_current() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 6, 100);
-    let ticket = log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
+    let ticket = crate::common::begin_read(&mut log, 1, 1, 1 << 20);
     log.entry(1, 2, 4, 10);
     let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let done = reads.iter().find(|done| done.ticket == ticket).unwrap();
     assert_eq!(done.result.as_ref().unwrap().len(), 3 * record::padded_length(100));
 
-    let ticket = log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
+    let ticket = crate::common::begin_read(&mut log, 1, 1, 1 << 20);
     log.reclaim(1, 3);
     let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let done = reads.iter().find(|done| done.ticket == ticket).unwrap();
@@ -237,7 +237,7 @@ fn a_read_of_entries_that_are_replaced_meanwhile_returns_only_what_is_current() 
 fn a_read_of_a_segment_that_is_used_again_meanwhile_is_no_damage() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 10, 300);
-    let ticket = log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
+    let ticket = crate::common::begin_read(&mut log, 1, 1, 1 << 20);
     let mut overwritten = false;
     for index in 11..400 {
         log.entry(1, 1, index, 300);
@@ -265,7 +265,7 @@ fn a_read_of_damaged_bytes_names_the_place() {
     let mut log = Log::new(config());
     log.flushed_entries(1, 1, 3, 100);
     crate::common::block(&mut log.disk, 0, 1)[150] ^= 1;
-    log.wal.read_entries(1, 1, 1 << 20, &mut log.disk).unwrap();
+    crate::common::begin_read(&mut log, 1, 1, 1 << 20);
     let reads = crate::common::reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let Err(ReadError::Damaged { group: 1, index: 2, offset, .. }) = &reads[0].result else {
         panic!("{:?}", reads[0].result)

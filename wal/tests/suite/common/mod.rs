@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use ringraft_wal::mem::{MemDisk, Survival};
 use ringraft_wal::{
-    Appended, Beginning, Completed, Durable, EntryBytes, FileNumber, HardState, ReadDone, Recovered, RecoveryError,
-    SnapshotMark, SnapshotName, ValidConfig, Wal, WalConfig, WalError, WalIdentity,
+    Appended, Beginning, Completed, Durable, EntryBytes, FileNumber, HardState, ReadDone, ReadTicket, Recovered,
+    RecoveryError, SnapshotMark, SnapshotName, ValidConfig, Wal, WalConfig, WalError, WalIdentity,
 };
 
 pub(crate) const BLOCK: usize = 512;
@@ -67,10 +67,10 @@ pub(crate) fn mark(group: u32, index: u64, replaces_log: bool) -> SnapshotMark {
 /// The reads among the completions.
 pub(crate) fn reads_of<B>(completed: Vec<Completed<B>>) -> Vec<ReadDone> {
     let read = |completed| match completed {
-        Completed::Read(read) => Some(read),
-        Completed::Snapshot(_) => None,
+        Completed::Reads(reads) => reads,
+        Completed::Snapshot(_) => Vec::new(),
     };
-    completed.into_iter().filter_map(read).collect()
+    completed.into_iter().flat_map(read).collect()
 }
 
 /// A WAL with its disk and everything it reported.
@@ -299,12 +299,40 @@ pub(crate) fn check_bytes(log: &mut Log, model: &Model) {
     }
 }
 
-/// Reads entries from the disk.
+/// Queues a read and starts it.
+pub(crate) fn begin_read(log: &mut Log, group: u32, index: u64, bytes_max: usize) -> ReadTicket {
+    let ticket = log.wal.read_entries(group, index, bytes_max).unwrap();
+    log.wal.submit(&mut log.disk).ok(); // a poisoned log still reads
+    ticket
+}
+
+/// Reads entries from the disk, with one read.
 pub(crate) fn read(log: &mut Log, group: u32, index: u64, bytes_max: usize) -> Vec<u8> {
-    let ticket = log.wal.read_entries(group, index, bytes_max, &mut log.disk).unwrap();
+    let ticket = begin_read(log, group, index, bytes_max);
     let reads = reads_of(log.disk.run(&mut log.wal, &mut log.durables).unwrap());
     let done = reads.into_iter().find(|done| done.ticket == ticket).expect("the read ended");
     done.result.unwrap()
+}
+
+/// The number of entries in the result of a read.
+pub(crate) fn count_records(mut records: &[u8]) -> u64 {
+    let mut count = 0;
+    while !records.is_empty() {
+        records = &records[ringraft_wal::record::padded_record_length(records)..];
+        count += 1;
+    }
+    count
+}
+
+/// Reads all entries of a group from the disk, with as many reads as it takes.
+pub(crate) fn read_all(log: &mut Log, group: u32) -> Vec<u8> {
+    let ((mut next, last), mut all) = (log.wal.entry_range(group).unwrap(), Vec::new());
+    while next <= last {
+        let records = read(log, group, next, usize::MAX);
+        next += count_records(&records);
+        all.extend(records);
+    }
+    all
 }
 
 /// Recovers, and recovers what that recovery left: both must agree.

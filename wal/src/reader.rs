@@ -9,12 +9,12 @@
 //!   log        | window 0 | window 1 | window 2 |       a read ends with the window in which it begins
 //!   group 1                 x  x   x                    one operation serves all reads that wait for one window
 //!   group 2                  x    x
-//!   group 3       x  x x                                every second operation is for the earliest window, so a group
-//!                                                       that lags catches up and then shares with the others
+//!   group 3       x  x x                                most operations are for the earliest window, so a group that
+//!                                                       lags catches up and then shares with the others
 //! ```
 //! Invariants: returned entries are verified (checksum, group, index) and contiguous; if the log changes while a read
 //! waits, only entries that are still current are returned. At most one operation is in flight, so flushes never queue
-//! behind many reads. Every other operation serves the oldest read, so none starves. The reader caches nothing: the
+//! behind many reads. Every fourth operation serves the oldest read, so none starves. The reader caches nothing: the
 //! recent batches are the cache.
 
 use crate::disk::{DiskError, DiskOperation, FileNumber, Ticket, Tickets};
@@ -42,7 +42,9 @@ pub struct ReadDone {
 }
 
 /// One operation reads the records that begin within this many bytes. The host handles all of them in one go.
-const WINDOW_BYTES: u64 = 256 << 10;
+const WINDOW_BYTES: u64 = 1 << 20;
+/// One in this many operations serves the oldest read. With 2, a group that lags would never gain on the others.
+const OLDEST_EVERY: u64 = 4;
 
 /// An aligned part of a segment. Windows sort in the order of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,8 +84,8 @@ pub(crate) struct EntryReader {
     /// Oldest first.
     waiting: Vec<PendingRead>,
     running: Option<SharedRead>,
-    /// The last operation was for the earliest window, so the next one is for the oldest read.
-    served_earliest: bool,
+    /// Operations so far.
+    started: u64,
     next: u64,
 }
 
@@ -117,8 +119,9 @@ impl EntryReader {
     pub(crate) fn start<B>(&mut self, block_bytes: u64, tickets: &mut Tickets) -> Option<DiskOperation<B>> {
         let oldest = self.waiting.first().filter(|_| self.running.is_none())?;
         let earliest = self.waiting.iter().min_by_key(|read| read.window)?;
-        let &PendingRead { window, file, .. } = if self.served_earliest { oldest } else { earliest };
-        self.served_earliest = !self.served_earliest;
+        self.started += 1;
+        let &PendingRead { window, file, .. } =
+            if self.started.is_multiple_of(OLDEST_EVERY) { oldest } else { earliest };
         let reads: Vec<PendingRead> = self.waiting.extract_if(.., |read| read.window == window).collect();
         let (mut offset, mut end) = (u64::MAX, 0);
         for location in reads.iter().flat_map(|read| &read.locations) {

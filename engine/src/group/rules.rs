@@ -9,8 +9,7 @@ use crate::ports::fatal::Fatal;
 use crate::ports::storage::{ReadOwner, Storage};
 use crate::state_machine::StateMachine;
 
-/// The bytes of entries that one disk read fetches for applying. They are applied in one go, and other flushes on this disk
-/// wait for the read.
+/// The most bytes of a group's entries that one disk read fetches for applying. They are applied in one go.
 const FETCH_BYTES: usize = 256 << 10;
 
 /// How far an unanswered write has come.

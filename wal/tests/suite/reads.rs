@@ -30,9 +30,9 @@ fn ranges(log: &Log) -> Vec<(u64, u64)> {
 }
 
 const GROUPS: u32 = 64;
-const ENTRIES: u64 = 100;
+const ENTRIES: u64 = 400;
 
-/// A log of 6.4 MB in which the entries of all groups take turns.
+/// A log of 26 MB in which the entries of all groups take turns.
 fn mixed() -> Log {
     let mut log = wide();
     for index in 1..=ENTRIES {
@@ -59,9 +59,9 @@ fn serve(log: &mut Log) -> (u64, Vec<(u32, u64)>) {
 }
 
 #[test]
-fn a_read_ends_with_the_256_kib_in_which_it_begins_and_takes_at_least_one_record() {
+fn a_read_ends_with_the_mebibyte_in_which_it_begins_and_takes_at_least_one_record() {
     let mut log = wide();
-    for (index, bytes) in [(1, 100 << 10), (2, 100 << 10), (3, 100 << 10), (4, 100), (5, 2 << 20), (6, 100)] {
+    for (index, bytes) in [(1, 400 << 10), (2, 400 << 10), (3, 400 << 10), (4, 100), (5, 2 << 20), (6, 100)] {
         log.entry(1, 1, index, bytes);
     }
     log.flush();
@@ -92,7 +92,16 @@ fn a_group_that_is_far_behind_does_not_starve_one_that_reads_newer_entries() {
     let mut log = mixed();
     log.wal.read_entries(0, 1, 0).unwrap();
     log.wal.read_entries(1, ENTRIES, 0).unwrap();
-    assert_eq!([(); 2].map(|()| serve(&mut log).1[0].0), [0, 1]);
+    assert_eq!([(); 4].map(|()| serve(&mut log).1[0].0), [0, 0, 0, 1]);
+}
+
+#[test]
+fn a_group_that_lags_a_little_catches_up_and_then_shares_its_operations() {
+    let mut log = mixed();
+    log.wal.read_entries(0, 1, 256 << 10).unwrap();
+    log.wal.read_entries(1, 50, 256 << 10).unwrap();
+    let served = [(); 12].map(|()| serve(&mut log).1.len());
+    assert_eq!((served[0], &served[8..]), (1, &[2; 4][..]), "{served:?}");
 }
 
 /// Checks that `bytes` holds the log's current records from `first_index` on, whole and contiguous. Returns the next

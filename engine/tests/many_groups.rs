@@ -2,11 +2,11 @@
 
 mod cluster;
 
-use cluster::{Cluster, put};
+use cluster::{Cluster, put, settings_of, with};
 use ringraft_net::slots::group_of_key;
 
 const GROUPS: u32 = 32;
-const ROUNDS: usize = 100;
+const ROUNDS: usize = 400;
 const VALUE_BYTES: usize = 1_000;
 /// About the size of each node's log after [`write`].
 const LOG_BYTES: usize = GROUPS as usize * ROUNDS * VALUE_BYTES;
@@ -55,4 +55,25 @@ fn a_leader_does_not_read_its_log_once_for_each_group_that_a_follower_lacks() {
     cluster.restart(3);
     let times = times_read(&mut cluster);
     assert!((0.5..4.0).contains(&times), "the log was read {times:.1} times");
+}
+
+#[test]
+fn groups_that_feed_a_follower_over_a_slow_link_do_not_overflow_its_queue() {
+    let short_queue = |node| with(settings_of(node, 3, GROUPS), |settings| settings.peer_queue_bytes_max = 3 << 20);
+    let mut cluster = Cluster::of((1..=3).map(short_queue));
+    cluster.crash(3);
+    write(&mut cluster);
+    cluster.restart(3);
+    let dropped = |cluster: &mut Cluster| [0, 1].map(|place| cluster.nodes[place].shard.peers().dropped());
+    let before = dropped(&mut cluster);
+    for _ in 0..40 {
+        for place in 0..3 {
+            // The disk serves many reads before the link takes anything.
+            cluster.nodes[place].shard.tick();
+            (0..50).for_each(|_| _ = cluster.nodes[place].turn().expect("a turn"));
+            cluster.turn(place);
+        }
+    }
+    assert_eq!(dropped(&mut cluster), before);
+    assert!(times_read(&mut cluster) > 0.5);
 }

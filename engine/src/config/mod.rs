@@ -123,7 +123,7 @@ settings! {
         /// Number of entries in each io_uring queue of a shard; a power of two.
         io_ring_depth: u32 = 1_024, 128..=32_768, "entries", "RINGRAFT_IO_RING_DEPTH", own;
         /// Minimum catch-up rate for a replica that lags behind, while the others commit without it. It gets this or
-        /// three times the incoming write rate, whichever is higher. 0: no limit.
+        /// three times the incoming write rate, whichever is higher. This holds for each group. 0: no limit.
         catch_up_bytes_per_second: u64 = 8_388_608, 0..=1_099_511_627_776, "bytes", "RINGRAFT_CATCH_UP_BYTES_PER_SECOND", own;
         /// A new replica gets its vote when it lacks at most this many bytes of what is committed.
         catch_up_bytes: u64 = 1_048_576, 0..=1_073_741_824, "bytes", "RINGRAFT_CATCH_UP_BYTES", own + reload;

@@ -266,6 +266,7 @@ impl Group {
             self.change_leader(LeaderChange::HandOver, io);
         }
         self.replication.tick(&io.storage);
+        self.replication.resume_backlogs(&mut io.storage, &mut io.peers);
 
         self.tick_snapshots(io);
         self.advance(Input::Nothing, io);

@@ -137,6 +137,11 @@ impl Peers {
         self.peers.iter().map(|peer| peer.outgoing.bytes()).max().unwrap_or(0)
     }
 
+    /// Whether the send queue to `node` is at least half full. The other half is for messages that cannot wait.
+    pub(crate) fn is_congested(&self, node: NodeId) -> bool {
+        self.peers.iter().any(|peer| peer.node == node && peer.outgoing.bytes() >= self.queue_bytes_max / 2)
+    }
+
     /// Queues a message without entries. Heartbeats and their answers wait for [`Peers::end_turn`].
     pub(crate) fn send(&mut self, to: NodeId, group: GroupId, message: &Message) {
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == to && peer.connected) else { return };

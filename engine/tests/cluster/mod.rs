@@ -93,7 +93,7 @@ pub(crate) fn settings(node: u64, nodes: u64) -> ShardSettings {
     settings_of(node, nodes, GROUPS)
 }
 
-fn settings_of(node: u64, nodes: u64, groups: u32) -> ShardSettings {
+pub(crate) fn settings_of(node: u64, nodes: u64, groups: u32) -> ShardSettings {
     let addressed = (1..=nodes).map(|node| (NodeId(node), vec![format!("127.0.0.1:{node}")]));
     let topology = Topology::initial(addressed, groups, 1, 64).expect("a topology");
     let mut settings = ShardSettings::new(NodeId(node), 0, Arc::new(topology));

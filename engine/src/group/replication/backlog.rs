@@ -1,7 +1,8 @@
 //! The entries for a lagging follower. They have left the WAL's cache, so they are read from the disk before they are sent.
 //!
 //! Invariants: messages leave in the order in which the core made them. At most one read is awaited, and it starts at the
-//! first message. The core's window bounds the backlog.
+//! first message. The core's window bounds the backlog. That window is per group, but all groups share the link, so no read
+//! starts while the link is congested.
 
 use std::collections::VecDeque;
 
@@ -45,8 +46,16 @@ impl Backlog {
         self.messages.push_back(message);
     }
 
-    /// Starts to read the entries of the first message.
-    pub(super) fn start_read<D: Disk>(&mut self, leader: EntrySender<'_>, storage: &mut Storage<D>) {
+    /// Whether entries wait because the link was congested. [`Self::resume`] must be called later.
+    pub(super) fn is_paused(&self) -> bool {
+        self.reading.is_none() && !self.messages.is_empty()
+    }
+
+    /// Starts to read the entries of the first message, unless the link is congested.
+    pub(super) fn start_read<D: Disk>(&mut self, leader: EntrySender<'_>, storage: &mut Storage<D>, peers: &Peers) {
+        if peers.is_congested(self.node) {
+            return;
+        }
         let Some(Message::AppendEntries { prev, .. }) = self.messages.front() else { return };
         let bytes_max = leader.core.config().append_bytes_max as usize;
         match storage.read_entries(ReadOwner::Follower(self.node), leader.group, prev.index + 1, bytes_max) {
@@ -77,9 +86,14 @@ impl Backlog {
                 break;
             }
         }
+        self.resume(leader, storage, peers);
+    }
+
+    /// Sends the first messages if the cache covers them, and starts a read for the rest.
+    pub(super) fn resume<D: Disk>(&mut self, leader: EntrySender<'_>, storage: &mut Storage<D>, peers: &mut Peers) {
         while let Some(&message) = self.messages.front() {
             if !leader.send_cached(self.node, message, &storage.wal, peers) {
-                return self.start_read(leader, storage);
+                return self.start_read(leader, storage, peers);
             }
             self.messages.pop_front();
         }

@@ -136,13 +136,14 @@ impl Replication {
         self.loss_note.unwritten.is_none() && self.loss_note.sequence <= storage.wal.durable_sequence()
     }
 
-    /// Whether the role is stable and nothing waits for the disk.
+    /// Whether the role is stable and nothing waits for the disk or for a link.
     pub(super) fn is_idle<D: Disk>(&self, storage: &Storage<D>) -> bool {
         matches!(self.core.role(), Role::Leader | Role::Follower)
             && !self.core.membership().is_joint()
             && !self.would_elect_itself()
             && self.after_flush.is_empty()
             && self.installing.is_none()
+            && !self.backlogs.iter().any(Backlog::is_paused)
             && self.is_loss_noted(storage)
     }
 
@@ -418,7 +419,7 @@ impl Replication {
             backlog.push(message);
         } else if !leader.send_cached(to, message, &storage.wal, peers) {
             backlog.push(message);
-            backlog.start_read(leader, storage);
+            backlog.start_read(leader, storage, peers);
         }
     }
 
@@ -433,6 +434,13 @@ impl Replication {
     ) {
         if let Some(backlog) = self.backlogs.iter_mut().find(|backlog| backlog.node == follower) {
             backlog.on_read(ticket, records, EntrySender { group: self.group, core: &self.core }, storage, peers);
+        }
+    }
+
+    /// Continues the backlogs that paused because their link was congested.
+    pub(super) fn resume_backlogs<D: Disk>(&mut self, storage: &mut Storage<D>, peers: &mut Peers) {
+        for backlog in self.backlogs.iter_mut().filter(|backlog| backlog.is_paused()) {
+            backlog.resume(EntrySender { group: self.group, core: &self.core }, storage, peers);
         }
     }
 

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -250,4 +251,17 @@ fn the_next_node_may_stop_when_the_one_before_is_back() {
     cluster.start_node(2).expect("it starts again");
     json_of(&wait("3", "20000"), 0);
     expect(&ringraft(&["wait", "--healthy", "--timeout-ms", "20000", "--addr", &addresses]), 0);
+}
+
+#[test]
+fn a_snapshot_of_all_groups_waits_only_once_for_a_frozen_node() {
+    let mut cluster = TestCluster::start(&Shape { groups: 4, ..shape(3) });
+    cluster.signal(3, Signal::STOP).expect("it stops");
+    let output = ringraft(&["snapshot", "--all", "--json", "--endpoints", &cluster.address(1)]);
+    cluster.signal(3, Signal::CONT).expect("it continues");
+    let rows: Vec<Value> = serde_json::from_slice(&output.stdout).expect("JSON");
+    let is_skipped = |row: &Value| row["error"].as_str().is_some_and(|error| error.starts_with("not asked"));
+    let skipped: Vec<bool> = rows.iter().filter(|row| row["node"] == 3).map(is_skipped).collect();
+    assert_eq!((output.status.code(), skipped), (Some(1), vec![false, true, true, true]), "{rows:?}");
+    assert!(rows.iter().any(|row| row["group"] == 3 && row["index"].is_u64()), "the others go on: {rows:?}");
 }

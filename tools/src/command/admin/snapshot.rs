@@ -2,6 +2,7 @@
 //!
 //! Invariant: exit code 0 means that every replica that was asked has a durable snapshot of the printed entry.
 
+use std::collections::BTreeMap;
 use std::thread;
 
 use anyhow::{Result, anyhow, bail, ensure};
@@ -19,6 +20,8 @@ const EXAMPLES: &str = "\
 Examples:
   ringraft snapshot --dir ./cluster --all   before an upgrade: nodes then restart faster
   ringraft snapshot --endpoints 10.0.0.1:7100 --group 3 --json
+
+The time limit holds for each group. A node that does not answer is not asked for the remaining groups.
 
 Exit code 1: some replicas took no snapshot; the others did.";
 
@@ -48,9 +51,13 @@ pub(crate) fn run(arguments: &Snapshot) -> Result<CommandOutcome> {
         }
         None => 0..groups,
     };
-    let (mut rows, mut failed) = (Vec::new(), false);
+    let (mut rows, mut failed, mut silent) = (Vec::new(), false, BTreeMap::new());
     for group in chosen {
-        for (node, taken) in snapshots_of(view, group, target) {
+        for (node, reply) in snapshots_of(view, group, target, &silent) {
+            if reply.is_err() {
+                silent.entry(node).or_insert(group);
+            }
+            let taken = reply.and_then(index_of);
             failed |= taken.is_err();
             match (&taken, target.json) {
                 (Ok(index), false) => println!("group {group}  node {node}  {index}"),
@@ -72,24 +79,38 @@ fn row(group: u32, node: u64, taken: &Result<u64>) -> Value {
     }
 }
 
-/// Snapshots all replicas of a group in parallel. Returns each node with the last entry that its snapshot covers.
-fn snapshots_of(view: &TopologyView, group: u32, target: &ClusterArgs) -> Vec<(u64, Result<u64>)> {
+/// The last entry that the snapshot covers.
+fn index_of(reply: AdminReply) -> Result<u64> {
+    match reply {
+        AdminReply::SnapshotTaken { index, .. } => Ok(index),
+        AdminReply::Refused { message, .. } => bail!("{message}"),
+        AdminReply::NotLeader { .. } => bail!("the node has no replica of the group yet"),
+        other => bail!("answered with {other:?}"),
+    }
+}
+
+/// Asks all replicas of a group in parallel, and returns each node with its reply. `silent` has the nodes to skip, each
+/// with the group for which it did not answer.
+fn snapshots_of(
+    view: &TopologyView,
+    group: u32,
+    target: &ClusterArgs,
+    silent: &BTreeMap<u64, u32>,
+) -> Vec<(u64, Result<AdminReply>)> {
     let topology = &view.topology;
     let replicas = topology.replicas(GroupId(group)).iter().copied().chain(topology.learners(GroupId(group)));
     let shard = usize::from(slots::shard_of_group(group, topology.shards()));
     let take = |id: NodeId| {
+        if let Some(earlier) = silent.get(&id.0) {
+            bail!("not asked, because it did not answer for group {earlier}: check the node, or raise --timeout-ms");
+        }
         let address = topology.node(id).and_then(|node| node.addresses.get(shard));
         let address = address.ok_or_else(|| anyhow!("the node has no address"))?;
-        match admin::ask_node(address, &AdminRequest::Snapshot { group }, target.timeout())? {
-            AdminReply::SnapshotTaken { index, .. } => Ok(index),
-            AdminReply::Refused { message, .. } => bail!("{message}"),
-            AdminReply::NotLeader { .. } => bail!("the node has no replica of the group yet"),
-            other => bail!("answered with {other:?}"),
-        }
+        admin::ask_node(address, &AdminRequest::Snapshot { group }, target.timeout())
     };
     thread::scope(|scope| {
         let asked: Vec<_> = replicas.map(|id| (id.0, scope.spawn(move || take(id)))).collect();
-        let joined = |thread: thread::ScopedJoinHandle<'_, Result<u64>>| match thread.join() {
+        let joined = |thread: thread::ScopedJoinHandle<'_, Result<AdminReply>>| match thread.join() {
             Ok(taken) => taken,
             Err(_) => Err(anyhow!("panicked")),
         };

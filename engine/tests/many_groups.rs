@@ -30,7 +30,10 @@ fn times_read(cluster: &mut Cluster) -> f64 {
     for group in 0..GROUPS {
         let states =
             [1, 2, 3].map(|node| cluster.status(node, group)).map(|state| (state.last_applied, state.state_hash));
-        assert!(states[0].0 >= ROUNDS as u64 && states == [states[0]; 3], "group {group}: {states:?}");
+        assert!(
+            states[0].0 >= ROUNDS as u64 && states.iter().all(|state| *state == states[0]),
+            "group {group}: {states:?}"
+        );
     }
     let most = cluster.nodes.iter_mut().map(|node| node.shard.disk().read_bytes()).max();
     most.expect("three nodes") as f64 / LOG_BYTES as f64

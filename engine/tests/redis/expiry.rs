@@ -46,6 +46,24 @@ fn a_replica_whose_clock_is_ahead_waits_no_longer_than_the_key_is_there() {
 }
 
 #[test]
+fn a_follower_shows_no_expired_key_while_the_leader_cannot_commit_the_time() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let at = leader % 3 + 1;
+    let (mut client, mut reader) = (Client::new(&mut cluster, leader), Client::new(&mut cluster, at));
+    assert_eq!(client.ask(&mut cluster, &format!("SET {key} me PX {}", 10 * TICK_US / 1_000)), "+OK\r\n");
+    assert_eq!(reader.ask(&mut cluster, "READONLY"), "+OK\r\n");
+    cluster.tick(8);
+    (1..=3).for_each(|node| cluster.nodes[node as usize - 1].flushing = node == at);
+    cluster.tick(4);
+    assert_eq!(reader.ask(&mut cluster, &format!("GET {key}")), "", "it waits for the time of the log");
+    (0..25).for_each(|_| reader.tick(&mut cluster));
+    let reply = reader.replied();
+    assert!(reply.starts_with('-') && reply.contains("the log has not removed them yet"), "{reply}");
+}
+
+#[test]
 fn a_calendar_that_was_wrong_for_a_moment_makes_no_lock_last_for_ever() {
     let mut cluster = Cluster::new(3);
     let (key, leader) = (key(0, 0), cluster.leader(0));

@@ -2,9 +2,9 @@
 //!
 //! Invariants:
 //! - A read is answered once, from a state at least as new as the one that it waited for.
-//! - Unless the read is stale, a leader never shows a key that was due by its clock when the read arrived.
-//! - The clock of a follower may be ahead. So a follower waits at most one election timeout for a key to expire. Then it
-//!   shows what the log says, or fails if the read is a scan.
+//! - Unless the read is stale, a replica never shows a key that was due by its clock when the read arrived.
+//! - A read waits at most one election timeout for a key to expire, and then fails. A follower cannot tell whether its
+//!   own clock is ahead or the leader cannot commit the time.
 //! - A follower read fails if the leader changes, if the link to it breaks, or if an election timeout passes without a
 //!   response. Once confirmed, it no longer needs that leader. It times out if nothing is applied for an election timeout.
 //! - A read that fails is always safe to repeat.
@@ -19,6 +19,9 @@ use crate::group::rules;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::Requester;
 use crate::ports::io::{RETRY_AFTER_US, Replies};
+
+const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but the log has not removed them yet; \
+                               ask again, and compare the clocks of the nodes if this goes on";
 
 /// The reads of a replica, together with all that is needed to answer them.
 pub(crate) struct ReadServer<'a> {
@@ -108,10 +111,9 @@ impl ReadServer<'_> {
             let Some(batch) = self.reads.queue.pop_oldest(Lane::Expiry, |_| is_ready || ticks_left == 0) else {
                 return;
             };
-            let fails = !is_ready && (scans || self.core.role() == Role::Leader);
             self.finish(batch, |this, request, requester| {
-                if fails {
-                    this.refuse(requester, "keys have expired, and are not removed yet; ask again");
+                if !is_ready {
+                    this.refuse(requester, NOT_EXPIRED_YET);
                 } else if this.passes_back_pressure(request, requester) {
                     this.reply(request, requester);
                 }

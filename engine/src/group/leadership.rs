@@ -14,6 +14,10 @@ use crate::ports::peers::Peers;
 /// A leader with a full disk waits this many election timeouts between two attempts to hand over.
 const FULL_PAUSE_ELECTIONS: u32 = 5;
 
+/// A leader begins at most one handover to a preferred node in this many election timeouts. One that fails holds up
+/// writes for the first of them.
+const PREFER_PAUSE_ELECTIONS: u32 = 3;
+
 /// A change of the leader that the node wants.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum LeaderChange {
@@ -46,15 +50,17 @@ pub(super) struct Leadership {
     refused_full: bool,
     /// The ticks until a full disk may cause the next handover.
     full_pause_ticks: u32,
+    /// The ticks until this leader follows a preference again.
+    prefer_pause_ticks: u32,
 }
 
 impl Leadership {
     pub(super) fn new(group: GroupId) -> Self {
-        Self { group, attempts: 0, pending: None, refused_full: false, full_pause_ticks: 0 }
+        Self { group, attempts: 0, pending: None, refused_full: false, full_pause_ticks: 0, prefer_pause_ticks: 0 }
     }
 
     pub(super) fn on_elected(&mut self) {
-        (self.attempts, self.full_pause_ticks) = (0, 0);
+        (self.attempts, self.full_pause_ticks, self.prefer_pause_ticks) = (0, 0, 0);
     }
 
     /// Notes that a write was refused because the disk is full.
@@ -64,7 +70,8 @@ impl Leadership {
 
     /// Whether no transfer is in progress or planned.
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
-        !self.refused_full && self.full_pause_ticks == 0 && self.pending.is_none() && core.transfer_target().is_none()
+        let pauses = self.full_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
+        !self.refused_full && !pauses && self.pending.is_none() && core.transfer_target().is_none()
     }
 
     /// Counts one tick. Returns whether to hand over because of a full disk. Writes that would still fit wait during a
@@ -74,6 +81,7 @@ impl Leadership {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
         }
         self.full_pause_ticks = self.full_pause_ticks.saturating_sub(1);
+        self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
         let hands_over = std::mem::take(&mut self.refused_full) && self.full_pause_ticks == 0 && is_disk_full();
         if hands_over {
             self.full_pause_ticks = FULL_PAUSE_ELECTIONS * core.config().election_ticks_max;
@@ -99,11 +107,15 @@ impl Leadership {
             }
             LeaderChange::Prefer(to) => {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
-                // accepts no entries, for example because its disk has stalled, is not asked.
+                // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
+                // seems to keep up, so a pause lets writes through between two attempts.
                 let keeps_up =
                     core.progress().any(|(node, _, _, state)| node == to && state == ProgressState::Replicate);
                 let is_possible = keeps_up && successors.contains(&to) && core.transfer_target().is_none();
-                return is_possible && core.transfer_leadership(to).is_ok();
+                if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
+                    return false;
+                }
+                self.prefer_pause_ticks = PREFER_PAUSE_ELECTIONS * core.config().election_ticks_max;
             }
         }
         true

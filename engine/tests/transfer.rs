@@ -173,6 +173,30 @@ fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
 }
 
 #[test]
+fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
+    let (mut cluster, group, leader) = written();
+    let (place, deaf) = (leader as usize - 1, leader % 3 + 1);
+    cluster.cut.push((leader, deaf)); // it has every entry, so it seems to keep up
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
+    let mut request = Vec::new();
+    TransferWish { group, to: deaf }.append_frame(&mut request);
+    let mut tick_and_prefer = |cluster: &mut Cluster| {
+        let shard = &mut cluster.nodes[place].shard;
+        shard.tick();
+        shard.peer_bytes(NodeId(deaf), &request).expect("a good frame");
+        (0..2).for_each(|_| shard.exchange(&mut board));
+        cluster.settle();
+    };
+    tick_and_prefer(&mut cluster);
+    let write = cluster.send(leader, &put("a", "2"));
+    tick_and_prefer(&mut cluster);
+    assert!(!cluster.answers.replies.contains_key(&write), "the handover holds it up");
+    (0..25).for_each(|_| tick_and_prefer(&mut cluster));
+    let told = cluster.answers.replies.remove(&write).map(|reply| reply.outcome);
+    assert!(matches!(told, Some(Outcome::Done(_))), "{told:?}");
+}
+
+#[test]
 fn a_leader_whose_disk_is_full_hands_over_to_one_with_room() {
     let (mut cluster, group, leader) = written();
     cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);

@@ -19,3 +19,8 @@ pub(crate) fn stream_has_ended(now_us: u64, last_round_us: u64, pause_max_us: u6
 pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
     is_active(Mutant::HeldForEver) || sound::hold_requests(now_us, deadline_us, wake_at_us)
 }
+
+pub(crate) fn hold_flush(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
+    let now_us = if is_active(Mutant::FlushHeldForEver) { 0 } else { now_us };
+    sound::hold_flush(now_us, deadline_us, wake_at_us)
+}

@@ -168,7 +168,9 @@ impl<D: Disk> Wal<D> {
         needed + open_blocks + kept <= self.segments.blocks_left() || self.segments.can_roll()
     }
 
-    fn backlog_bytes(&self) -> usize {
+    /// The bytes of the batches that are not submitted to the disk yet.
+    #[must_use]
+    pub fn backlog_bytes(&self) -> usize {
         self.waiting_bytes + self.open.as_ref().map_or(0, OpenBatch::used)
     }
 

@@ -45,6 +45,7 @@ use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
 use crate::ports::io::Io;
+use crate::ports::rounds::Received;
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
 use crate::state_machine::StateMachine;
@@ -200,14 +201,17 @@ impl Group {
         records: &[u8],
         io: &mut Io<D>,
     ) -> Result<(), String> {
-        self.replication.check_records(append, records)?;
+        let requests = self.replication.check_records(append, records)?;
         if !io.storage.wal.has_room(records.len()) {
             io.counters.appends_refused_full += 1;
             return Ok(()); // the leader sends them again
         }
         self.state.note_leader_commit(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
-            Ok(Some(start)) => self.advance(Input::Records(&records[start..]), io),
+            Ok(Some(start)) => {
+                io.rounds.received(Received { leader: from, bytes: records.len() - start, requests }, io.now_us);
+                self.advance(Input::Records(&records[start..]), io);
+            }
             Ok(None) => self.advance(Input::Nothing, io),
             Err(fatal) => io.storage.fail(fatal),
         }

@@ -85,9 +85,7 @@ impl Group {
         if let Some(commit_index) = ready.commit_index {
             stats.count_commits(commit_index, state.is_serving(), &mut io.metrics);
         }
-        if let Input::Records(records) = input {
-            io.rounds.received(records.len());
-        } else {
+        if !matches!(input, Input::Records(_)) {
             let (storage, mut replies) = io.storage_and_replies(&mut stats.tally);
             match state.apply_committed(&replication.core, &mut writes.waiters, storage, &mut replies) {
                 Ok(has_more) => io.more_work |= has_more,

@@ -13,24 +13,40 @@
 //! In a steady stream, the timer starts each round regardless of new requests. So the host leaves requests in the
 //! sockets and reads them all when the round is due: one wake-up per round instead of one per request.
 //!
-//! Invariants: a client that has been alone for eight rounds is never delayed. No request is held beyond `delay_max_us`
-//! after the last round began. Without a clock, no request is held. This code sees only times and counts, and decides
-//! only timing: when a round begins, when a follower receives its entries, and when a follower applies.
+//! If several nodes lead groups of this shard, their rounds begin together and share their flushes (`sharing.rs`).
+//!
+//! Invariants: a client that has been alone in the cluster for sixteen rounds is never delayed. No request is held beyond
+//! `delay_max_us` after the last round began, and no flush for more than a quarter of that. Without a clock, nothing is
+//! held. This code sees only times and counts, and decides only timing: when a round or a flush begins, when a follower
+//! receives its entries, and when a follower applies.
 
 mod merging;
+mod sharing;
 #[cfg(test)]
 mod tests;
 mod trial;
 
+use ringraft_raft::NodeId;
+
 use crate::rules;
 
 use self::merging::Merging;
+use self::sharing::Sharing;
 use self::trial::Trial;
 use super::settings::LargeRound;
 
 /// The gap between the starts of rounds in a steady stream, in round durations. At 3, the nodes need about two thirds
 /// of the CPU that they need without this delay, and the median latency is 2.5 rounds.
 const ROUND_GAP: u64 = 3;
+/// The same for shared rounds. They take longer, and need half the flushes.
+const SHARED_ROUND_GAP: u64 = 2;
+/// A shared flush waits for at most this fraction of the gap.
+const FLUSH_WAIT_DIVISOR: u64 = 4;
+/// A node joins the round of another leader once this fraction of its own gap has passed.
+const JOIN_DIVISOR: u64 = 3;
+/// Rounds are shared while all leaders together have fewer requests in one. For more, the flush is the smaller cost, and
+/// it is better to send them to only a quorum.
+const SHARED_REQUESTS_MAX: usize = 128;
 /// A round is late after this many average round durations. Its entries then go to the remaining followers too.
 const LATE: u64 = 2;
 /// A late round adds `LATE_WEIGHT` to the lateness score, and every round subtracts 1. From `LATE_MANY` on, rounds go
@@ -86,6 +102,16 @@ struct PastRound {
     after_us: u64,
     /// The peak number of pending requests in that time.
     most_open: usize,
+    /// The requests in entries that other leaders sent in that time.
+    received: usize,
+}
+
+/// Entries that a leader has sent to this shard.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Received {
+    pub(crate) leader: NodeId,
+    pub(crate) bytes: usize,
+    pub(crate) requests: usize,
 }
 
 /// The history of a shard's latest rounds.
@@ -124,6 +150,13 @@ pub(crate) struct Rounds {
     received_bytes: usize,
     /// The last turn put off applying.
     flushed_first: bool,
+    /// Requests in entries that leaders sent since the last round began.
+    received_requests: usize,
+    /// Other nodes lead a good part of the recent requests, and rounds are small.
+    is_shared: bool,
+    /// Another leader's round has arrived since the last turn, and this shard's next round may join it.
+    may_join: bool,
+    sharing: Sharing,
 }
 
 impl Rounds {
@@ -134,6 +167,7 @@ impl Rounds {
     /// Applies a reloaded setting.
     pub(crate) fn set_delay_max(&mut self, delay_max_us: u64) {
         self.delay_max_us = delay_max_us;
+        self.sharing.end_wait();
     }
 
     /// When the held requests are released; `None` if none are held.
@@ -157,9 +191,29 @@ impl Rounds {
         self.kept_quorum.is_some()
     }
 
-    /// Counts bytes of entries received from a leader.
-    pub(crate) fn received(&mut self, bytes: usize) {
-        self.received_bytes += bytes;
+    /// Records entries of another leader that have joined the next flush.
+    pub(crate) fn received(&mut self, received: Received, now_us: u64) {
+        self.received_bytes += received.bytes;
+        self.received_requests += received.requests;
+        self.sharing.received(received.leader, now_us);
+        self.may_join = self.is_shared && now_us >= self.began_us + self.gap_us() / JOIN_DIVISOR;
+        if self.may_join {
+            self.next_look_us = self.next_look_us.map(|look_us| look_us.min(now_us));
+        }
+    }
+
+    /// Whether the next flush waits for the entries of other leaders. It would take `bytes` now. Call it at the end of each
+    /// turn.
+    pub(crate) fn holds_flush(&mut self, now_us: u64, bytes: usize) -> bool {
+        if bytes >= FULL_BYTES {
+            self.sharing.end_wait();
+        }
+        self.sharing.holds_flush(now_us)
+    }
+
+    /// When that wait ends at the latest; `None` if no flush waits.
+    pub(crate) fn flush_held_until_us(&self) -> Option<u64> {
+        self.sharing.deadline_us()
     }
 
     /// Whether this turn defers applying to the next turn, which runs during the flush. The leader waits for the flush,
@@ -213,6 +267,9 @@ impl Rounds {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
             self.choose_followers(now_us, open.queued);
+            if self.is_shared && self.is_steady() {
+                self.sharing.begin(now_us, self.gap_us() / FLUSH_WAIT_DIVISOR);
+            }
         } else if open.proposed == 0 {
             self.late_us = None;
         }
@@ -221,16 +278,21 @@ impl Rounds {
             self.timely = 0; // the stream has ended
         }
         let reads = self.read_us + FORGET_US > now_us;
-        self.next_look_us = (self.timely >= TIMELY_MIN && !reads && now_us < next_us).then_some(next_us);
+        self.next_look_us = (self.is_steady() && !reads && now_us < next_us).then_some(next_us);
         begins
     }
 
+    /// Whether the load is a steady stream.
+    fn is_steady(&self) -> bool {
+        self.timely >= TIMELY_MIN
+    }
+
     /// Chooses the followers for the new round. In a stream they take turns, which saves work. If clients wait for the
-    /// end of each round, only the round's duration matters.
+    /// end of each round, only the round's duration matters. A shared round goes to all, since they flush anyway.
     fn choose_followers(&mut self, now_us: u64, requests: usize) {
         self.lateness = self.lateness.saturating_sub(1);
-        let must_go_to_all = self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
-        let is_stream = self.timely >= TIMELY_MIN;
+        let must_go_to_all = self.is_shared || self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
+        let is_stream = self.is_steady();
         self.kept_quorum = if !is_stream && requests >= self.large.requests && self.gap_us() > 0 {
             self.trial.begin(must_go_to_all)
         } else {
@@ -243,21 +305,25 @@ impl Rounds {
 
     /// The time between the starts of rounds in a steady stream.
     fn gap_us(&self) -> u64 {
-        (ROUND_GAP * self.takes_us).min(self.delay_max_us)
+        let rounds = if self.is_shared { SHARED_ROUND_GAP } else { ROUND_GAP };
+        (rounds * self.takes_us).min(self.delay_max_us)
     }
 
     fn decide(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         self.held_until_us = None;
+        let joins = std::mem::take(&mut self.may_join) && open.proposed == 0;
         self.most_since = self.most_since.max(open.queued + open.proposed);
         if !can_flush || open.queued == 0 {
             return false;
         }
         if rules::stream_has_ended(now_us, self.began_us, FORGET_US) {
             (self.past, self.most_since) = (Default::default(), open.queued + open.proposed);
+            (self.received_requests, self.is_shared) = (0, false);
         }
         let is_full = open.queued >= FULL_REQUESTS || open.queued_bytes >= FULL_BYTES;
         let expects_more = !is_full && self.merging.is_on() && self.expects_more_than(open.queued);
-        if expects_more && rules::hold_requests(now_us, self.began_us + self.gap_us(), &mut self.held_until_us) {
+        let due_us = self.began_us + self.gap_us();
+        if expects_more && !joins && rules::hold_requests(now_us, due_us, &mut self.held_until_us) {
             return false;
         }
         self.timely = if expects_more { TIMELY_MAX.min(self.timely + 1) } else { self.timely.saturating_sub(UNTIMELY) };
@@ -268,8 +334,13 @@ impl Rounds {
     /// Adds the round that begins now to the history.
     fn remember(&mut self, now_us: u64, requests: usize) {
         let after_us = now_us.saturating_sub(std::mem::replace(&mut self.began_us, now_us)).min(FORGET_US);
-        self.past[self.next] = PastRound { requests, after_us, most_open: std::mem::take(&mut self.most_since) };
+        let (most_open, received) = (std::mem::take(&mut self.most_since), std::mem::take(&mut self.received_requests));
+        self.past[self.next] = PastRound { requests, after_us, most_open, received };
         self.next = (self.next + 1) % ROUNDS;
+        let (own, received) = (self.sum(|round| round.requests), self.sum(|round| round.received));
+        self.is_shared = 2 * received >= own
+            && own + received < ROUNDS * SHARED_REQUESTS_MAX
+            && self.mostly(|round| round.received > 0);
         // A steady stream has the same requests per second either way, so a trial would only cost it work.
         if self.timely < TIMELY_MAX && self.most_open() >= self.large.requests {
             self.merging.begin(requests, after_us.min(STALL * self.takes_us));
@@ -283,17 +354,33 @@ impl Rounds {
         self.past.iter().map(|round| round.most_open).max().unwrap_or(0)
     }
 
-    /// Whether more than one request arrives per round duration. A round for each would keep the nodes busy all the time.
-    fn arrivals_outrun_rounds(&self) -> bool {
-        let requests: usize = self.past.iter().map(|round| round.requests).sum();
+    fn sum(&self, count: impl Fn(&PastRound) -> usize) -> usize {
+        self.past.iter().map(count).sum()
+    }
+
+    /// Whether most of the remembered rounds were like this.
+    fn mostly(&self, is_so: impl Fn(&PastRound) -> bool) -> bool {
+        2 * self.sum(|round| usize::from(is_so(round))) > ROUNDS
+    }
+
+    /// Whether the remembered time was too short to give each of `requests` a round of its own, one after another.
+    fn outrun_rounds(&self, requests: usize) -> bool {
         requests as u64 * self.takes_us > self.past.iter().map(|round| round.after_us).sum()
+    }
+
+    /// Whether a round for each request would keep the nodes busy all the time.
+    fn is_stream(&self) -> bool {
+        let mostly_open = |count| self.mostly(|round| round.most_open >= count);
+        // With shared rounds a node sees only its part of the open requests, but it flushes those of all leaders. Then
+        // the rate alone decides, so it must be higher by half.
+        mostly_open(STREAM_MIN)
+            || (mostly_open(STREAM_MIN - 1) && self.outrun_rounds(self.sum(|round| round.requests)))
+            || (self.is_shared && self.outrun_rounds(self.sum(|round| round.requests + round.received) * 2 / 3))
     }
 
     /// Whether the load is a stream whose recent peak exceeds `queued`. Requests in flight count, because their clients
     /// will send again. Otherwise two half batches would alternate, each costing as much as a whole one.
     fn expects_more_than(&self, queued: usize) -> bool {
-        let mostly_open = |count| 2 * self.past.iter().filter(|round| round.most_open >= count).count() > ROUNDS;
-        let is_stream = mostly_open(STREAM_MIN) || (mostly_open(STREAM_MIN - 1) && self.arrivals_outrun_rounds());
-        is_stream && self.most_open() > queued
+        self.most_open() > queued && self.is_stream()
     }
 }

@@ -420,7 +420,9 @@ impl<D: Disk> Shard<D> {
         self.wake_blocked(false);
         self.repeat_scripts();
         self.io.peers.end_turn();
-        self.submit();
+        if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
+            self.submit();
+        }
         self.reclaim_buffers();
     }
 
@@ -443,13 +445,22 @@ impl<D: Disk> Shard<D> {
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
         let rounds = &self.io.rounds;
         let next_look_us = rounds.next_look_us().filter(|_| unread);
-        [rounds.held_until_us(), rounds.late_us(), next_look_us].into_iter().flatten().min()
+        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// The time until which requests are held for batching.
     #[must_use]
     pub fn held_until_us(&self) -> Option<u64> {
         self.io.rounds.held_until_us()
+    }
+
+    /// The time until which the next flush waits for the entries of other leaders.
+    #[must_use]
+    pub fn flush_held_until_us(&self) -> Option<u64> {
+        self.io.rounds.flush_held_until_us()
     }
 
     /// The time until which the host may leave client input in the sockets. It must then read that input and run a

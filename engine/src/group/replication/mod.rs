@@ -168,15 +168,16 @@ impl Replication {
     }
 
     /// Checks the checksum, the group and the index of each record of a leader. It prepares [`Self::step_append`].
+    /// Returns the number of requests in the records.
     ///
     /// # Errors
     /// Says what is wrong with the records.
-    pub(super) fn check_records(&mut self, append: &Append, records: &[u8]) -> Result<(), String> {
+    pub(super) fn check_records(&mut self, append: &Append, records: &[u8]) -> Result<usize, String> {
         let (CheckedRecords { metas, changes, offsets }, group) = (&mut self.checked, self.group);
         metas.clear();
         changes.clear();
         offsets.clear();
-        let mut offset = 0;
+        let (mut offset, mut requests) = (0, 0);
         while offset < records.len() {
             let parsed = record::parse(&records[offset..]).map_err(|error| error.to_string())?;
             let (view, consumed) = parsed.ok_or_else(|| String::from("the last record is cut short"))?;
@@ -196,11 +197,12 @@ impl Replication {
             metas.push(EntryMeta { term: view.term, length: consumed as u32 });
             offsets.push(offset);
             offset += consumed;
+            requests += usize::from(view.count);
         }
         if metas.len() != append.count as usize {
             return Err(format!("{} entries announced, {} sent", append.count, metas.len()));
         }
-        Ok(())
+        Ok(requests)
     }
 
     /// Gives the checked records to the core. Returns the offset of the first record that is new to the log, if any.

@@ -70,9 +70,32 @@ fn nodes_that_stop_together_do_not_hand_leadership_around() {
     (0..3).for_each(|place| cluster.nodes[place].shard.begin_stop());
     cluster.settle();
     assert_eq!(cluster.status(leader, group).term, term, "nobody took over");
-    assert!(!cluster.nodes[leader as usize - 1].shard.is_drained(), "it waits for an election timeout at most");
-    cluster.tick(20);
-    assert!(cluster.nodes[leader as usize - 1].shard.is_drained());
+    assert!(cluster.nodes[leader as usize - 1].shard.is_drained(), "its successor has declined");
+}
+
+#[test]
+fn writes_do_not_wait_for_a_successor_that_is_stopping() {
+    let (mut cluster, group, leader) = written();
+    let stopping = leader % 3 + 1;
+    cluster.nodes[stopping as usize - 1].shard.begin_stop();
+    cluster.settle();
+    assert_eq!(refusal(transfer(&mut cluster, leader, group, stopping)), AdminRefusal::TimedOut);
+    assert!(matches!(cluster.ask(leader, &put("a", "2")), Some(Outcome::Done(_))), "without a single tick");
+}
+
+#[test]
+fn writes_do_not_wait_for_a_successor_that_has_died() {
+    let (mut cluster, group, leader) = written();
+    let dying = leader % 3 + 1;
+    cluster.nodes[dying as usize - 1].paused = true;
+    assert_eq!(transfer(&mut cluster, leader, group, dying), None);
+    let write = cluster.send(leader, &put("a", "2"));
+    cluster.settle();
+    assert!(!cluster.answers.replies.contains_key(&write), "the transfer holds it up");
+    cluster.crash(dying);
+    cluster.settle();
+    let told = cluster.answers.replies.remove(&write).map(|reply| reply.outcome);
+    assert!(matches!(told, Some(Outcome::Done(_))), "without a single tick: {told:?}");
 }
 
 #[test]

@@ -20,12 +20,13 @@ use crate::{
 
 impl RaftCore {
     /// Reports that the host could not deliver to `peer`, or no longer has the bytes. After the peer's next heartbeat
-    /// response, replication restarts from its match index.
+    /// response, replication restarts from its match index. A leadership transfer to `peer` ends.
     pub fn unreachable(&mut self, peer: NodeId) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(progress) = leader.peers.iter_mut().find(|progress| progress.id == peer)
         {
             progress.unreachable(self.now);
+            leader.transfer.take_if(|transfer| transfer.to == peer);
         }
         self.check();
     }
@@ -142,6 +143,7 @@ impl RaftCore {
         {
             peer.read_sequence = round;
             self.confirm_reads();
+            self.abort_declined_transfer(from, round);
         }
     }
 

@@ -96,5 +96,6 @@ pub(crate) struct ReadRound {
 pub(crate) struct Transfer {
     pub(crate) to: NodeId,
     pub(crate) ticks_left: u32,
-    pub(crate) sent: bool,
+    /// Once `TimeoutNow` is sent: the first read round whose heartbeats follow it.
+    pub(crate) sent_before: Option<u64>,
 }

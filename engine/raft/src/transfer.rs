@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   transfer_leadership(to): no more proposals --all committed, to has all--> TimeoutNow --> RequestVote { forced }
-//!                                   +--an election timeout without a new leader: leads on
+//!                                   +--to declines or is unreachable, or an election timeout passes: leads on
 //!   step_down_for(to):       TimeoutNow, and follows nobody at once: for a leader that can do nothing more
 //! ```
 //!
@@ -12,6 +12,9 @@
 //! transfer runs at a time. There is no lease during a transfer, nor for the rest of a term in which `TimeoutNow` was
 //! sent. All of this leader's proposals are committed before it hands over, so no request is left with an unknown
 //! outcome. `TimeoutNow` promises nothing: its receiver needs the votes of a quorum like any candidate.
+//!
+//! A node that stops or has no room ignores `TimeoutNow`. Writes wait during a transfer, so the leader must learn that
+//! soon. It sends a heartbeat behind `TimeoutNow`: an answer in the same term shows that the target has not campaigned.
 //!
 //! Deliberately absent: the choice of the target.
 
@@ -25,7 +28,8 @@ use crate::{
 };
 
 impl RaftCore {
-    /// Transfers leadership to `to`. Proposals are refused until the transfer completes or an election timeout expires.
+    /// Transfers leadership to `to`. Proposals are refused until the transfer completes or fails, at most for an
+    /// election timeout.
     ///
     /// # Errors
     /// This node is not the leader, `to` is not another voter, or a transfer is already in progress.
@@ -42,7 +46,7 @@ impl RaftCore {
         if leader.transfer.is_some() {
             return Err(TransferError::Pending);
         }
-        leader.transfer = Some(Transfer { to, ticks_left, sent: false });
+        leader.transfer = Some(Transfer { to, ticks_left, sent_before: None });
         self.send_to_all();
         self.hand_over();
         self.check();
@@ -79,12 +83,21 @@ impl RaftCore {
             return;
         }
         let RoleState::Leader(leader) = &mut self.role else { return };
-        let Some(transfer) = leader.transfer.as_mut().filter(|transfer| !transfer.sent) else { return };
+        let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.sent_before.is_none()) else { return };
         if leader.peers.iter().any(|peer| peer.id == transfer.to && peer.counted(0) == last_index) {
-            transfer.sent = true;
+            transfer.sent_before = Some(leader.reads.closed_sequence + 1);
+            leader.reads.open = true;
             leader.timeout_now_sent = true;
             self.outbox.messages.push((transfer.to, Message::TimeoutNow { term }));
         }
+    }
+
+    /// Aborts a transfer whose target has answered the read round `round` in this term, if that round followed `TimeoutNow`.
+    pub(crate) fn abort_declined_transfer(&mut self, from: NodeId, round: u64) {
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        leader
+            .transfer
+            .take_if(|transfer| transfer.to == from && transfer.sent_before.is_some_and(|first| first <= round));
     }
 
     /// Aborts a transfer that has timed out, so that proposals are accepted again (thesis 3.10).

@@ -84,18 +84,17 @@ fn writes_do_not_wait_for_a_successor_that_is_stopping() {
 }
 
 #[test]
-fn writes_do_not_wait_for_a_successor_that_has_died() {
+fn a_link_that_breaks_does_not_spoil_a_transfer() {
     let (mut cluster, group, leader) = written();
-    let dying = leader % 3 + 1;
-    cluster.nodes[dying as usize - 1].paused = true;
-    assert_eq!(transfer(&mut cluster, leader, group, dying), None);
-    let write = cluster.send(leader, &put("a", "2"));
+    let next = leader % 3 + 1;
+    cluster.nodes[next as usize - 1].paused = true; // `TimeoutNow` is on its way
+    assert_eq!(transfer(&mut cluster, leader, group, next), None);
+    cluster.send(leader, &put("a", "2"));
+    cluster.nodes[leader as usize - 1].shard.peer_disconnected(NodeId(next));
     cluster.settle();
-    assert!(!cluster.answers.replies.contains_key(&write), "the transfer holds it up");
-    cluster.crash(dying);
+    cluster.resume(next);
     cluster.settle();
-    let told = cluster.answers.replies.remove(&write).map(|reply| reply.outcome);
-    assert!(matches!(told, Some(Outcome::Done(_))), "without a single tick: {told:?}");
+    assert_eq!(cluster.status(next, group).role, "leader");
 }
 
 #[test]

@@ -20,13 +20,12 @@ use crate::{
 
 impl RaftCore {
     /// Reports that the host could not deliver to `peer`, or no longer has the bytes. After the peer's next heartbeat
-    /// response, replication restarts from its match index. A leadership transfer to `peer` ends.
+    /// response, replication restarts from its match index.
     pub fn unreachable(&mut self, peer: NodeId) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(progress) = leader.peers.iter_mut().find(|progress| progress.id == peer)
         {
             progress.unreachable(self.now);
-            leader.transfer.take_if(|transfer| transfer.to == peer);
         }
         self.check();
     }

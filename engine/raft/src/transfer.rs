@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   transfer_leadership(to): no more proposals --all committed, to has all--> TimeoutNow --> RequestVote { forced }
-//!                                   +--to declines or is unreachable, or an election timeout passes: leads on
+//!                                   +--to declines, or an election timeout passes: leads on
 //!   step_down_for(to):       TimeoutNow, and follows nobody at once: for a leader that can do nothing more
 //! ```
 //!
@@ -15,6 +15,7 @@
 //!
 //! A node that stops or has no room ignores `TimeoutNow`. Writes wait during a transfer, so the leader must learn that
 //! soon. It sends a heartbeat behind `TimeoutNow`: an answer in the same term shows that the target has not campaigned.
+//! A broken link shows nothing: the target may be campaigning, and new entries would cost it the election.
 //!
 //! Deliberately absent: the choice of the target.
 

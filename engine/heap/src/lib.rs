@@ -12,6 +12,8 @@
 //!
 //! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged.
 
+mod names;
+
 use std::alloc::{GlobalAlloc, Layout};
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -160,27 +162,11 @@ pub fn profile() -> Vec<Allocations> {
             *total = (total.0 + objects, total.1 + objects * bytes);
         }
     }
-    let samples = totals.into_iter().map(|(frames, (objects, bytes))| Allocations {
-        functions: functions(&frames),
+    let stacks = names::of_stacks(totals.keys());
+    let samples = stacks.into_iter().zip(totals.values()).map(|(functions, (objects, bytes))| Allocations {
+        functions,
         objects: objects.round() as i64,
         bytes: bytes.round() as i64,
     });
-    let profile = samples.collect();
-    backtrace::clear_symbol_cache();
-    profile
-}
-
-/// Resolves a stack to function names, skipping the innermost allocator and standard collection frames.
-fn functions(frames: &[usize]) -> Vec<String> {
-    const PLUMBING: [&str; 6] = ["backtrace::", "ringraft_heap::", "__rust", "alloc::", "core::", "hashbrown::"];
-    let mut names = Vec::new();
-    for frame in frames {
-        backtrace::resolve(std::ptr::without_provenance_mut(*frame), |symbol| {
-            names.extend(symbol.name().map(|name| format!("{name:#}")));
-        });
-    }
-    let is_plumbing = |name: &String| {
-        name.contains(" as alloc::") || PLUMBING.iter().any(|start| name.trim_start_matches('<').starts_with(start))
-    };
-    names.into_iter().skip_while(is_plumbing).collect()
+    samples.collect()
 }

@@ -157,9 +157,8 @@ fn no_script_gets_out_or_goes_on_for_ever() {
     let long = format!("return {}1", "a and ".repeat(20_000));
     assert!(run(&long).0.starts_with("-ERR a script has at most"));
     let (text, sought) = ("a".repeat(1_500_000), "a".repeat(700_000) + "b");
-    let source = b"return string.find(ARGV[1], ARGV[2], 1, true) == nil";
-    let script = Script { source, keys: &[], arguments: &[text.as_bytes(), sought.as_bytes()] };
-    assert_eq!(script.run(|_, _| {}).0, b":1\r\n");
+    let source = "return string.find(ARGV[1], ARGV[2], 1, true) == nil";
+    assert_eq!(run_to_end(source, &[text.as_bytes(), sought.as_bytes()]), "1");
     assert!(run("return {").0.starts_with("-ERR Error compiling script: "));
 }
 

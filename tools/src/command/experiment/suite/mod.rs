@@ -161,7 +161,7 @@ const CAVEATS: [&str; 5] = [
      machine does. Compare medians of several runs on the same machine.",
     "All nodes and the load generator share the processors and one disk. CPU per operation is that of all nodes together.",
     "Heap allocations of the server processes are not counted here. That the leader's shard makes none for a put is \
-     tested: cargo test -p ringraft-engine --test allocations.",
+     tested: cargo test -p ringraft-engine --test suite allocations.",
     "Units: ops/s is operations per second, us microseconds (1e-6 s), ms milliseconds (1e-3 s), MiB 1,048,576 bytes.",
 ];
 

@@ -1,0 +1,24 @@
+//! The tests of the engine through its public items. They are one binary, so the generic shard is compiled once.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+mod allocations;
+mod cluster;
+mod executor_stress;
+mod foreign;
+mod losses;
+mod many_groups;
+mod membership;
+mod membership_random;
+mod metrics;
+mod nodes;
+mod quiet;
+mod ranges;
+mod reads;
+mod redis;
+mod slow_clients;
+mod snapshots;
+mod steady_stream;
+mod three_shards;
+mod transfer;
+mod watches;

@@ -1,0 +1,531 @@
+//! Redis clients: pipelined commands get the same replies as commands sent one at a time.
+
+mod blocking;
+mod costs;
+mod expiry;
+
+use std::collections::BTreeMap;
+
+use crate::cluster::{Cluster, GROUPS, TICK_US};
+use proptest::prelude::*;
+use ringraft_engine::ports::clients::ConnectionId;
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::redis::reply;
+use ringraft_net::slots;
+use ringraft_net::wire::AdminRequest;
+
+/// A client of one node.
+struct Client {
+    node: u64,
+    id: ConnectionId,
+    received: ReceiveBuffer,
+    replies: Vec<u8>,
+}
+
+impl Client {
+    fn new(cluster: &mut Cluster, node: u64) -> Self {
+        cluster.deaf = true; // the replies are for this client
+        let clients = cluster.nodes[node as usize - 1].shard.clients();
+        let id = clients.open().expect("room");
+        clients.speak_redis(id);
+        Self { node, id, received: ReceiveBuffer::new(), replies: Vec::new() }
+    }
+
+    /// Sends bytes and acts as the host. A full connection is processed again after output was sent on it; any other
+    /// only when more input arrives.
+    fn send(&mut self, cluster: &mut Cluster, bytes: &[u8]) -> Result<(), String> {
+        self.received.extend(bytes);
+        let place = self.node as usize - 1;
+        loop {
+            cluster.nodes[place].show_clock();
+            let taken = cluster.nodes[place].shard.client_bytes(self.id, &mut self.received);
+            let is_full = cluster.nodes[place].shard.clients().is_full(self.id);
+            let before = self.replies.len();
+            while self.takes(cluster) {}
+            taken?;
+            if !is_full || self.replies.len() == before {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Collects the output so far and returns whether there was any.
+    fn takes(&mut self, cluster: &mut Cluster) -> bool {
+        cluster.settle();
+        let mut sent = Vec::new();
+        assert!(
+            cluster.nodes[self.node as usize - 1].shard.clients().take_outgoing(self.id, &mut sent),
+            "it is closed"
+        );
+        self.replies.extend_from_slice(&sent);
+        !sent.is_empty()
+    }
+
+    /// A tick, and what the host does after it.
+    fn tick(&mut self, cluster: &mut Cluster) {
+        cluster.tick(1);
+        let waiting = cluster.nodes[self.node as usize - 1].shard.clients().waiting_for_tick();
+        if waiting.contains(&self.id) {
+            self.send(cluster, b"").expect("it goes on");
+        }
+        while self.takes(cluster) {}
+    }
+
+    fn ask(&mut self, cluster: &mut Cluster, line: &str) -> String {
+        self.send(cluster, &command(line)).expect("it goes on");
+        self.replied()
+    }
+
+    fn replied(&mut self) -> String {
+        String::from_utf8(std::mem::take(&mut self.replies)).expect("text")
+    }
+}
+
+fn command(line: &str) -> Vec<u8> {
+    reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>())
+}
+
+/// A key of this group.
+fn key(group: u32, number: usize) -> String {
+    let mut keys = (0..).map(|tag| format!("{{{tag}}}{number}"));
+    keys.find(|key| slots::group_of_key(key.as_bytes(), GROUPS) == group).expect("there are enough")
+}
+
+fn bulk(value: Option<&String>) -> String {
+    value.map_or_else(|| String::from("$-1\r\n"), |value| format!("${}\r\n{value}\r\n", value.len()))
+}
+
+/// A model of Redis that answers the test's commands one at a time.
+#[derive(Default)]
+struct Model(BTreeMap<String, String>);
+
+impl Model {
+    fn answer(&mut self, line: &str) -> String {
+        let words: Vec<&str> = line.split(' ').collect();
+        let (key, value) = (words.get(1).copied().unwrap_or_default(), words.get(2).copied().unwrap_or_default());
+        let (key, value) = (key.to_owned(), value.to_owned());
+        let has = self.0.contains_key(&key);
+        let number = |number: usize| format!(":{number}\r\n");
+        match words[0] {
+            "GET" => bulk(self.0.get(&key)),
+            "MGET" => format!("*2\r\n{}{}", bulk(self.0.get(&key)), bulk(self.0.get(&value))),
+            "EXISTS" => number(usize::from(has)),
+            "STRLEN" => number(self.0.get(&key).map_or(0, String::len)),
+            "SET" => {
+                self.0.insert(key, value);
+                String::from("+OK\r\n")
+            }
+            "SETNX" => {
+                self.0.entry(key).or_insert(value);
+                number(usize::from(!has))
+            }
+            "GETSET" => bulk(self.0.insert(key, value).as_ref()),
+            "GETDEL" => bulk(self.0.remove(&key).as_ref()),
+            "DEL" => number(usize::from(self.0.remove(&key).is_some())),
+            "PING" => String::from("+PONG\r\n"),
+            other => panic!("{other}"),
+        }
+    }
+}
+
+fn line(kind: usize, group: u32, number: usize, value: u32) -> String {
+    let (one, other) = (key(group, number), key(group, 1 - number));
+    match kind {
+        0 => format!("GET {one}"),
+        1 => format!("MGET {one} {other}"),
+        2 => format!("EXISTS {one}"),
+        3 => format!("STRLEN {one}"),
+        4 => format!("SETNX {one} {value}"),
+        5 => format!("GETSET {one} {value}"),
+        6 => format!("GETDEL {one}"),
+        7 => format!("DEL {one}"),
+        8 => String::from("PING"),
+        _ => format!("SET {one} {value}"),
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+    #[test]
+    fn a_pipeline_is_answered_as_if_sent_one_by_one(
+        commands in prop::collection::vec((0usize..12, 0..GROUPS, 0usize..2, 0u32..1_000), 1..60),
+        pieces in prop::collection::vec(1usize..400, 1..20),
+    ) {
+        let mut cluster = Cluster::new(1);
+        (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+        let (mut client, mut model) = (Client::new(&mut cluster, 1), Model::default());
+        let (mut bytes, mut expected) = (Vec::new(), String::new());
+        for (kind, group, number, value) in commands {
+            let line = line(kind, group, number, value);
+            bytes.extend(command(&line));
+            expected.push_str(&model.answer(&line));
+        }
+        let (mut rest, mut pieces) = (bytes.as_slice(), pieces.iter().cycle());
+        while !rest.is_empty() {
+            let (now, later) = rest.split_at(rest.len().min(*pieces.next().expect("it goes on for ever")));
+            client.send(&mut cluster, now).expect("good commands");
+            rest = later;
+        }
+        prop_assert_eq!(client.replied(), expected);
+    }
+}
+
+#[test]
+fn who_does_not_lead_names_the_leader_and_reads_if_it_may() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let slot = slots::slot(key.as_bytes());
+    let mut there = Client::new(&mut cluster, leader);
+    assert_eq!(there.ask(&mut cluster, &format!("SET {key} v")), "+OK\r\n");
+    let mut here = Client::new(&mut cluster, leader % 3 + 1);
+    let moved = format!("-MOVED {slot} 127.0.0.1:{leader}\r\n");
+    assert_eq!(here.ask(&mut cluster, &format!("GET {key}")), moved);
+    assert_eq!(here.ask(&mut cluster, "READONLY"), "+OK\r\n");
+    assert_eq!(here.ask(&mut cluster, &format!("GET {key}")), "$1\r\nv\r\n");
+    assert_eq!(here.ask(&mut cluster, &format!("SET {key} w")), moved);
+}
+
+#[test]
+fn who_does_not_know_of_a_new_leader_finds_all_keys_all_the_same() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let mut client = Client::new(&mut cluster, leader);
+    assert_eq!(client.ask(&mut cluster, &format!("SET {key} v")), "+OK\r\n");
+    let to = leader % 3 + 1;
+    cluster.administrate(leader, &AdminRequest::Transfer { group: 0, to });
+    cluster.tick(10);
+    assert_eq!(cluster.find_leader(0), Some(to));
+    let listed = format!("*1\r\n${}\r\n{key}\r\n", key.len());
+    assert_eq!(client.ask(&mut cluster, "KEYS *"), listed);
+    assert!(client.ask(&mut cluster, "SCAN 0").ends_with(&listed));
+    assert!(client.ask(&mut cluster, "FLUSHALL").starts_with("-READONLY"));
+    let mut there = Client::new(&mut cluster, to);
+    assert_eq!(there.ask(&mut cluster, "FLUSHALL"), "+OK\r\n");
+    assert_eq!(client.ask(&mut cluster, "KEYS *"), "*0\r\n");
+}
+
+/// All keys that a scan finds. Retries after a temporary refusal.
+fn scan(cluster: &mut Cluster, client: &mut Client) -> Vec<String> {
+    let (mut cursor, mut found) = (String::from("0"), Vec::new());
+    loop {
+        let mut reply = client.ask(cluster, &format!("SCAN {cursor} COUNT 9"));
+        while reply.is_empty() {
+            client.tick(cluster);
+            reply = client.replied();
+        }
+        if reply.starts_with('-') {
+            client.tick(cluster);
+            continue;
+        }
+        found.extend(reply.lines().filter(|line| line.starts_with('{')).map(str::to_owned));
+        cursor = reply.lines().nth(2).expect("a cursor").to_owned();
+        if cursor == "0" {
+            return found;
+        }
+    }
+}
+
+#[test]
+fn scans_miss_no_key_while_a_leader_is_lost() {
+    let mut cluster = Cluster::new(3);
+    (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+    let lost = cluster.leader(0);
+    let others = [lost % 3 + 1, (lost + 1) % 3 + 1];
+    // Make one survivor lead a group, so that its scan covers other groups only because their leader is lost.
+    let led = GROUPS - 1;
+    let from = cluster.leader(led);
+    if from != others[0] {
+        cluster.administrate(from, &AdminRequest::Transfer { group: led, to: others[0] });
+        cluster.tick(10);
+    }
+    let mut clients = [1, 2, 3].map(|node| Client::new(&mut cluster, node));
+    let mut keys = std::collections::BTreeSet::new();
+    for number in 0..30 {
+        let group = number % GROUPS;
+        let (key, leader) = (key(group, number as usize), cluster.leader(group) as usize);
+        assert_eq!(clients[leader - 1].ask(&mut cluster, &format!("SET {key} v")), "+OK\r\n");
+        keys.insert(key);
+    }
+    cluster.tick(4);
+    cluster.crash(lost);
+    cluster.tick(1);
+    let mut found = std::collections::BTreeSet::new();
+    for node in others {
+        let client = &mut clients[node as usize - 1];
+        if found.is_empty() {
+            assert!(client.ask(&mut cluster, "DBSIZE").starts_with("-TRYAGAIN"));
+            assert!(client.ask(&mut cluster, "FLUSHALL").starts_with("-TRYAGAIN"));
+        }
+        found.extend(scan(&mut cluster, client));
+    }
+    assert_eq!(found, keys);
+}
+
+#[test]
+fn a_command_waits_for_the_next_leader() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    let mut client = Client::new(&mut cluster, leader % 3 + 1);
+    cluster.crash(leader);
+    client.send(&mut cluster, &command(&format!("SET {key} v"))).expect("it waits");
+    assert_eq!(client.replied(), "", "the leader is gone, and there is no other yet");
+    let replied = (0..100).find_map(|_| {
+        client.tick(&mut cluster);
+        Some(client.replied()).filter(|replied| !replied.is_empty())
+    });
+    let replied = replied.expect("the next one is elected");
+    assert!(replied == "+OK\r\n" || replied.starts_with("-MOVED "), "{replied}");
+}
+
+#[test]
+fn nobody_waits_for_a_leader_for_ever_or_again_and_again() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    let mut client = Client::new(&mut cluster, leader);
+    (1..=3).filter(|node| *node != leader).for_each(|node| cluster.crash(node));
+    cluster.tick(60);
+    client.send(&mut cluster, &command(&format!("SET {key} v")).repeat(10)).expect("it waits");
+    let ticks = (1..1_000).find(|_| {
+        client.tick(&mut cluster);
+        client.replies.ends_with(b"\n") && client.received.filled().is_empty()
+    });
+    assert_eq!(client.replied(), "-CLUSTERDOWN Hash slot not served\r\n".repeat(10));
+    assert!(ticks.is_some_and(|ticks| (30..=60).contains(&ticks)), "{ticks:?} ticks of {TICK_US} us");
+}
+
+#[test]
+fn a_write_whose_outcome_is_unknown_is_not_to_be_repeated() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let mut client = Client::new(&mut cluster, leader);
+    cluster.cut =
+        (1..=3).filter(|other| *other != leader).flat_map(|other| [(leader, other), (other, leader)]).collect();
+    client.send(&mut cluster, &command(&format!("SET {key} v"))).expect("it waits");
+    assert_eq!(client.replied(), "");
+    cluster.tick(60);
+    client.send(&mut cluster, b"").expect("it goes on");
+    assert!(client.replied().starts_with("-TIMEOUT "), "the leader gave up");
+}
+
+#[test]
+fn what_is_no_command_ends_the_connection_with_a_reason() {
+    let mut cluster = Cluster::new(1);
+    let mut client = Client::new(&mut cluster, 1);
+    assert_eq!(
+        client.ask(&mut cluster, "FLY away"),
+        "-ERR unknown command 'FLY', with args beginning with: 'away' \r\n"
+    );
+    assert_eq!(client.ask(&mut cluster, "GET"), "-ERR wrong number of arguments for 'get' command\r\n");
+    assert!(client.send(&mut cluster, b"PING\r\n").is_err());
+    assert_eq!(client.replied(), "-ERR Protocol error: expected '*', got 'P'\r\n");
+}
+
+#[test]
+fn a_write_waits_for_the_reads_before_it() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let mut client = Client::new(&mut cluster, leader);
+    assert_eq!(client.ask(&mut cluster, &format!("SET {key} old")), "+OK\r\n");
+    cluster.cut = (1..=3).filter(|other| *other != leader).map(|other| (other, leader)).collect();
+    let pipeline = [command(&format!("GET {key}")), command(&format!("SET {key} new"))].concat();
+    client.send(&mut cluster, &pipeline).expect("it waits");
+    assert!(!client.received.filled().is_empty(), "the write is not taken before the read is answered");
+    cluster.cut.clear();
+    (0..6).for_each(|_| client.tick(&mut cluster));
+    client.send(&mut cluster, b"").expect("it goes on");
+    assert_eq!(client.replied(), "$3\r\nold\r\n+OK\r\n");
+}
+
+#[test]
+fn many_refusals_or_long_replies_hold_nothing_up() {
+    let mut cluster = Cluster::new(1);
+    (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+    let mut client = Client::new(&mut cluster, 1);
+    client.send(&mut cluster, &reply::command(&[b"GET", b"\0ringraft/x"]).repeat(9_000)).expect("good commands");
+    assert_eq!(client.replied().lines().count(), 9_000);
+    let empty_key = reply::command(&[b"GET", b""]);
+    let pipeline = [empty_key, command("COMMAND").repeat(40), b"\r\n".repeat(3_000), command("PING")].concat();
+    client.send(&mut cluster, &pipeline).expect("good commands");
+    (0..4).for_each(|_| client.tick(&mut cluster));
+    assert!(client.replied().ends_with("+PONG\r\n"), "{} bytes are left", client.received.filled().len());
+}
+
+#[test]
+fn long_values_never_wait_all_at_once() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    let place = leader as usize - 1;
+    cluster.tick(4);
+    let mut client = Client::new(&mut cluster, leader);
+    let value = vec![b'v'; 1 << 20];
+    client.send(&mut cluster, &reply::command(&[b"SET", key.as_bytes(), &value])).expect("a good command");
+    assert_eq!(client.replied(), "+OK\r\n");
+    let get = command(&format!("GET {key}"));
+    client.received.extend(&get.repeat(200));
+    let (mut longest, mut total) = (0, 0);
+    for _ in 0..2_000 {
+        cluster.nodes[place].shard.client_bytes(client.id, &mut client.received).expect("good commands");
+        (0..3).for_each(|place| _ = cluster.turn(place));
+        let mut sent = Vec::new();
+        assert!(cluster.nodes[place].shard.clients().take_outgoing(client.id, &mut sent), "it is closed");
+        (longest, total) = (longest.max(sent.len()), total + sent.len());
+    }
+    assert!(total > 200 << 20, "all are answered: {total} bytes");
+    assert!(longest < 8 << 20, "{longest} bytes at once");
+}
+
+#[test]
+fn who_quits_gets_all_replies_first() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let mut client = Client::new(&mut cluster, leader);
+    let pipeline = [command(&format!("SET {key} v")), command("QUIT")].concat();
+    assert_eq!(client.send(&mut cluster, &pipeline), Err(String::from("the client said goodbye")));
+    assert_eq!(client.replied(), "+OK\r\n+OK\r\n");
+}
+
+#[test]
+fn a_command_that_is_too_long_for_the_log_is_refused() {
+    let mut cluster = Cluster::new(1);
+    (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+    let mut client = Client::new(&mut cluster, 1);
+    let keys: Vec<String> = (0..1_021).map(|number| format!("{{a}}{number:04}{}", "x".repeat(4_089))).collect();
+    let words: Vec<&[u8]> = std::iter::once("DEL").chain(keys.iter().map(String::as_str)).map(str::as_bytes).collect();
+    client.send(&mut cluster, &reply::command(&words)).expect("it goes on");
+    assert!(client.replied().contains("split it"));
+}
+
+/// Sends lines of the form `command -> first line of the reply`, in which `K` is a key.
+fn script(cluster: &mut Cluster, client: &mut Client, key: &str, script: &str) {
+    for line in script.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        let (command, expected) = line.split_once(" -> ").expect("a command and its reply");
+        let replied = client.ask(cluster, &command.replace('K', key));
+        assert_eq!(replied.trim_end().replace("\r\n", " "), expected, "{command}");
+    }
+}
+
+#[test]
+fn a_transaction_is_done_as_a_whole_or_not_at_all() {
+    let mut cluster = Cluster::new(3);
+    let (key, leader) = (key(0, 0), cluster.leader(0));
+    cluster.tick(4);
+    let (mut client, mut other) = (Client::new(&mut cluster, leader), Client::new(&mut cluster, leader));
+    script(
+        &mut cluster,
+        &mut client,
+        &key,
+        "EXEC -> -ERR EXEC without MULTI
+         DISCARD -> -ERR DISCARD without MULTI
+         MULTI -> +OK
+         MULTI -> -ERR MULTI calls can not be nested
+         EXEC -> *0
+         MULTI -> +OK
+         EXEC now -> -ERR wrong number of arguments for 'exec' command
+         EXEC -> -ERR EXEC without MULTI
+         MULTI -> +OK
+         SET K 1 -> +QUEUED
+         INCR K -> +QUEUED
+         INCRBY K x -> +QUEUED
+         GET K -> +QUEUED
+         EXEC -> *4 +OK :2 -ERR value is not an integer or out of range $1 2
+         MULTI -> +OK
+         SET K 5 -> +QUEUED
+         FLY K -> -ERR unknown command 'FLY', with args beginning with: 'K'
+         EXEC -> -EXECABORT Transaction discarded because of previous errors.
+         MULTI -> +OK
+         SET K 5 -> +QUEUED
+         PING -> -ERR a transaction has only commands about keys
+         DISCARD -> +OK
+         GET K -> $1 2
+         WATCH K -> +OK
+         MULTI -> +OK
+         WATCH K -> -ERR WATCH inside MULTI is not allowed
+         DISCARD -> +OK
+         WATCH K -> +OK"
+            .replace("'K'", &format!("'{key}'"))
+            .as_str(),
+    );
+    script(&mut cluster, &mut other, &key, "SET K 7 -> +OK");
+    script(
+        &mut cluster,
+        &mut client,
+        &key,
+        "MULTI -> +OK
+         SET K 8 -> +QUEUED
+         EXEC -> *-1
+         WATCH K -> +OK
+         MULTI -> +OK
+         INCR K -> +QUEUED
+         EXEC -> *1 :8
+         MULTI -> +OK
+         INCR K -> +QUEUED
+         EXEC -> *1 :9
+         WATCH K -> +OK",
+    );
+    script(&mut cluster, &mut other, &key, "INCR K -> :10");
+    script(&mut cluster, &mut client, &key, "MULTI -> +OK\nEXEC -> *-1\nWATCH K -> +OK\nUNWATCH -> +OK");
+    script(&mut cluster, &mut other, &key, "SET K 1 -> +OK");
+    script(&mut cluster, &mut client, &key, "MULTI -> +OK\nINCR K -> +QUEUED\nEXEC -> *1 :2");
+    let lines = ["WATCH K", "MULTI", "INCR K", "EXEC", "GET K"].map(|line| command(&line.replace('K', &key)));
+    client.send(&mut cluster, &lines.concat()).expect("good commands");
+    assert_eq!(client.replied(), "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:3\r\n$1\r\n3\r\n", "a pipeline");
+}
+
+#[test]
+fn commands_about_all_keys_are_for_all_groups_that_are_led_here() {
+    let mut cluster = Cluster::new(1);
+    (0..GROUPS).for_each(|group| _ = cluster.leader(group));
+    let mut client = Client::new(&mut cluster, 1);
+    let mut keys = std::collections::BTreeSet::new();
+    for number in 0..100 {
+        let key = key(number % GROUPS, number as usize);
+        assert_eq!(client.ask(&mut cluster, &format!("SET {key} v")), "+OK\r\n");
+        keys.insert(key);
+    }
+    assert_eq!(client.ask(&mut cluster, "DBSIZE"), ":100\r\n");
+    let keys_in =
+        |reply: &str| reply.lines().filter(|line| line.starts_with('{')).map(str::to_owned).collect::<Vec<_>>();
+    assert_eq!(keys_in(&client.ask(&mut cluster, "KEYS *")).len(), 100);
+    let (mut cursor, mut found) = (String::from("0"), std::collections::BTreeSet::new());
+    loop {
+        let reply = client.ask(&mut cluster, &format!("SCAN {cursor} COUNT 9"));
+        found.extend(keys_in(&reply));
+        cursor = reply.lines().nth(2).expect("a cursor").to_owned();
+        if cursor == "0" {
+            break;
+        }
+    }
+    assert_eq!(found, keys);
+    assert!(client.ask(&mut cluster, "SCAN 4503599627370496").contains("begin the scan again"));
+    assert_eq!(keys_in(&client.ask(&mut cluster, "RANDOMKEY")).len(), 1);
+    assert_eq!(client.ask(&mut cluster, "FLUSHALL"), "+OK\r\n");
+    assert_eq!(client.ask(&mut cluster, "DBSIZE"), ":0\r\n");
+}
+
+#[test]
+fn scripts_can_be_switched_off() {
+    for (runs_scripts, expected) in [(true, ":1\r\n"), (false, "-ERR this node runs no scripts")] {
+        let settings =
+            crate::cluster::with(crate::cluster::settings(1, 1), |settings| settings.live.runs_scripts = runs_scripts);
+        let mut cluster = Cluster::of([settings].into_iter());
+        let replied = Client::new(&mut cluster, 1).ask(&mut cluster, "EVAL return(1) 0");
+        assert!(replied.starts_with(expected), "{replied}");
+    }
+}
+
+#[test]
+fn info_counts_the_keys_only_for_a_client_that_may_read_them() {
+    let mut cluster = Cluster::new(1);
+    let mut client = Client::new(&mut cluster, 1);
+    assert!(client.ask(&mut cluster, "INFO keyspace").contains("keys=0"));
+    let clients = cluster.nodes[0].shard.clients();
+    client.id = clients.open_for([].into(), ringraft_access::Caller::nobody()).expect("room");
+    clients.speak_redis(client.id);
+    let told = client.ask(&mut cluster, "INFO keyspace");
+    assert!(told.contains("# Keyspace") && !told.contains("keys="), "{told}");
+}

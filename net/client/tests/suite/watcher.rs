@@ -1,0 +1,135 @@
+//! The decisions of a watch, without sockets or a clock.
+
+use ringraft_client::core::WatchAction::{Advance, Close, Connect, Deliver, RefreshTopology, Send};
+use ringraft_client::core::{Destination, WatchAction, WatchLinkId, Watcher};
+use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::{ClientError, ClusterInfo};
+use ringraft_net::wire::items::{ItemRef, push, version_at};
+use ringraft_net::wire::{RefusalCode, WatchEnd, WatchEvent};
+
+/// Three nodes. Node 2 leads every group.
+fn info(groups: u32) -> ClusterInfo {
+    let addresses = (1..=3).map(|node| ((node, 0), format!("node{node}:7000"))).collect();
+    let leaders = vec![Some(2); groups as usize];
+    ClusterInfo { groups, shards: 1, nodes: vec![1, 2, 3], addresses, leaders, ..ClusterInfo::default() }
+}
+
+fn watcher(groups: u32) -> Watcher {
+    Watcher::new(info(groups), Vec::new(), &WatchFrom::Index(5), 0)
+}
+
+fn tick(watcher: &mut Watcher, now_us: u64) -> Vec<WatchAction> {
+    watcher.tick(now_us);
+    std::iter::from_fn(|| watcher.poll_action()).collect()
+}
+
+/// Expects a new link to `node`, with one request that starts at index `from`.
+#[track_caller]
+fn connects(watcher: &mut Watcher, node: u64, from: u64) -> WatchLinkId {
+    let actions = tick(watcher, 0);
+    let [Connect(link, _, to), Send(on, request)] = &actions[..] else { panic!("{actions:?}") };
+    assert_eq!((*to, on, request.from), (Destination::shard(Some([0; 16]), node, 0), link, from));
+    *link
+}
+
+/// One change for each of `indexes`.
+fn changes(next: u64, indexes: &[u64]) -> WatchEvent {
+    let mut items = Vec::new();
+    for (position, index) in (0..).zip(indexes) {
+        push(&mut items, &ItemRef { key: b"k", value: None, version: version_at(*index, position) });
+    }
+    WatchEvent::Changes { group: 0, next, items }
+}
+
+fn ended(end: WatchEnd, index: u64) -> WatchEvent {
+    WatchEvent::Ended { group: 0, end, index, message: String::new() }
+}
+
+#[test]
+fn groups_on_one_shard_share_a_link() {
+    assert!(matches!(tick(&mut watcher(2), 0)[..], [Connect(a, ..), Send(b, _), Send(c, _)] if a == b && b == c));
+}
+
+#[test]
+fn a_watch_resumes_within_an_entry_on_the_next_node_and_ignores_the_old_link() {
+    let mut watcher = watcher(1);
+    let old = connects(&mut watcher, 2, 5);
+    watcher.receive(old, changes(7, &[7]), 0).unwrap();
+    assert!(matches!(tick(&mut watcher, 0)[..], [Deliver(WatchMessage::Started { index: 5, .. }, 7), Deliver(_, 7)]));
+    watcher.closed(old, None, 0).unwrap();
+    let new = connects(&mut watcher, 3, 7);
+    watcher.receive(old, changes(10, &[9]), 0).unwrap();
+    watcher.receive(new, changes(8, &[7, 7]), 0).unwrap();
+    let actions = tick(&mut watcher, 0);
+    assert!(matches!(&actions[..], [Deliver(WatchMessage::Change(change), 8)] if change.version == version_at(7, 1)));
+    watcher.receive(new, changes(20, &[]), 0).unwrap();
+    assert_eq!(tick(&mut watcher, 0), [Advance { group: 0, index: 20 }]);
+}
+
+#[test]
+fn pauses_begin_after_every_node_was_tried() {
+    let not_here = |watcher: &mut Watcher, link| {
+        watcher.receive(link, ended(WatchEnd::NotHere, 0), 0).unwrap();
+        assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 5 }));
+    };
+    let mut watcher = watcher(1);
+    let links = [2, 3, 1].map(|node| {
+        assert!(!watcher.needs_cluster_info(0));
+        let link = connects(&mut watcher, node, 5);
+        not_here(&mut watcher, link);
+        link
+    });
+    assert!(watcher.needs_cluster_info(0));
+    assert!(matches!(tick(&mut watcher, 0)[..], [Send(link, _)] if link == links[0]));
+    not_here(&mut watcher, links[0]);
+    assert_eq!(watcher.next_deadline_us(), 20_000);
+    assert_eq!(tick(&mut watcher, 19_999), []);
+    assert!(matches!(tick(&mut watcher, 20_000)[..], [Send(link, _)] if link == links[1]));
+}
+
+#[test]
+fn forgotten_changes_are_reported_and_the_watch_goes_on_behind_them() {
+    let mut watcher = watcher(1);
+    let link = connects(&mut watcher, 2, 5);
+    watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
+    assert_eq!(watcher.poll_action(), Some(Deliver(WatchMessage::Compacted { group: 0, first_index: 40 }, 40)));
+    assert!(matches!(&tick(&mut watcher, 0)[..], [Send(on, request)] if *on == link && request.from == 40));
+}
+
+#[test]
+fn a_watch_ends_only_when_most_nodes_refuse_the_client() {
+    let refusal = ClientError::Refused { code: RefusalCode::Credentials, message: String::new() };
+    let mut watcher = watcher(1);
+    for (node, result) in [(2, Ok(())), (3, Err(refusal.clone()))] {
+        let link = connects(&mut watcher, node, 5);
+        assert_eq!(watcher.closed(link, Some(refusal.clone()), 0), result);
+    }
+}
+
+#[test]
+fn a_rejected_request_or_malformed_changes_end_the_watch() {
+    for event in [ended(WatchEnd::BadRequest, 0), WatchEvent::Changes { group: 0, next: 6, items: vec![1] }] {
+        let mut watcher = watcher(1);
+        let link = connects(&mut watcher, 2, 5);
+        assert!(matches!(watcher.receive(link, event, 0), Err(ClientError::BadRequest { .. })));
+    }
+}
+
+#[test]
+fn the_link_to_a_node_that_moved_is_closed() {
+    let (mut watcher, mut moved) = (watcher(1), info(1));
+    let link = connects(&mut watcher, 2, 5);
+    moved.addresses.insert((2, 0), String::from("elsewhere:7000"));
+    watcher.set_cluster_info(moved);
+    assert!(tick(&mut watcher, 0).contains(&Close(link)));
+}
+
+#[test]
+fn an_idle_watch_refreshes_the_topology_every_ten_seconds() {
+    let mut watcher = watcher(1);
+    connects(&mut watcher, 2, 5);
+    for now_us in [10_000_000, 20_000_000] {
+        assert_eq!(watcher.next_deadline_us(), now_us);
+        assert!(matches!(tick(&mut watcher, now_us)[..], [RefreshTopology { .. }]));
+    }
+}

@@ -84,7 +84,7 @@ impl Default for WalConfig {
 
 /// A configuration value out of its bounds.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("wal.{field} = {value} is out of bounds: {bounds}")]
+#[error("{field} = {value} is out of bounds: {bounds}")]
 pub struct WalConfigError {
     /// The field's name.
     pub field: &'static str,

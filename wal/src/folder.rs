@@ -5,7 +5,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use crate::batch;
@@ -15,6 +15,8 @@ use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
 
 const LOCK_NAME: &str = "wal.lock";
 const PROBE_NAME: &str = "wal.probe";
+/// `wal.meta` and snapshots are written in units of this size, whatever `block_bytes` is.
+const SECTOR_BYTES_MAX: u64 = 4_096;
 
 /// Why a WAL's folder could not be opened.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +48,7 @@ pub enum OpenError {
         file_system: String,
     },
     /// The device wants larger blocks.
-    #[error("{}: the device needs direct I/O in units of {device} bytes; set wal.block_bytes to that or a multiple", directory.display())]
+    #[error("{}: the disk has sectors of {device} bytes; {}", directory.display(), sector_remedy(*device))]
     Alignment {
         /// The folder.
         directory: PathBuf,
@@ -54,7 +56,7 @@ pub enum OpenError {
         device: u64,
     },
     /// No space for the first segments.
-    #[error("{}: no space for the first segments ({needed} bytes): free some, or set wal.segment_bytes lower for a new folder", directory.display())]
+    #[error("{}: no space for the first segments ({needed} bytes): free some, or set segment_bytes lower for a new folder", directory.display())]
     NoSpace {
         /// The folder.
         directory: PathBuf,
@@ -71,6 +73,16 @@ pub enum OpenError {
         /// The error.
         error: io::Error,
     },
+}
+
+fn sector_remedy(sector_bytes: u64) -> String {
+    if sector_bytes > SECTOR_BYTES_MAX {
+        return format!("use a disk with sectors of at most {SECTOR_BYTES_MAX} bytes");
+    }
+    format!(
+        "a new node needs block_bytes = {sector_bytes} or more. A log that was created with less cannot change: keep it on \
+         a disk with smaller sectors, or replace the node"
+    )
 }
 
 impl OpenError {
@@ -105,8 +117,11 @@ pub(crate) fn lock(directory: &Path) -> Result<File, OpenError> {
     }
 }
 
-/// Refuses file systems that keep data in memory or cannot open with `O_DIRECT`.
-pub(crate) fn check_direct_io(directory: &Path) -> Result<(), OpenError> {
+/// Checks that a log with blocks of this size can be written in an existing folder. It leaves nothing behind.
+///
+/// # Errors
+/// The file system keeps data in memory or has no direct I/O, or the sectors of its disk are too large.
+pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenError> {
     let file_system = file_system_of(directory);
     let refused = || OpenError::DirectIo { directory: directory.to_owned(), file_system: file_system.clone() };
     if ["tmpfs", "ramfs", "devtmpfs"].contains(&file_system.as_str()) {
@@ -114,18 +129,38 @@ pub(crate) fn check_direct_io(directory: &Path) -> Result<(), OpenError> {
     }
     let path = directory.join(PROBE_NAME);
     let opened = File::options().create(true).truncate(true).write(true).custom_flags(libc::O_DIRECT).open(&path);
-    let result = match opened {
-        Ok(_) => Ok(()),
-        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => Err(refused()),
-        Err(error) => Err(io_error("create a file", &path)(error)),
-    };
     fs::remove_file(&path).ok(); // the file may not exist
-    result
+    match opened {
+        Ok(_) => {}
+        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => return Err(refused()),
+        Err(error) => return Err(io_error("create a file", &path)(error)),
+    }
+    match queue_setting(directory, "logical_block_size") {
+        Some(device) if device > SECTOR_BYTES_MAX.min(block_bytes as u64) => {
+            Err(OpenError::Alignment { directory: directory.to_owned(), device })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether the disk of a folder has poll queues. glommio then spins while it reads or writes there.
+#[must_use]
+pub fn is_polled(directory: &Path) -> bool {
+    queue_setting(directory, "io_poll") == Some(1) && queue_setting(directory, "rotational") == Some(0)
+}
+
+/// A number that the kernel shows for the disk of a folder. A partition has the queue of its disk.
+fn queue_setting(directory: &Path, name: &str) -> Option<u64> {
+    let device = fs::metadata(directory).ok()?.dev();
+    let device = format!("/sys/dev/block/{}:{}", rustix::fs::major(device), rustix::fs::minor(device));
+    let read = |queue: &str| fs::read_to_string(format!("{device}/{queue}/{name}")).ok();
+    read("queue").or_else(|| read("../queue"))?.trim().parse().ok()
 }
 
 /// The type of the file system a folder is on, from the kernel's list of mounts.
 #[must_use]
 pub fn file_system_of(directory: &Path) -> String {
+    let directory = directory.canonicalize().unwrap_or_else(|_| directory.to_owned());
     let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     let mut best = (0, String::from("unknown"));
     for line in mounts.lines() {

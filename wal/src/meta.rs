@@ -110,8 +110,8 @@ impl Meta {
             return Err(RecoveryError::Identity { found, configured });
         }
         let sizes = [
-            ("wal.block_bytes", u64::from(self.block_bytes), config.block_bytes as u64),
-            ("wal.segment_bytes", self.segment_bytes, config.segment_bytes),
+            ("block_bytes", u64::from(self.block_bytes), config.block_bytes as u64),
+            ("segment_bytes", self.segment_bytes, config.segment_bytes),
         ];
         for (field, found, configured) in sizes {
             if found != configured {

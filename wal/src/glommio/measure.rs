@@ -53,7 +53,7 @@ pub async fn measure(
     rounds: usize,
     on_progress: OnProgress<'_>,
 ) -> Result<Measured, OpenError> {
-    folder::check_direct_io(directory)?;
+    folder::check_direct_io(directory, block_bytes)?;
     let path = directory.join("wal.measure");
     let measured = time_writes(&path, block_bytes, rounds, on_progress).await;
     let removed = fs::remove_file(&path).map_err(io_error("remove", &path)); // free the space even after a failure

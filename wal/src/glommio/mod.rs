@@ -36,14 +36,14 @@ use self::folder::Folder;
 use self::snapshots::SnapshotFolder;
 use crate::config::ValidConfig;
 use crate::disk::{Disk, DiskCompletion, DiskOperation, Done};
-use crate::folder::{check_direct_io, io_error, lock};
+use crate::folder::{io_error, lock};
 use crate::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
 
 pub use self::files::{Buffer, DmaBuffer};
 pub use self::folder::FlushMethod;
 pub use self::measure::{Measured, measure};
-pub use crate::folder::{OpenError, file_system_of};
+pub use crate::folder::{OpenError, check_direct_io, file_system_of, is_polled};
 pub use crate::opening::OnProgress;
 
 /// Completed operations, which the host passes to [`Wal::complete`](crate::Wal::complete).
@@ -106,7 +106,7 @@ pub async fn open(
         File::open(parent).and_then(|parent| parent.sync_all()).map_err(io_error("flush the folder", parent))?;
     }
     let lock = lock(directory)?;
-    check_direct_io(directory)?;
+    check_direct_io(directory, config.block_bytes)?;
     let handle = Rc::new(Directory::open(directory).await.map_err(glommio_error("open the folder", directory))?);
     let mut opened = Folder {
         path: directory.clone(),

@@ -125,10 +125,6 @@ impl Folder {
                 error => io_error("make", &self.segment_path(file))(io::Error::other(error.to_string())),
             })?;
         }
-        let device = self.files.borrow()[0].alignment();
-        if !(self.config.block_bytes as u64).is_multiple_of(device) {
-            return Err(OpenError::Alignment { directory: self.path.clone(), device });
-        }
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use crate::common::{BLOCK, identity, small};
 fn refused(config: WalConfig) -> Option<&'static str> {
     config.validate(identity()).err().map(|error| {
         let text = error.to_string();
-        assert!(text.starts_with(&format!("wal.{} = {} is out of bounds: ", error.field, error.value)), "{text}");
+        assert!(text.starts_with(&format!("{} = {} is out of bounds: ", error.field, error.value)), "{text}");
         error.field
     })
 }

@@ -220,7 +220,7 @@ fn a_folder_of_another_identity_or_other_sizes_is_refused() {
     assert!(text.contains("node 7") && text.contains("node 8"), "{text}");
     let other = WalConfig { segment_bytes: 2 << 20, ..(*config()).clone() }.validate(identity()).unwrap();
     let (_, text) = refused(folder.path(), other);
-    assert!(text.contains("wal.segment_bytes"), "{text}");
+    assert!(text.contains("segment_bytes"), "{text}");
 }
 
 #[test]

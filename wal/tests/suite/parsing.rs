@@ -155,6 +155,6 @@ fn wal_meta_must_match_each_part_of_the_identity_and_both_sizes() {
         assert_eq!(Meta { identity: other, ..meta }.check(&config()), Err(expected));
     }
     let geometry = |field, configured| Err(RecoveryError::Geometry { field, found: 8_192, configured });
-    assert_eq!(Meta { block_bytes: 8_192, ..meta }.check(&config()), geometry("wal.block_bytes", 512));
-    assert_eq!(Meta { segment_bytes: 8_192, ..meta }.check(&config()), geometry("wal.segment_bytes", 16_384));
+    assert_eq!(Meta { block_bytes: 8_192, ..meta }.check(&config()), geometry("block_bytes", 512));
+    assert_eq!(Meta { segment_bytes: 8_192, ..meta }.check(&config()), geometry("segment_bytes", 16_384));
 }

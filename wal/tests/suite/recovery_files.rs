@@ -76,7 +76,7 @@ fn row_29_wal_meta() {
     let other = small().validate(WalIdentity { shard: 4, ..identity() }).unwrap();
     assert!(matches!(meta.check(&other), Err(RecoveryError::Identity { .. })));
     let other = WalConfig { segment_bytes: 64 * BLOCK as u64, ..small() }.validate(identity()).unwrap();
-    assert!(matches!(meta.check(&other), Err(RecoveryError::Geometry { field: "wal.segment_bytes", .. })));
+    assert!(matches!(meta.check(&other), Err(RecoveryError::Geometry { field: "segment_bytes", .. })));
 }
 
 #[test]

@@ -142,6 +142,14 @@ impl Connection {
         Ok(Self(Rc::new(SharedConnection { stream: RefCell::new(stream), tls: RefCell::new(None) })))
     }
 
+    /// Sets its options anew.
+    ///
+    /// # Errors
+    /// An I/O error from the operating system.
+    pub fn configure(&self, options: &SocketOptions) -> io::Result<()> {
+        socket::configure(&*self.0.stream.borrow(), options)
+    }
+
     /// Performs the TLS handshake of `session`. On entry, `received` holds the bytes already read. On return, it holds
     /// the plaintext that followed the handshake.
     ///

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `TCP_NODELAY` | replies and append responses waiting for an acknowledgement (Nagle) |
 //! | keepalive | a silent peer behind a dead link on an idle connection |
-//! | `TCP_USER_TIMEOUT` | sent bytes nobody acknowledges keeping a connection open for a quarter of an hour |
+//! | `TCP_USER_TIMEOUT` | a peer that acknowledges nothing or reads nothing keeping a connection open |
 //! | buffer sizes | when given; otherwise the kernel tunes them |
 //!
 //! It opens no sockets.
@@ -37,7 +37,8 @@ pub struct SocketOptions {
     pub keepalive: Option<Duration>,
     /// Probes without an answer before the connection is given up.
     pub keepalive_probes: u32,
-    /// How long sent bytes may stay unacknowledged. `None` uses the kernel default.
+    /// How long the other side may acknowledge nothing, or read nothing while its buffer is full. It also takes the place
+    /// of `keepalive_probes`. `None` uses the kernel default.
     pub user_timeout: Option<Duration>,
     /// `SO_SNDBUF`; `None`: the kernel tunes it.
     pub send_buffer_bytes: Option<usize>,

@@ -33,6 +33,7 @@ pub use self::{
     token::{Token, TokenError, name_of_token, token_of_name},
 };
 
+mod chain;
 mod keys;
 mod names;
 mod session;

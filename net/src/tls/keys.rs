@@ -32,6 +32,7 @@ use rustls::{
 };
 
 use super::{
+    chain::{Examined, examine},
     names::{Proven, name_of},
     token::Token,
 };
@@ -131,12 +132,12 @@ pub struct Keys {
     own: CertificateDer<'static>,
     /// All certificates that were read.
     read: Vec<CertificateDer<'static>>,
-    expires: u64,
+    examined: Examined,
 }
 
 impl fmt::Debug for Keys {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Keys").field("expires", &self.expires).finish_non_exhaustive()
+        out.debug_struct("Keys").field("expires", &self.expires()).finish_non_exhaustive()
     }
 }
 
@@ -155,7 +156,8 @@ impl Keys {
         check_private(&files.key)?;
         let key = PrivateKeyDer::from_pem_slice(&read(&files.key)?)
             .map_err(|_| content(&files.key, "there is no key in it, or it is not whole"))?;
-        let expires = expiry(&chain, &authorities).map_err(|problem| content(&files.certificate, problem))?;
+        let examined = examine(&chain, &known, provider().signature_verification_algorithms.all)
+            .map_err(|problem| content(&files.certificate, problem))?;
         let own = chain[0].clone();
         let takes_tokens = Arc::<AtomicBool>::default();
         let wrong = |error| content(&files.certificate, error);
@@ -166,13 +168,45 @@ impl Keys {
         let (server, http) = (Arc::new(server), Arc::new(http));
         let dialing = Dialing { cluster, client: Arc::new(client), token: None };
         known.extend(chain);
-        Ok(Self { server, http, dialing, takes_tokens, own, read: known, expires })
+        Ok(Self { server, http, dialing, takes_tokens, own, read: known, examined })
     }
 
-    /// When the certificate expires, in Unix seconds.
+    /// When the certificate, an intermediate one or their authority expires, whichever is first; in Unix seconds.
     #[must_use]
     pub fn expires(&self) -> u64 {
-        self.expires
+        self.examined.chain_ends.min(self.examined.authority_ends)
+    }
+
+    /// Like [`Keys::expires`], but without the authority, whose end only other programs heed.
+    #[must_use]
+    pub fn chain_expires(&self) -> u64 {
+        self.examined.chain_ends
+    }
+
+    /// Checks that the certificate is one with which to connect to a node.
+    ///
+    /// # Errors
+    /// Says what it lacks.
+    pub fn check_dialing(&self) -> Result<(), &'static str> {
+        let lacks = "its extended key usage, or that of an intermediate, lacks clientAuth: users need that to connect, and \
+                     so does a node, for the other nodes and for its own HTTP and gRPC";
+        if self.examined.may_dial { Ok(()) } else { Err(lacks) }
+    }
+
+    /// Checks that the certificate is one with which a node accepts connections.
+    ///
+    /// # Errors
+    /// Says what it lacks.
+    pub fn check_serving(&self) -> Result<(), &'static str> {
+        let lacks =
+            "its extended key usage, or that of an intermediate, lacks serverAuth: a node needs that and clientAuth";
+        if self.examined.may_serve { Ok(()) } else { Err(lacks) }
+    }
+
+    /// Whether the certificate has the name by which clients know every node of the cluster.
+    #[must_use]
+    pub fn is_of_cluster(&self) -> bool {
+        is_named(&self.own, &name_of(self.dialing.cluster, None))
     }
 
     /// Whether both have the same leaf certificate.
@@ -382,29 +416,6 @@ impl ClientCertVerifier for Graced<dyn ClientCertVerifier> {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.strict.supported_verify_schemes()
-    }
-}
-
-/// Later than any certificate is valid.
-const FAR: UnixTime = UnixTime::since_unix_epoch(Duration::from_secs(253_402_300_799));
-
-/// The expiry time of a trusted certificate, taken from the error of verifying it at a far-future time.
-fn expiry(chain: &[CertificateDer<'static>], authorities: &Arc<RootCertStore>) -> Result<u64, String> {
-    let verifier = WebPkiServerVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
-    let verifier = verifier.map_err(|error| error.to_string())?;
-    let any = ServerName::try_from("ringraft.internal").map_err(|error| error.to_string())?;
-    let verify = |now| verifier.verify_server_cert(&chain[0], &chain[1..], &any, &[], now);
-    match verify(FAR) {
-        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
-            let ends = not_after.as_secs();
-            // Just before the expiry time, every check except the name must pass.
-            match verify(UnixTime::since_unix_epoch(Duration::from_secs(ends.saturating_sub(1)))) {
-                Ok(_) | Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })) => Ok(ends),
-                Err(error) => Err(format!("no authority of the cluster has signed it: {error}")),
-            }
-        }
-        Ok(_) => Ok(FAR.as_secs()),
-        Err(error) => Err(format!("no authority of the cluster has signed it: {error}")),
     }
 }
 

@@ -42,6 +42,9 @@ pub fn explained(error: io::Error) -> io::Error {
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "the certificate of the other side is that of another node or cluster"
             }
+            CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
+                "the extended key usage of the other side's certificate is too narrow: a user needs clientAuth, a node also serverAuth"
+            }
             _ => return error,
         },
         Some(Error::AlertReceived(AlertDescription::CertificateRequired)) => {
@@ -51,6 +54,9 @@ pub fn explained(error: io::Error) -> io::Error {
         Some(Error::AlertReceived(alert)) => match alert {
             AlertDescription::CertificateExpired => {
                 "the other side refuses our certificate: by its clock it has ended, or is not valid yet"
+            }
+            AlertDescription::UnsupportedCertificate => {
+                "the other side refuses our certificate: its extended key usage must allow clientAuth, and for a node serverAuth"
             }
             AlertDescription::UnknownCA
             | AlertDescription::DecryptError

@@ -202,3 +202,60 @@ fn a_client_without_a_certificate_begins_with_its_token() {
     let mut met = [Session::dialing(&dialing, None).unwrap(), tls.accepting().unwrap().unwrap()];
     talk(&mut met, [b"", b""]).unwrap();
 }
+
+/// A company's chain: a root, an intermediate and a leaf with these usages, which end after these numbers of days.
+fn of_company(folder: &Authority, usages: &[ExtendedKeyUsagePurpose], days: [u32; 3]) -> (Files, [u64; 3]) {
+    let ends = days.map(|days| SystemTime::now() + days * DAY);
+    let parameters = |place: usize| {
+        let mut parameters = CertificateParams::new([name(CLUSTER, None)]).unwrap();
+        parameters.distinguished_name.push(rcgen::DnType::CommonName, place.to_string());
+        parameters.not_after = ends[place].into();
+        match place {
+            2 => parameters.extended_key_usages = usages.to_vec(),
+            _ => parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained),
+        }
+        parameters
+    };
+    let [root, between, key] = [(); 3].map(|()| KeyPair::generate().unwrap());
+    let root = CertifiedIssuer::self_signed(parameters(0), root).unwrap();
+    let between = CertifiedIssuer::signed_by(parameters(1), between, &root).unwrap();
+    let files = folder.files("company", Vec::new());
+    fs::write(&files.certificate, parameters(2).signed_by(&key, &between).unwrap().pem() + &between.pem()).unwrap();
+    fs::write(&files.key, key.serialize_pem()).unwrap();
+    fs::write(&files.authorities, folder.issuer.pem() + &root.pem()).unwrap();
+    (files, ends.map(|end| end.duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs()))
+}
+
+#[test]
+fn a_chain_ends_with_the_first_of_its_certificates() {
+    let folder = Authority::new("ends");
+    for days in [[30, 20, 10], [30, 10, 20], [10, 30, 20]] {
+        let (files, [root, between, leaf]) = of_company(&folder, &[], days);
+        let keys = Keys::read(CLUSTER, &files).unwrap();
+        assert_eq!(
+            (keys.expires(), keys.chain_expires()),
+            (root.min(between).min(leaf), between.min(leaf)),
+            "{days:?}"
+        );
+    }
+}
+
+#[test]
+fn a_certificate_serves_the_usages_that_it_has_and_names_the_others() {
+    use ExtendedKeyUsagePurpose::{ClientAuth, CodeSigning, ServerAuth};
+    let folder = Authority::new("usages");
+    let read = |usage| Keys::read(CLUSTER, &of_company(&folder, &[usage], [30, 10, 20]).0);
+    let meet = |dialer: Keys| {
+        talk(
+            &mut [Session::dialing(&dialer.into(), None).unwrap(), Session::accepting(&folder.node(1)).unwrap()],
+            [b"a", b"b"],
+        )
+    };
+    let user = read(ClientAuth).unwrap();
+    assert!(user.check_dialing().is_ok() && user.check_serving().unwrap_err().contains("lacks serverAuth"));
+    assert_eq!(meet(user).unwrap(), [b"b", b"a"]);
+    let server = read(ServerAuth).unwrap();
+    assert!(server.check_serving().is_ok() && server.check_dialing().unwrap_err().contains("lacks clientAuth"));
+    assert!(meet(server).unwrap_err().to_string().contains("clientAuth"));
+    assert!(read(CodeSigning).unwrap_err().to_string().contains("neither clientAuth nor serverAuth"));
+}

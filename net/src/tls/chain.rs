@@ -1,0 +1,85 @@
+//! Examines the certificate chain that a process has loaded: whether an authority stands behind it, what it may be used
+//! for, and when it ends.
+//!
+//! The clock is not asked. A chain that has ended can still be loaded, and its user decides what follows.
+
+use std::time::Duration;
+
+use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
+use webpki::{EndEntityCert, Error, KeyUsage, anchor_from_trusted_cert};
+
+/// The last second that a certificate can name.
+const NEVER: u64 = 253_402_300_799;
+
+/// What [`examine`] found. Times are in Unix seconds.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Examined {
+    /// When the certificate ends, or an intermediate one if that is earlier.
+    pub(super) chain_ends: u64,
+    /// When the authority behind the chain ends. rustls ignores this, but other programs do not.
+    pub(super) authority_ends: u64,
+    /// Whether the chain allows `serverAuth`.
+    pub(super) may_serve: bool,
+    /// Whether the chain allows `clientAuth`.
+    pub(super) may_dial: bool,
+}
+
+/// Examines a chain, the own certificate first. The error says what the chain lacks.
+pub(super) fn examine(
+    chain: &[CertificateDer<'_>],
+    authorities: &[CertificateDer<'_>],
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+) -> Result<Examined, String> {
+    let own = EndEntityCert::try_from(&chain[0]).map_err(|error| problem(&error))?;
+    let anchors: Vec<TrustAnchor<'_>> = authorities.iter().flat_map(anchor_from_trusted_cert).collect();
+    // A file may hold an intermediate that is not needed, so the chain ends at the latest time at which it verifies.
+    let mut times: Vec<u64> = chain.iter().map(ends).filter(|time| *time <= ends(&chain[0])).collect();
+    times.sort_unstable();
+    let verify = |usage: KeyUsage| {
+        let at = |time: &u64| {
+            let path = own.verify_for_usage(algorithms, &anchors, &chain[1..], unix(*time), usage, None, None)?;
+            Ok((*time, path.anchor().clone()))
+        };
+        times.iter().map(at).rev().reduce(Result::or).unwrap_or(Err(Error::UnknownIssuer))
+    };
+    let (serving, dialing) = (verify(KeyUsage::server_auth()), verify(KeyUsage::client_auth()));
+    let (may_serve, may_dial) = (serving.is_ok(), dialing.is_ok());
+    let (chain_ends, anchor) = match (serving, dialing) {
+        (Ok(found), _) | (_, Ok(found)) => found,
+        (Err(Error::RequiredEkuNotFoundContext(_)), Err(error)) | (Err(error), _) => return Err(problem(&error)),
+    };
+    let is_behind = |authority: &&CertificateDer<'_>| anchor_from_trusted_cert(authority).is_ok_and(|it| it == anchor);
+    let authority_ends = authorities.iter().filter(is_behind).map(ends).max().unwrap_or(NEVER);
+    Ok(Examined { chain_ends, authority_ends, may_serve, may_dial })
+}
+
+/// When one certificate ends. webpki tells this only in the error for a later time, which is its first check.
+fn ends(certificate: &CertificateDer<'_>) -> u64 {
+    let Ok(parsed) = EndEntityCert::try_from(certificate) else { return NEVER };
+    match parsed.verify_for_usage(&[], &[], &[], unix(NEVER), KeyUsage::server_auth(), None, None) {
+        Err(Error::CertExpired { not_after, .. }) => not_after.as_secs(),
+        _ => NEVER,
+    }
+}
+
+fn unix(seconds: u64) -> UnixTime {
+    UnixTime::since_unix_epoch(Duration::from_secs(seconds))
+}
+
+fn problem(error: &Error) -> String {
+    String::from(match error {
+        Error::UnknownIssuer | Error::InvalidSignatureForPublicKey => {
+            "no authority of the cluster has signed it; if an intermediate authority has, append its certificate to this file"
+        }
+        Error::RequiredEkuNotFoundContext(_) => {
+            "its extended key usage, or that of an intermediate, allows neither clientAuth nor serverAuth: a user needs \
+             clientAuth, and a node both"
+        }
+        Error::CaUsedAsEndEntity => "its first certificate is that of an authority: the own one must come first",
+        Error::UnsupportedCertVersion => "it has X.509 version 1, without names: it needs a subject alternative name",
+        Error::CertExpired { .. } | Error::CertNotValidYet { .. } => {
+            "its certificates are never valid at the same time"
+        }
+        other => return format!("it cannot be used: {other}"),
+    })
+}

@@ -70,6 +70,11 @@ impl NodeArgs {
         self.documents.take(&mut resolved)?;
         documents::complete(&mut resolved)?;
         groups::complete(&mut resolved)?;
+        if resolved.config.spin_before_park_us > 0 && resolved.config.cpus.0.is_empty() {
+            resolved.warn(String::from(
+                "spin_before_park_us has no effect, because only a shard that is pinned to a core spins: set cpus too",
+            ));
+        }
         Ok(resolved)
     }
 

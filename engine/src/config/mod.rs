@@ -62,7 +62,8 @@ settings! {
         /// Largest difference in clock rate between two nodes that leases tolerate; leases are shortened by it. Only
         /// used with lease_reads.
         lease_drift_percent: u32 = 10, 1..=90, "percent", "RINGRAFT_LEASE_DRIFT_PERCENT", own;
-        /// Block size for writes to the write-ahead log; a power of two, fixed when the node is created.
+        /// Block size for writes to the write-ahead log; a power of two and at least the sector size of the disk. Fixed
+        /// when the node is created.
         block_bytes: u32 = 4_096, 512..=65_536, "bytes", "RINGRAFT_BLOCK_BYTES", own;
         /// Size of each file of the write-ahead log; fixed when the node is created.
         segment_bytes: u64 = 67_108_864, 33_554_432..=17_179_869_184, "bytes", "RINGRAFT_SEGMENT_BYTES", own;
@@ -117,11 +118,14 @@ settings! {
         /// How many bytes may wait to be sent to a peer, per shard. Beyond it, messages are dropped and sent again
         /// later.
         peer_queue_bytes_max: u64 = 33_554_432, 1_048_576..=1_073_741_824, "bytes", "RINGRAFT_PEER_QUEUE_BYTES_MAX", own;
-        /// How long an idle shard polls before it sleeps. Use this only on cores that nothing else needs.
+        /// How long an idle shard polls before it sleeps. It takes effect only with cpus; use it only on cores that
+        /// nothing else needs.
         spin_before_park_us: u64 = 0, 0..=1_000_000, "microseconds", "RINGRAFT_SPIN_BEFORE_PARK_US", own;
-        /// Locked memory for the I/O buffers of a shard; `ulimit -l` must allow it.
-        io_memory_bytes: u64 = 1_048_576, 65_536..=1_073_741_824, "bytes", "RINGRAFT_IO_MEMORY_BYTES", own;
-        /// Number of entries in each io_uring queue of a shard; a power of two.
+        /// Buffers of a shard for small reads from the disk; larger reads and the log use ordinary memory. They count three
+        /// times as locked memory (`ulimit -l`).
+        io_memory_bytes: u64 = 65_536, 65_536..=1_073_741_824, "bytes", "RINGRAFT_IO_MEMORY_BYTES", own;
+        /// Number of entries in each io_uring queue of a shard; a power of two. An entry needs up to 384 bytes of locked
+        /// memory.
         io_ring_depth: u32 = 1_024, 128..=32_768, "entries", "RINGRAFT_IO_RING_DEPTH", own;
         /// Minimum catch-up rate for a replica that lags behind, while the others commit without it. It gets this or
         /// three times the incoming write rate, whichever is higher. This holds for each group. 0: no limit.

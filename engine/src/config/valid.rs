@@ -305,7 +305,7 @@ impl ValidNodeConfig {
     /// Loads the certificates of this node; `None` if TLS is off.
     ///
     /// # Errors
-    /// The certificates are unusable or belong to another node.
+    /// The certificates are unusable, belong to another node, or do not allow what this node does with them.
     pub fn tls_keys(&self) -> Result<Option<Keys>, String> {
         let files = (&self.tls_certificate, &self.tls_key, &self.tls_authorities);
         let (Some(certificate), Some(key), Some(authorities)) = files else { return Ok(None) };
@@ -314,14 +314,25 @@ impl ValidNodeConfig {
         }
         let files = Files { certificate: certificate.clone(), key: key.clone(), authorities: authorities.clone() };
         let keys = Keys::read(self.cluster_id.0, &files).map_err(|error| error.to_string())?;
-        if keys.is_of_node(self.id) {
-            return Ok(Some(keys));
+        let path = certificate.display();
+        let lacks = |node: Option<u64>| {
+            let (id, name) = (self.id, tls::name(self.cluster_id.0, node));
+            format!(
+                "{path} is not the certificate of node {id}: it lacks the name {name}; make one with `ringraft tls node`"
+            )
+        };
+        if !keys.is_of_node(self.id) {
+            return Err(lacks(Some(self.id)));
         }
-        let (path, name) = (certificate.display(), tls::name(self.cluster_id.0, Some(self.id)));
-        Err(format!(
-            "{path} is not the certificate of node {}: it lacks the name {name}; make one with `ringraft tls node`",
-            self.id
-        ))
+        if self.tls == Mode::Require && !keys.is_of_cluster() {
+            return Err(lacks(None));
+        }
+        keys.check_serving().map_err(|problem| format!("{path}: {problem}"))?;
+        let dials = self.peers.0.len() > 1 || self.http_address.is_some() || self.grpc_address.is_some();
+        if dials && self.tls != Mode::Accept {
+            keys.check_dialing().map_err(|problem| format!("{path}: {problem}"))?;
+        }
+        Ok(Some(keys))
     }
 
     /// The advertised HTTP and gRPC addresses. A wildcard listen address is replaced by this node's host in `peers`.

@@ -1,50 +1,115 @@
-//! Checks that the process has the permissions that an executor needs, before the first executor starts.
+//! What the machine lets this process have: cores, io_uring and locked memory. The start and `ringraft doctor` both ask
+//! here.
 //!
-//! glommio panics if io_uring or a core is not allowed, sometimes in its own threads. A missing permission is not a
-//! bug, and must not look like one.
+//! A missing permission is not a bug, and must not look like one.
 
-use std::fs;
-use std::thread;
 use std::time::Duration;
+use std::{fs, io, thread};
 
+use glommio::GlommioError;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 use super::{HostError, executor_builder};
-use crate::config::ValidNodeConfig;
+use crate::config::NodeConfig;
 
-/// Name of the thread that probes io_uring. It is allowed to panic.
-const TRIAL: &str = "io_uring-trial";
-/// The probe uses the smallest rings and buffers, because old kernels count them as locked memory for a while.
-const TRIAL_ENTRIES: usize = 128;
-const TRIAL_BYTES: usize = 64 << 10;
+/// glommio builds no executor below this limit of locked memory, not even for root.
+const LOCKED_BYTES_MIN: u64 = 512 << 10;
+/// An executor has three rings, and registers its buffers with each.
+const RINGS: u64 = 3;
+/// An entry of a ring: its submission has 64 bytes; its index and two completions have 36, which Linux may round up to 64.
+const ENTRY_BYTES: u64 = 128;
 
-/// Probes the cores and io_uring.
-///
-/// # Errors
-/// Names the missing permission and the remedy.
-pub(super) fn check(config: &ValidNodeConfig) -> Result<(), HostError> {
-    let setup = |error: std::io::Error| HostError::Setup { what: "a thread", reason: error.to_string() };
-    let cores: Vec<usize> = (0..config.shards).filter_map(|shard| config.cpu(shard)).collect();
-    let tried = thread::Builder::new().spawn(move || cores.into_iter().try_for_each(core)).map_err(setup)?;
-    tried.join().unwrap_or(Ok(()))?;
-    try_io_uring()
+/// The limit of locked memory that lets all shards of a node start. Linux counts the buffers on every version, the
+/// rings before 5.12 and since 6.14, and all processes of a user together. It does not count those of root.
+#[must_use]
+pub fn locked_bytes(config: &NodeConfig) -> u64 {
+    let ring = config.io_memory_bytes.next_multiple_of(4_096) + u64::from(config.io_ring_depth) * ENTRY_BYTES;
+    (u64::from(config.shards) * RINGS * ring).max(LOCKED_BYTES_MIN)
 }
 
-/// Probes io_uring on a separate thread. A panic there means that io_uring is refused, so panic hooks should not report
-/// it.
+/// Raises a limit as far as this process may, and returns it. `None`: there is no limit.
+pub fn raise_limit(resource: Resource) -> Option<u64> {
+    let Rlimit { current, maximum } = getrlimit(resource);
+    setrlimit(resource, Rlimit { current: maximum, maximum }).map_or(current, |()| maximum)
+}
+
+/// Checks that the shards may be pinned to their cores.
+pub(super) fn check_cores(config: &NodeConfig) -> Result<(), HostError> {
+    on_all_cores(|| {
+        let allowed = sched_getaffinity(None).unwrap_or_default();
+        config.cpus.0.iter().try_for_each(|cpu| pin(usize::from(*cpu), &allowed))
+    })
+}
+
+/// Runs `work` while this thread may use every core of its cpuset. The mask that `taskset` or `isolcpus` gives a process
+/// is no limit: a shard that is pinned leaves it.
+pub fn on_all_cores<T>(work: impl FnOnce() -> T) -> T {
+    let (before, mut all) = (sched_getaffinity(None), CpuSet::new());
+    (0..CpuSet::MAX_CPU).for_each(|core| all.set(core));
+    let _ = sched_setaffinity(None, &all); // if this is refused, the mask is a limit
+    let result = work();
+    let _ = before.and_then(|before| sched_setaffinity(None, &before));
+    result
+}
+
+/// The number of cores that a node can use here, within its cpuset and its quota.
+#[must_use]
+pub fn usable_cores() -> usize {
+    on_all_cores(|| thread::available_parallelism().map_or(1, std::num::NonZero::get))
+}
+
+fn pin(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
+    let refused = |reason: String| {
+        let allowed: Vec<String> =
+            (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).map(|core| core.to_string()).collect();
+        HostError::Core { core, reason, allowed: allowed.join(",") }
+    };
+    if core >= CpuSet::MAX_CPU {
+        return Err(refused(format!("cores are numbered up to {}", CpuSet::MAX_CPU - 1)));
+    }
+    let mut wanted = CpuSet::new();
+    wanted.set(core);
+    sched_setaffinity(None, &wanted).map_err(|error| refused(error.to_string()))
+}
+
+/// Builds the executor of a node with the default settings, and ends it.
 ///
 /// # Errors
 /// The reason why io_uring cannot be used, with the remedy.
 pub fn try_io_uring() -> Result<(), HostError> {
-    let tried = thread::Builder::new().name(String::from(TRIAL)).spawn(io_uring);
-    let tried = tried.map_err(|error| HostError::Setup { what: "a thread", reason: error.to_string() })?;
-    match tried.join() {
-        Ok(made) => made.map_err(|reason| HostError::Executor { shard: 0, reason }),
-        Err(_) => {
-            let setting = fs::read_to_string("/proc/sys/kernel/io_uring_disabled").unwrap_or_default();
-            Err(HostError::Refused { cause: refusal(setting.trim()) })
+    super::try_executors(&NodeConfig::default(), async || Ok(()))
+}
+
+/// The builder of an executor with the rings and buffers of a shard.
+pub(super) fn sized_builder(name: &str, cpu: Option<usize>, config: &NodeConfig) -> glommio::LocalExecutorBuilder {
+    executor_builder(name, cpu, Duration::from_micros(config.spin_before_park_us))
+        .ring_depth(config.io_ring_depth as usize)
+        .io_memory(config.io_memory_bytes as usize)
+}
+
+/// Explains why the executor of a shard could not be built.
+pub(super) fn not_built(shard: u16, config: &NodeConfig, error: &GlommioError<()>) -> HostError {
+    // glommio keeps only the text of these errors.
+    let text = error.to_string();
+    let lacks_memory =
+        text.contains("MemLockLimit") || text.contains(&io::Error::from_raw_os_error(libc::ENOMEM).to_string());
+    let reason = match (error, getrlimit(Resource::Memlock).current) {
+        (_, Some(limit)) if lacks_memory => {
+            let (shards, limit, needed) = (config.shards, limit >> 10, locked_bytes(config).div_ceil(1 << 10));
+            format!(
+                "this user may lock {limit} KiB of memory in all its processes together, and the {shards} shard(s) of this \
+                 node need {needed} KiB: raise the limit (`ulimit -l`; systemd: LimitMEMLOCK=infinity; docker: --ulimit \
+                 memlock=-1), or lower io_ring_depth or io_memory_bytes"
+            )
         }
-    }
+        (GlommioError::IoError(error), _) if error.kind() == io::ErrorKind::Unsupported && !lacks_memory => {
+            let setting = fs::read_to_string("/proc/sys/kernel/io_uring_disabled").unwrap_or_default();
+            return HostError::Refused { cause: refusal(setting.trim()) };
+        }
+        _ => text,
+    };
+    HostError::Executor { shard, reason }
 }
 
 /// Explains why io_uring is refused and how to allow it, given the value of `kernel.io_uring_disabled`.
@@ -60,32 +125,6 @@ fn refusal(setting: &str) -> String {
         ),
         other => format!("kernel.io_uring_disabled = {other}: run `sysctl -w kernel.io_uring_disabled=0`"),
     }
-}
-
-/// Whether this is the probe thread, whose panic is an expected result.
-pub(super) fn is_trial() -> bool {
-    thread::current().name() == Some(TRIAL)
-}
-
-/// Pins this thread to a core.
-fn core(core: usize) -> Result<(), HostError> {
-    let allowed = sched_getaffinity(None).unwrap_or_default();
-    let refused = |reason: String| {
-        let allowed: Vec<String> =
-            (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).map(|core| core.to_string()).collect();
-        HostError::Core { core, reason, allowed: allowed.join(",") }
-    };
-    if core >= CpuSet::MAX_CPU {
-        return Err(refused(format!("cores are numbered up to {}", CpuSet::MAX_CPU - 1)));
-    }
-    let mut wanted = CpuSet::new();
-    wanted.set(core);
-    sched_setaffinity(None, &wanted).map_err(|error| refused(error.to_string()))
-}
-
-fn io_uring() -> Result<(), String> {
-    let builder = executor_builder("trial", None, Duration::ZERO).ring_depth(TRIAL_ENTRIES).io_memory(TRIAL_BYTES);
-    builder.make().map(drop).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use glommio::timer::sleep;
 use ringraft_net::glommio::Connection;
 use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
@@ -23,7 +22,8 @@ use tracing::{error, info, warn};
 pub(super) use self::accept::accept_forever;
 use super::NodeContext;
 use super::clock::now;
-use super::signal::{Alarm, Signal, between_slices};
+use super::signal::{Alarm, Signal};
+use super::timers::{between_slices, sleep};
 use crate::node::{HostCommand, Notice, Parcel, ShardServer, To};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
@@ -148,7 +148,7 @@ impl ShardHost {
 
     /// Runs turns for as long as the node lives: completions in, one turn, bytes out.
     pub(super) async fn turn_forever(self: Rc<Self>) {
-        let mut alarm = Alarm::new();
+        let mut alarm = Alarm::default();
         loop {
             self.work.wait_or(&mut alarm).await;
             self.counter.fetch_add(1, Ordering::Relaxed);

@@ -85,8 +85,9 @@ impl CertificateKeeper {
         self.warned_at = Some(Instant::now());
         let Some(keys) = node.tls.keys() else { return };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let days = keys.expires() as i64 / 86_400 - now.as_secs() as i64 / 86_400;
-        let remedy = renewal(id);
+        let days_to = |end: u64| end as i64 / 86_400 - now.as_secs() as i64 / 86_400;
+        let days = days_to(keys.chain_expires());
+        let remedy = renewal(id, &keys);
         if days < 0 {
             let grace_days = GRACE.as_secs() / 86_400;
             let days_ago = -days;
@@ -94,8 +95,10 @@ impl CertificateKeeper {
                 days_ago,
                 remedy, "the certificate of this node has ended; others accept it for {grace_days} days only"
             );
-        } else if now + ENDS_SOON > Duration::from_secs(keys.expires()) {
+        } else if now + ENDS_SOON > Duration::from_secs(keys.chain_expires()) {
             warn!(days, remedy, "the certificate of this node ends soon");
+        } else if now + ENDS_SOON > Duration::from_secs(keys.expires()) {
+            warn!(days = days_to(keys.expires()), remedy, "the authority of this node ends soon, or has ended");
         }
     }
 }

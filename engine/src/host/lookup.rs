@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use glommio::timer::sleep;
+use super::timers::sleep;
 
 type LookupResult = Result<Vec<SocketAddr>, String>;
 

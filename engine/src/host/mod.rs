@@ -1,13 +1,14 @@
 //! The glommio host: one executor per shard, a watchdog, signals. It moves bytes and decides nothing.
 //!
-//! Rules of this host, because glommio 0.9 can park with a runnable task when its preemption timer fires and can lose
+//! Rules of this host, because glommio can park with a runnable task when its preemption timer fires and can lose
 //! a wake that comes from another thread:
 //! 1. the preemption timer is out of reach (one hour);
 //! 2. there is one task queue, of latency class `NotImportant` (glommio's default queue);
 //! 3. nothing wakes an executor from another thread: no channels into it, signals set a flag that the ticker reads;
-//! 4. long work goes in slices that end in an await on the reactor.
+//! 4. long work goes in slices that end in an await on the reactor;
+//! 5. tasks wait with `timers`, which says why.
 //!
-//! `engine/tests/executor_stress.rs` runs an executor built by [`executor_builder`] under CPU contention.
+//! `engine/tests/suite/executor_stress.rs` runs an executor built by [`executor_builder`] under CPU contention.
 
 mod audit;
 mod clock;
@@ -24,6 +25,7 @@ mod service;
 mod signal;
 pub mod standard_error;
 mod start;
+mod timers;
 mod users;
 mod wake_timer;
 pub mod watchdog;
@@ -46,7 +48,7 @@ use tracing::{error, info, warn};
 use self::audit::AuditLog;
 use self::reload::{Reload, Reloader};
 use self::service::Service;
-use crate::config::{Switch, ValidNodeConfig};
+use crate::config::{NodeConfig, Switch, ValidNodeConfig};
 use crate::exit;
 use crate::identity::{NodeIdentity, instances};
 use crate::ports::fatal::Fatal;
@@ -56,7 +58,7 @@ use crate::shard::life::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 
-pub use self::environment::try_io_uring;
+pub use self::environment::{locked_bytes, on_all_cores, raise_limit, try_io_uring, usable_cores};
 pub use self::observer::{Observer, RoleChange};
 
 /// Why a node ended other than by a graceful stop.
@@ -72,14 +74,11 @@ pub enum HostError {
         cause: String,
     },
     /// The executor cannot be built.
-    #[error(
-        "cannot start the io_uring executor of shard {shard}: {reason}; run `ringraft doctor` \
-         (the usual cause: too little memory may be locked, `ulimit -l`)"
-    )]
+    #[error("cannot start the io_uring executor of shard {shard}: {reason}")]
     Executor {
         /// The shard.
         shard: u16,
-        /// The error from glommio.
+        /// The cause, and the remedy if one is known.
         reason: String,
     },
     /// A core that the configuration names cannot be used.
@@ -191,7 +190,21 @@ pub fn executor_builder(name: &str, cpu: Option<usize>, spin_before_park: Durati
         .preempt_timer(Duration::from_secs(3600))
         .spin_before_park(spin_before_park)
         .ring_depth(1024)
-        .io_memory(1 << 20)
+        .io_memory(64 << 10)
+}
+
+/// Builds the executors of a node as its start does, runs `trial` on the first, and ends them.
+///
+/// # Errors
+/// The error with which the node would not start, or that of `trial`.
+pub fn try_executors(
+    config: &NodeConfig,
+    trial: impl AsyncFnOnce() -> Result<(), String> + Clone + Send + 'static,
+) -> Result<(), HostError> {
+    join_all(start::spawn_all(config, |shard| async move {
+        let tried = if shard == 0 { trial().await } else { Ok(()) };
+        tried.map_err(|reason| HostError::Start { shard, reason, exit_code: exit::CANNOT_START })
+    })?)
 }
 
 /// Runs a node until SIGTERM or SIGINT. `tls` holds its certificates. `reload` is called at SIGHUP and on an operator's
@@ -221,7 +234,6 @@ pub fn run_as(
     observer: &Observer,
 ) -> Result<(), HostError> {
     end_on_panic();
-    environment::check(&config)?;
     let stop = Arc::new(AtomicBool::new(false));
     for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
         signal_hook::flag::register(signal, Arc::clone(&stop))
@@ -241,12 +253,11 @@ pub fn run_as(
     observer.attach(&node);
     let config = Arc::new(config);
     let counters: Vec<watchdog::TurnCounter> = (0..config.shards).map(|_| Arc::new(AtomicU64::new(0))).collect();
-    let executors: Vec<_> = (0..config.shards)
-        .map(|shard| {
-            let counter = Arc::clone(&counters[usize::from(shard)]);
-            start::spawn(shard, Arc::clone(&config), counter, Arc::clone(&node))
-        })
-        .collect::<Result<_, _>>()?;
+    let run = {
+        let (config, counters, node) = (Arc::clone(&config), counters.clone(), Arc::clone(&node));
+        move |shard: u16| start::run(shard, config, Arc::clone(&counters[usize::from(shard)]), node)
+    };
+    let executors = start::spawn_all(&config, run)?;
     let done = Arc::new(AtomicBool::new(false));
     let (mut service, watched) = (Service::of_environment(), Arc::clone(&node));
     let on_round = move || service.round(&watched);
@@ -413,9 +424,6 @@ fn not_taken(config: &ValidNodeConfig, topology: &Topology) -> Vec<(u64, String,
 /// Makes any panic end the process at once, so that no thread continues with inconsistent state.
 fn end_on_panic() {
     std::panic::set_hook(Box::new(|panic| {
-        if environment::is_trial() {
-            return;
-        }
         let thread = std::thread::current().name().unwrap_or("without a name").to_owned();
         let backtrace = Backtrace::capture();
         let frames = if backtrace.status() == BacktraceStatus::Captured { "stack backtrace:\n" } else { "" };

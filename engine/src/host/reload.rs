@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use ringraft_net::tls::Tls;
+use ringraft_net::tls::{Keys, Tls};
 use tracing::{info, warn};
 
 use super::{HostError, NodeContext};
@@ -34,9 +34,18 @@ impl Reload {
     }
 }
 
-/// How an operator gets a new certificate for a node.
-pub(super) fn renewal(node: u64) -> String {
-    format!("`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority")
+/// What an operator does when the certificates of a node end.
+#[must_use]
+pub fn renewal(node: u64, keys: &Keys) -> String {
+    if keys.expires() < keys.chain_expires() {
+        return String::from(
+            "its authority ends first: change the authority (tools/RUNBOOK.md, Secure a running cluster)",
+        );
+    }
+    format!(
+        "`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority; if the file \
+         has intermediate certificates, it ends with the first of them"
+    )
 }
 
 /// The state kept between reloads.
@@ -85,13 +94,13 @@ impl Reloader {
         let (next, mut reloaded) = self.current.with_reloaded(&read).map_err(|error| error.to_string())?;
         if let Some(keys) = next.tls_keys()? {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-            let (old, left) = (tls.keys(), keys.expires().checked_sub(now));
+            let (old, left) = (tls.keys(), keys.chain_expires().checked_sub(now));
             if left.is_none() && old.as_ref().is_none_or(|old| !old.have_own_of(&keys)) {
                 let path = next.tls_certificate.as_deref().unwrap_or(Path::new("")).display();
-                return Err(format!("{path}: this certificate has ended; {}", renewal(next.id)));
+                return Err(format!("{path}: this certificate has ended; {}", renewal(next.id, &keys)));
             }
             if old.is_none_or(|old| !old.are_as(&keys)) {
-                let days = left.unwrap_or(0) / 86_400;
+                let days = keys.expires().saturating_sub(now) / 86_400;
                 reloaded.changed.push((String::from("certificates"), format!("valid for {days} days")));
             }
             tls.set(next.tls, Some(keys));

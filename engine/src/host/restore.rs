@@ -16,13 +16,13 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use glommio::timer::sleep;
 use ringraft_net::slots;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk};
 use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
 
-use super::executor_builder;
+use super::environment;
+use super::timers::sleep;
 use crate::config::ValidNodeConfig;
 use crate::durable;
 use crate::exit;
@@ -480,8 +480,8 @@ fn append(path: &Path, bytes: &[u8]) -> Result<(), RestoreError> {
 fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark)>) -> Result<(), RestoreError> {
     let failed = |reason: String| RestoreError::Log { shard, reason };
     let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
-    let builder = executor_builder("restore", None, Duration::ZERO).ring_depth(config.io_ring_depth as usize);
-    let thread = builder.io_memory(config.io_memory_bytes as usize).spawn(move || async move {
+    environment::raise_limit(rustix::process::Resource::Memlock);
+    let thread = environment::sized_builder("restore", None, config).spawn(move || async move {
         let completions = DiskCompletions::new(|| {});
         let opened =
             ringraft_wal::glommio::open(&directory, &wal, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await;
@@ -501,8 +501,8 @@ fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark
         }
         Ok(())
     });
-    let ended = thread.map_err(|error| failed(error.to_string()))?.join();
-    ended.map_err(|error| failed(error.to_string()))?.map_err(failed)
+    let ended = thread.and_then(glommio::ExecutorJoinHandle::join);
+    ended.map_err(|error| failed(environment::not_built(shard, config, &error).to_string()))?.map_err(failed)
 }
 
 /// Submits pending writes, waits briefly, and handles the completions.

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-use glommio::timer::{Timer, sleep};
+use super::timers::{Sleep, sleep};
 
 #[derive(Default)]
 struct Inner {
@@ -43,7 +43,7 @@ impl Signal {
             if self.lower_or_wait(context.waker()) {
                 return Poll::Ready(());
             }
-            if alarm.is_set { Pin::new(&mut alarm.timer).poll(context).map(drop) } else { Poll::Pending }
+            alarm.0.as_mut().map_or(Poll::Pending, |sleep| Pin::new(sleep).poll(context))
         })
         .await;
     }
@@ -62,35 +62,14 @@ impl Signal {
     }
 }
 
-/// Must exceed the time between creating a timer and polling it: a timer that has already expired does not yield.
-const BETWEEN_SLICES: Duration = Duration::from_micros(20);
-
-/// Yields to sockets, disk and timers between two slices of long work. The executor polls them only when no task is
-/// runnable.
-pub(super) async fn between_slices() {
-    sleep(BETWEEN_SLICES).await;
-}
-
-/// A reusable timer. Resetting it is cheaper than creating a new one.
-pub(crate) struct Alarm {
-    timer: Timer,
-    is_set: bool,
-}
-
-/// The timeout of an alarm that is not set.
-const FAR: Duration = Duration::from_secs(86_400);
+/// A timeout that can be set again.
+#[derive(Default)]
+pub(crate) struct Alarm(Option<Sleep>);
 
 impl Alarm {
-    pub(crate) fn new() -> Self {
-        Self { timer: Timer::new(FAR), is_set: false }
-    }
-
     /// Replaces the previous timeout. `None` cancels the alarm.
     pub(crate) fn set(&mut self, after: Option<Duration>) {
-        if self.is_set || after.is_some() {
-            self.timer.reset(after.unwrap_or(FAR));
-        }
-        self.is_set = after.is_some();
+        self.0 = after.map(sleep);
     }
 }
 
@@ -99,6 +78,7 @@ mod tests {
     use std::time::Instant;
 
     use super::super::executor_builder;
+    use super::super::timers::between_slices;
     use super::*;
 
     #[test]
@@ -127,7 +107,7 @@ mod tests {
     #[test]
     fn an_alarm_goes_off_when_it_was_set_last_or_not_at_all() {
         let run = || async {
-            let (signal, mut alarm, begin) = (Signal::default(), Alarm::new(), Instant::now());
+            let (signal, mut alarm, begin) = (Signal::default(), Alarm::default(), Instant::now());
             for _ in 0..3 {
                 alarm.set(Some(Duration::from_secs(3600)));
                 alarm.set(Some(Duration::from_millis(5)));
@@ -138,7 +118,7 @@ mod tests {
             alarm.set(None);
             let raised = signal.clone();
             ::glommio::spawn_local(async move {
-                ::glommio::timer::sleep(Duration::from_millis(40)).await;
+                sleep(Duration::from_millis(40)).await;
                 raised.raise();
             })
             .detach();

@@ -9,12 +9,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
 use glommio::net::TcpListener;
-use glommio::timer::sleep;
 use ringraft_net::tls::Mode;
 use ringraft_wal::RecoveryError;
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, OpenError, Opened};
@@ -26,10 +25,11 @@ use super::executor::{ShardHost, accept_forever};
 use super::load;
 use super::lookup::Lookup;
 use super::signal::Signal;
+use super::timers::sleep;
 use super::wake_timer::WakeTimer;
 use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, executor_builder};
-use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
+use super::{HostError, NodeContext, environment};
+use crate::config::{FlushMethod as FlushSetting, NodeConfig, ValidNodeConfig};
 use crate::exit;
 use crate::identity::finish_creation;
 use crate::node::{Local, ShardServer};
@@ -52,30 +52,48 @@ const STOP_PAUSE: Duration = Duration::from_millis(50);
 /// Polling interval while waiting for the other shards to create their logs.
 const OTHERS_PAUSE: Duration = Duration::from_millis(5);
 
-/// Starts the executor of one shard.
-pub(super) fn spawn(
+/// Builds the executors of all shards, and then lets each of them `run`. If one cannot be built, none runs.
+pub(super) fn spawn_all<F: Future<Output = Result<(), HostError>> + 'static>(
+    config: &NodeConfig,
+    run: impl FnOnce(u16) -> F + Clone + Send + 'static,
+) -> Result<Vec<ShardThread>, HostError> {
+    environment::check_cores(config)?;
+    environment::raise_limit(rustix::process::Resource::Memlock);
+    let all_are_built = Arc::new(OnceLock::new());
+    let spawn = |shard: u16| {
+        let (run, all_are_built, (built, is_built)) = (run.clone(), Arc::clone(&all_are_built), mpsc::channel());
+        let cpu = config.cpus.0.get(usize::from(shard)).map(|cpu| usize::from(*cpu));
+        let thread = environment::sized_builder(&format!("shard-{shard}"), cpu, config).spawn(move || async move {
+            let _ = built.send(());
+            // This blocks the thread, so it is no wake of an executor from another thread.
+            if *all_are_built.wait() { run(shard).await } else { Ok(()) }
+        });
+        let not_built = |error| environment::not_built(shard, config, &error);
+        let thread = thread.map_err(not_built)?;
+        match is_built.recv() {
+            Ok(()) => Ok(thread),
+            Err(_) => Err(not_built(thread.join().expect_err("glommio has dropped the task without running it"))),
+        }
+    };
+    let threads: Result<Vec<_>, _> = (0..config.shards).map(spawn).collect();
+    all_are_built.get_or_init(|| threads.is_ok());
+    threads
+}
+
+/// Runs one shard to its end, and then stops the node.
+pub(super) async fn run(
     shard: u16,
     config: Arc<ValidNodeConfig>,
     counter: TurnCounter,
     node: Arc<NodeContext>,
-) -> Result<ShardThread, HostError> {
-    let cpu = config.cpu(shard);
-    let spin = Duration::from_micros(config.spin_before_park_us);
-    executor_builder(&format!("shard-{shard}"), cpu, spin)
-        .ring_depth(config.io_ring_depth as usize)
-        .io_memory(config.io_memory_bytes as usize)
-        .spawn(move || async move {
-            let result = run_shard(shard, &config, counter, Arc::clone(&node)).await;
-            if let Err(error) = &result {
-                error!(shard, %error, "the shard failed, so the node stops");
-            }
-            if result.is_err() {
-                node.board().life_mut().end_as(End::Failed);
-            }
-            node.stop.store(true, Ordering::Relaxed);
-            result
-        })
-        .map_err(|error| HostError::Executor { shard, reason: error.to_string() })
+) -> Result<(), HostError> {
+    let result = run_shard(shard, &config, counter, Arc::clone(&node)).await;
+    if let Err(error) = &result {
+        error!(shard, %error, "the shard failed, so the node stops");
+        node.board().life_mut().end_as(End::Failed);
+    }
+    node.stop.store(true, Ordering::Relaxed);
+    result
 }
 
 async fn run_shard(
@@ -294,6 +312,6 @@ async fn listen(shard: u16, config: &ValidNodeConfig) -> Result<TcpListener, Str
             }
             Ok(listener) => return Ok(listener),
         }
-        glommio::timer::sleep(LISTEN_PAUSE).await;
+        sleep(LISTEN_PAUSE).await;
     }
 }

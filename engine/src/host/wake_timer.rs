@@ -5,7 +5,8 @@
 use std::time::Duration;
 
 use glommio::task::JoinHandle;
-use glommio::timer::sleep;
+
+use super::timers::sleep;
 
 /// The longest delay that a missed wake-up causes.
 const PERIOD: Duration = Duration::from_millis(20);

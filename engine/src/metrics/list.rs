@@ -266,7 +266,7 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_accepted_plain_connections_total", Node(|node| node.process.plain_connections_ever),
         "Connections to this node that were not TLS, those to `metrics_address` and `pprof_address` not counted."),
     metric("ringraft_certificate_expiry_seconds", Node(|node| node.process.certificate_ends_us),
-        "When the certificate of this node ends, in seconds since 1970; 0 when it has none."),
+        "When the certificate of this node, an intermediate one or their authority ends, whichever is first, in seconds since 1970; 0 when it has none."),
     metric("ringraft_log_lines_dropped_total", Node(|node| node.process.lines_left_out),
         "Log lines that were dropped because standard error was not read fast enough."),
     metric("process_cpu_seconds_total", Node(|node| node.process.cpu_us), "CPU time of the process."),

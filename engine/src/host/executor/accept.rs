@@ -9,7 +9,6 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use glommio::net::TcpListener;
-use glommio::timer::sleep;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::glommio as sockets;
 use ringraft_net::redis;
@@ -19,6 +18,7 @@ use tracing::{debug, warn};
 
 use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
+use crate::host::timers::sleep;
 use crate::node::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
 
 /// Polling interval while waiting for an introduction to become durable.
@@ -30,6 +30,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a refused client gets to finish sending.
 const LAST_WORDS: Duration = Duration::from_millis(100);
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
+/// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
+/// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
+const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
 /// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog.
@@ -41,6 +44,11 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
         }
         let stream = match sockets::accept(&listener, &SocketOptions::default()).await {
             Ok(stream) => stream,
+            // Some kernels before 5.18 do not wait for a connection if the listener does not block, as glommio's.
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                sleep(FULL_PAUSE).await;
+                continue;
+            }
             Err(error) => {
                 warn!(%error, "cannot accept a connection; trying again");
                 sleep(RETRY_PAUSE).await;
@@ -188,6 +196,10 @@ impl ShardHost {
         mut received: ReceiveBuffer,
     ) {
         if let Some(client) = guest.client() {
+            let options = SocketOptions { user_timeout: Some(CLIENT_PATIENCE), ..SocketOptions::default() };
+            if link.stream().configure(&options).is_err() {
+                return;
+            }
             glommio::spawn_local(Rc::clone(self).write_forever(link.clone(), client)).detach();
         }
         let mut count = 0;

@@ -7,7 +7,6 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use glommio::timer::sleep;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::glommio as sockets;
 use ringraft_net::socket::SocketOptions;
@@ -15,6 +14,7 @@ use ringraft_net::socket::SocketOptions;
 use super::accept::{in_time, read_first};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::lookup::Lookup;
+use crate::host::timers::sleep;
 use crate::node::{AfterGreeting, SenderId, SenderStep, To};
 
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);

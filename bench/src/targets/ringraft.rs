@@ -9,13 +9,14 @@
 //!
 //! Requests go from the core's send buffer to the socket without another copy.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use ringraft_client::{Action, ClientError, ConnectionId, Core, Options, Results, Submission};
+use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Results, Submission};
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef};
 
-use super::socket::{BufferedSocket, Poller, resolve};
+use super::socket::{BufferedSocket, Poller, in_turn, resolve};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
@@ -38,6 +39,8 @@ struct NativeClient {
     core: Core,
     sockets: Vec<Option<ShardSocket>>,
     tls: Tls,
+    /// How often each address of the topology was dialed.
+    attempts: BTreeMap<Address, usize>,
 }
 
 /// A ringraft cluster under load.
@@ -77,7 +80,7 @@ impl RingraftTarget {
                 ..Options::default()
             };
             let core = Core::new(options).map_err(|error| failed(&addresses, &error.to_string()))?;
-            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone() });
+            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone(), attempts: BTreeMap::new() });
         }
         let (ready, refused) = (Vec::new(), Vec::new());
         let mut target = Self { clock, poller: Poller::new()?, ready, clients, consistency, refused };
@@ -127,7 +130,9 @@ impl NativeClient {
         while let Some(action) = self.core.poll_action() {
             match action {
                 Action::Connect { connection: id, address } => {
-                    let begun = address.resolve().and_then(BufferedSocket::begin).and_then(|mut connection| {
+                    let name = address.to_string();
+                    let attempt = *self.attempts.entry(address).and_modify(|count| *count += 1).or_default();
+                    let begun = in_turn(name, attempt).and_then(BufferedSocket::begin).and_then(|mut connection| {
                         if let Some(session) = self.tls.dialing(None)? {
                             connection.secure(session);
                         }

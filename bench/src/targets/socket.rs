@@ -8,7 +8,7 @@
 //! loop that sleeps between operations.
 
 use std::io::{self, Read as _, Write as _};
-use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::os::fd::OwnedFd;
 use std::time::Duration;
 
@@ -23,6 +23,8 @@ use ringraft_net::tls::Session;
 const INPUT_BYTES: usize = 64 * 1024;
 const OUTPUT_BYTES_MAX: usize = 4 * 1024 * 1024;
 const EVENTS_MAX: usize = 256;
+/// How long one of several addresses of a name may take to accept a connection.
+const TRY_PATIENCE: Duration = Duration::from_secs(2);
 
 /// A set of connections that are waited for together.
 pub struct Poller {
@@ -276,9 +278,38 @@ impl BufferedSocket {
     }
 }
 
-/// Resolves `host:port`.
+/// Resolves `host:port`. Of several addresses it takes the first that accepts a connection, so it must not be called
+/// under load.
 pub fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
     let error = |reason: String| TargetError::Address { address: address.to_owned(), reason };
-    let mut addresses = address.to_socket_addrs().map_err(|e| error(format!("{e} (expected HOST:PORT)")))?;
-    addresses.next().ok_or_else(|| error("no address found".to_owned()))
+    let addresses = address.to_socket_addrs().map_err(|e| error(format!("{e} (expected HOST:PORT)")))?;
+    listening(&addresses.collect::<Vec<_>>()).ok_or_else(|| error("no address found".to_owned()))
+}
+
+fn listening(addresses: &[SocketAddr]) -> Option<SocketAddr> {
+    let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, TRY_PATIENCE).is_ok();
+    addresses.iter().filter(|_| addresses.len() > 1).find(answers).or(addresses.first()).copied()
+}
+
+/// The address of `host:port` for the attempt with this number: a name's addresses take turns.
+pub(super) fn in_turn(address: impl ToSocketAddrs, attempt: usize) -> io::Result<SocketAddr> {
+    let addresses: Vec<SocketAddr> = address.to_socket_addrs()?.collect();
+    addresses.get(attempt % addresses.len().max(1)).copied().ok_or_else(|| io::ErrorKind::NotFound.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_address_of_a_name_is_tried() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let open = listener.local_addr().unwrap();
+        let closed = SocketAddr::from(([127, 0, 0, 2], open.port()));
+        assert_eq!(
+            [listening(&[closed, open]), listening(&[closed]), listening(&[])],
+            [Some(open), Some(closed), None]
+        );
+        assert_eq!([0, 1, 2].map(|attempt| in_turn(&[closed, open][..], attempt).unwrap()), [closed, open, closed]);
+    }
 }

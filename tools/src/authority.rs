@@ -28,6 +28,11 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// The validity of an authority, in days.
 const AUTHORITY_DAYS: u32 = 3_650;
 
+/// The usual validity of a node's certificate, in days.
+pub const NODE_DAYS: u32 = 730;
+/// The usual validity of a user's certificate, in days.
+pub const USER_DAYS: u32 = 365;
+
 /// `authority.json`.
 #[derive(Debug, Serialize, Deserialize)]
 struct AuthorityFile {

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{OnceLock, PoisonError, RwLock};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use ringraft_engine::config::NodeArgs;
 use ringraft_net::tls::{Dialing, Files, Keys, Tls, Token, check_private};
 use serde::{Deserialize, Serialize};
@@ -99,7 +99,10 @@ impl Credentials {
         let (cluster, authorities) = (cluster.to_be_bytes(), self.authorities.clone());
         Ok(match (self.certificate.clone(), self.key.clone(), &self.token) {
             (Some(certificate), Some(key), None) => {
-                Keys::read(cluster, &Files { certificate, key, authorities })?.into()
+                let files = Files { certificate, key, authorities };
+                let keys = Keys::read(cluster, &files)?;
+                keys.check_dialing().map_err(|problem| anyhow!("{}: {problem}", files.certificate.display()))?;
+                keys.into()
             }
             (None, None, Some(token)) => Dialing::with_token(cluster, &authorities, Token::parse(token)?)?,
             _ => bail!("credentials need either `certificate` and `key`, or `token`"),

@@ -29,7 +29,18 @@ const RUNS: &str = "cpu-clock";
 /// ... and to the stacks of threads that stop running.
 const STOPS: &str = "cs/period=1/";
 /// Thread entry points: a stack that reaches one of them is complete.
-const BEGINNINGS: [&str; 6] = ["_start", "__clone3", "__clone", "clone3", "start_thread", "ret_from_fork_asm_[k]"];
+/// Most of those in the C library have names only with its debug symbols, so Rust's own count too.
+const BEGINNINGS: [&str; 9] = [
+    "_start",
+    "__clone3",
+    "__clone",
+    "clone3",
+    "start_thread",
+    "ret_from_fork_asm_[k]",
+    "__libc_start_main",
+    "main",
+    "thread_start",
+];
 const UNKNOWN: &str = "[unknown]";
 /// The interval for polling whether a recording should end.
 const LOOK: Duration = Duration::from_millis(20);
@@ -37,7 +48,8 @@ const LOOK: Duration = Duration::from_millis(20);
 const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of error lines to keep from `perf`; its usage text follows them.
 const SAID_LINES: usize = 4;
-const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`";
+const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`; a node that is a service also \
+                      needs the drop-in profiling.conf (tools/RUNBOOK.md, Run a node as a service)";
 
 /// Checks that this user may record processes, including their kernel stacks.
 ///
@@ -320,7 +332,8 @@ impl PerfScriptReader {
         if frames.is_empty() {
             frames.push(String::from(UNKNOWN));
         }
-        let is_whole = frames.last().is_some_and(|outermost| BEGINNINGS.contains(&outermost.as_str()));
+        let outermost = frames.last().and_then(|function| function.rsplit("::").next());
+        let is_whole = outermost.is_some_and(|name| BEGINNINGS.contains(&name));
         frames.extend([self.thread_name(&event), self.process_name(event.pid)]);
         frames.reverse();
         let stack = frames.join(";");

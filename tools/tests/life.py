@@ -22,6 +22,7 @@ from pathlib import Path
 CHECKOUT = Path(__file__).resolve().parents[2]
 RUNBOOK = CHECKOUT / "tools/RUNBOOK.md"
 SERVICE, UPGRADE = "Run a node as a service", "Stop, restart, upgrade"
+SEVERAL, NODES = "A cluster on several machines", "Add, remove and replace nodes"
 BACKUP, MAJORITY = "Back up and restore", "A majority is lost for good"
 # Timeout for one command, long enough for the slowest machine.
 PATIENCE_S = 300
@@ -133,6 +134,7 @@ class Machine:
     def __init__(self, folder, name, binary):
         self.name, self.folder = name, Path(tempfile.mkdtemp(prefix=f"{name}-", dir=folder))
         self.disk, self.work = self.folder / "disk", self.folder / "work"
+        self.exported = ""
         self.holder = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--propagation", "private", "--pid", "--fork",
              "--kill-child", "--mount-proc", "bash", "-c", MACHINE, "machine", str(self.folder)],
@@ -155,7 +157,7 @@ class Machine:
 
     def command(self, command):
         spaces = ["nsenter", "--target", self.pid, "--net", "--mount", "--pid"]
-        return [*spaces, "bash", "-euo", "pipefail", "-c", f"cd {self.work}; {command}"]
+        return [*spaces, "bash", "-euo", "pipefail", "-c", f"cd {self.work}; {self.exported}{command}"]
 
     def run(self, command, say=True, given=None):
         """Runs a command to its end, and returns what it prints."""
@@ -313,15 +315,21 @@ def wait_until_healthy(life, endpoints):
 
 
 def form(life, binary):
-    """Three founders. The third machine gets its address late, as after a power cut of the whole site."""
-    peers, cluster = ",".join(f"{number}=10.0.0.{number}:7100" for number in (1, 2, 3)), os.urandom(16).hex()
+    """Three founders, by the steps that `cluster prepare` prints. The third machine gets its address late, as after a power cut."""
+    settings = "--groups 4 --replication-factor 5 --segment-bytes 32MiB --segment-pool 1"
+    printed = life.operator.run(documented(SEVERAL, "ringraft cluster prepare", {"--cores 32": "--cores 2"}) + f" -- {settings}")
+    assert "with 2 shard(s) each" in printed, printed
+    steps = [line.strip() for line in printed.splitlines() if line.startswith("  ")]
+    life.operator.exported = "".join(f"{step}; " for step in steps if step.startswith("export RINGRAFT_CREDENTIALS"))
     for number in (1, 2, 3):
         machine = life.machine(number, binary)
         machine.plug(life.operator, *([f"10.0.0.{number}"] if number < 3 else []))
-        life.install(machine, configuration(number, id=number, peers=peers, cluster=cluster))
-        machine.run(documented(SERVICE, "runuser -u ringraft -- ringraft format"))
-        if number < 3:
-            machine.run(documented(SERVICE, "systemctl enable"))
+        life.install(machine)
+        source, target = next(step.split()[2:] for step in steps if step.startswith("scp") and f" 10.0.0.{number}:" in step)
+        shutil.copytree(life.operator.work / source, machine.work / target.split(":")[1])
+        for step in steps:
+            if step.startswith(("install", "runuser")) or (step.startswith("systemctl") and number < 3):
+                machine.run(step)
     with life.machines[3].beside(documented(SERVICE, "systemctl enable")):
         time.sleep(1)
         life.machines[3].has("10.0.0.3")
@@ -345,15 +353,21 @@ def upgrade(life):
             machine.run(documented(UPGRADE, step))
 
 
-def join(life, number, changes):
-    """An empty machine joins."""
+def join(life, number, node, changes):
+    """An empty machine joins as this node."""
     machine = life.machine(number)
     machine.plug(life.operator, f"10.0.0.{number}")
     life.install(machine)
-    machine.run(documented(SERVICE, "rm /etc/ringraft/node.toml"))
-    settings = "--open-network on --segment-bytes 32MiB --segment-pool 1"
-    machine.run(documented(SERVICE, "runuser -u ringraft -- ringraft join", changes) + f" -- {settings}")
-    machine.run(documented(SERVICE, "systemctl enable"))
+    life.operator.run(documented(NODES, "ringraft tls node", {"--id 4": f"--id {node}", "10.0.0.4": f"10.0.0.{number}"}))
+    for name in (f"node-{node}.pem", f"node-{node}.key", "authority.pem", "admin.json", "admin.pem", "admin.key"):
+        shutil.copy2(life.operator.work / "prod/operator" / name, machine.work / name)
+    own = {"node-4": f"node-{node}"}
+    machine.run(documented(NODES, "install", own))
+    machine.run(documented(NODES, "rm /etc/ringraft/node.toml"))
+    command = documented(NODES, "runuser -u ringraft -- ringraft join", {**own, "--id 4": f"--id {node}", **changes})
+    machine.run(f"{command} --segment-bytes 32MiB --segment-pool 1")
+    machine.run(documented(NODES, "rm /etc/ringraft/admin.*"))
+    machine.run(documented(NODES, "systemctl enable"))
     wait_until_healthy(life, "10.0.0.1:7100")
 
 
@@ -363,7 +377,7 @@ def move(life):
         time.sleep(1)
         machine.run("systemctl stop ringraft")
         machine.has("10.1.0.3")
-        machine.run("sed -i s/3=10.0.0.3/3=10.1.0.3/ /etc/ringraft/node.toml")
+        machine.run("sed -i s/10.0.0.3:/10.1.0.3:/ /etc/ringraft/node.toml")
         machine.run("systemctl start ringraft")
     wait_until_healthy(life, "10.0.0.1:7100")
 
@@ -418,11 +432,11 @@ def live(life, before):
         time.sleep(2)
         backed_up = back_up(life, clients)
         upgrade(life)
-        join(life, 4, {})
-        join(life, 5, {"10.0.0.4": "10.0.0.5"})
+        join(life, 4, 4, {})
+        join(life, 5, 5, {"10.0.0.4": "10.0.0.5"})
         move(life)
         life.machines.pop(2).lose()
-        join(life, 2, {"10.0.0.4": "10.0.0.2", "--seed 10.0.0.1:7100,10.0.0.2:7100": "--seed 10.0.0.1:7100 --replace 2"})
+        join(life, 2, 6, {"10.0.0.4": "10.0.0.2", "--seed 10.0.0.1:7100,10.0.0.2:7100": "--seed 10.0.0.1:7100 --replace 2"})
     wait_until_healthy(life, "10.0.0.1:7100")
     clients.compare("10.0.0.1:7100", clients.acknowledged)
     held = dict(clients.acknowledged)
@@ -430,6 +444,7 @@ def live(life, before):
         time.sleep(1)
         for number in (2, 4, 5):
             life.machines.pop(number).lose()
+    life.operator.exported = ""
     recover(life, survivors=(1, 3), lost=(4, 5, 6))
     clients.compare("10.0.0.2:7100", held)
     restore_elsewhere(life, 4)

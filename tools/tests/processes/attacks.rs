@@ -239,7 +239,7 @@ fn files_are_for_their_owner_alone() {
     let cluster = TestCluster::start(&shape(1));
     assert_eq!(open_to_others(&cluster.data_directory(1)), [""; 0], "of a node");
     drop(cluster);
-    let _exclusive = crate::harness::exclusive();
+    let _exclusive = crate::harness::place();
     let folder = folder();
     let directory = folder.path().join("cluster");
     let path = directory.to_str().expect("a path");

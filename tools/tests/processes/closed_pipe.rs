@@ -8,7 +8,7 @@ use ringraft_tools::{ports, status};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, exclusive, folder, ringraft, shape};
+use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape};
 
 /// The exit code that a shell reports for SIGPIPE.
 const READER_GONE: i32 = 141;
@@ -93,7 +93,7 @@ fn commands_to_a_cluster_end_quietly() {
 
 #[test]
 fn what_a_command_started_ends_with_it() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let cluster = folder.path().join("cluster");
     let place = cluster.to_string_lossy();
@@ -177,7 +177,7 @@ fn a_node_whose_log_waits_to_be_read_goes_on() {
 /// Checks that a node with this standard error becomes leader, accepts a write, and stops on request.
 #[track_caller]
 fn goes_on(standard_error: Stdio) {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let data = folder.path().join("data");
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));

@@ -10,7 +10,7 @@ use ringraft_tools::local_cluster::ClusterFile;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::harness::{binary, eventually, exclusive, folder, ringraft, ringraft_within, text};
+use crate::harness::{binary, eventually, folder, place, ringraft, ringraft_within, text};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const SMALL: [&str; 3] = ["--", "--segment-bytes=32MiB", "--segment-pool=1"];
@@ -34,7 +34,7 @@ fn expect(code: i32, arguments: &[&str]) -> String {
 
 #[test]
 fn a_local_cluster_from_start_to_stop() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let path = folder.path().join("cluster");
     let dir = path.to_string_lossy().into_owned();
@@ -240,7 +240,7 @@ fn node_flags_out_of_range_are_reported_with_their_bounds() {
 
 #[test]
 fn the_doctor_finds_this_machine_fit() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let arguments = ["doctor", "--seconds", "1", "--json", "--data-dir", &folder.path().to_string_lossy()];
     let report: Value = serde_json::from_str(&expect(0, &arguments)).expect("JSON");
@@ -271,7 +271,7 @@ fn completions_name_the_commands() {
 
 #[test]
 fn a_short_bench_succeeds_and_leaves_nothing() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let place = folder.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "1s", "--dir", &place];
@@ -300,7 +300,7 @@ fn steal_takes_the_cores_away_and_the_report_names_it() {
         eprintln!("skipped: no real-time threads here: {error}");
         return;
     }
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let place = folder.path().to_string_lossy();
     let load = ["bench", "--json", "--rate", "300", "--warmup", "200ms", "--duration", "2s", "--dir", &place];
@@ -316,7 +316,7 @@ fn steal_takes_the_cores_away_and_the_report_names_it() {
 
 #[test]
 fn a_bench_that_is_interrupted_cleans_up() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let mut command = Command::new(binary());
     command.args(["bench", "--rate", "200", "--duration", "60s", "--dir"]).arg(folder.path()).args(SMALL);

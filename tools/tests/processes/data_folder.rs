@@ -12,7 +12,7 @@ use ringraft_tools::{ports, status};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, exclusive, folder, ringraft_within, shape};
+use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
 use crate::raw::RawConnection;
 
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
@@ -76,7 +76,7 @@ impl Drop for Mounted {
 
 #[test]
 fn an_empty_folder_without_init_is_refused() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let (code, said) = start_on(folder.path(), &[]);
     assert_eq!(code, Some(64), "{said}");
@@ -85,7 +85,7 @@ fn an_empty_folder_without_init_is_refused() {
 
 #[test]
 fn a_folder_that_is_no_folder_is_refused() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let file = folder.path().join("file");
     fs::write(&file, "not a folder").expect("a file");
@@ -96,7 +96,7 @@ fn a_folder_that_is_no_folder_is_refused() {
 
 #[test]
 fn a_read_only_folder_is_refused() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let Some(mounted) = Mounted::image(folder.path(), 16 << 20, ",ro") else { return };
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
@@ -106,7 +106,7 @@ fn a_read_only_folder_is_refused() {
 
 #[test]
 fn a_folder_that_is_too_small_is_refused() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let Some(mounted) = Mounted::image(folder.path(), 24 << 20, "") else { return };
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
@@ -116,7 +116,7 @@ fn a_folder_that_is_too_small_is_refused() {
 
 #[test]
 fn a_file_system_without_direct_io_is_refused() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     // ramfs has neither a disk nor O_DIRECT.
     let Some(mounted) = Mounted::new(&folder.path().join("ram"), &["-t", "ramfs", "ramfs"]) else { return };
@@ -231,7 +231,7 @@ const FILLER_BYTES: u64 = 48 << 20;
 
 #[test]
 fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let Some(mounted) = Mounted::image(folder.path(), 176 << 20, "") else { return };
     let filler = mounted.at.join("filler");
@@ -282,7 +282,7 @@ fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
 
 #[test]
 fn a_node_starts_again_on_a_full_disk() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let Some(mounted) = Mounted::image(folder.path(), 320 << 20, "") else { return };
     let mut cluster =

@@ -7,7 +7,7 @@ use ringraft_tools::ports;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::client::Session;
-use crate::harness::{START_PATIENCE, binary, eventually, exclusive, folder};
+use crate::harness::{START_PATIENCE, binary, eventually, folder, place};
 
 /// Runs a program with one system call set to fail, as under a container's seccomp profile.
 const REFUSING: &str = r#"
@@ -41,7 +41,7 @@ fn refusing(call: i64, errno: i32, arguments: &[String]) -> Option<Output> {
 
 #[track_caller]
 fn cannot_start(call: i64, errno: i32, further: &[&str], reason: &str) {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let mut arguments = flags(&folder.path().join("data"), &address);
@@ -57,7 +57,7 @@ fn without_io_uring_a_node_says_so() {
     let reason = "does not let this process use io_uring";
     for errno in [libc::EPERM, libc::ENOSYS] {
         cannot_start(libc::SYS_io_uring_setup, errno, &[], reason);
-        let _one = exclusive();
+        let _one = place();
         let folder = folder();
         let doctor =
             ["doctor", "--seconds=1", "--json", "--data-dir", &folder.path().to_string_lossy()].map(String::from);
@@ -81,7 +81,7 @@ const OPEN_FILES: usize = 200;
 
 #[test]
 fn idle_connections_leave_descriptors_to_the_log() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let port = ports::free_run(2).expect("two ports");
     let (address, http) = (format!("127.0.0.1:{port}"), format!("127.0.0.1:{}", port + 1));

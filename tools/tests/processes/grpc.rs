@@ -22,7 +22,7 @@ use rustix::process::Signal;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status, Streaming};
 
-use crate::harness::{START_PATIENCE, TestCluster, eventually, exclusive, folder, ringraft, shape, text};
+use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, place, ringraft, shape, text};
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(future)
@@ -340,7 +340,7 @@ fn errors_say_whether_to_try_again() {
 
 #[test]
 fn loads_of_every_protocol_are_answered_and_verified() {
-    let _one = exclusive();
+    let _one = place();
     let folder = folder();
     let place = folder.path().to_string_lossy();
     for protocol in ["http", "grpc", "redis"] {

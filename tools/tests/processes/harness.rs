@@ -1,9 +1,9 @@
-//! Test clusters: each has its own folder, only one runs at a time, and all are cleaned up even if the test fails.
+//! Test clusters: each has its own folder, at most two run at a time, and all are cleaned up even if the test fails.
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -14,11 +14,42 @@ use tempfile::TempDir;
 /// Generous: three debug processes and the test share two cores.
 pub(crate) const START_PATIENCE: Duration = Duration::from_secs(30);
 
-static EXCLUSIVE: Mutex<()> = Mutex::new(());
+/// A cluster mostly waits, so two keep two cores busy. More would not fit the usual limit of locked memory.
+const PLACES: usize = 2;
 
-/// Held by a test for as long as its processes run.
-pub(crate) fn exclusive() -> MutexGuard<'static, ()> {
-    EXCLUSIVE.lock().unwrap_or_else(PoisonError::into_inner)
+/// The places that are taken.
+static TAKEN: Mutex<usize> = Mutex::new(0);
+static FREED: Condvar = Condvar::new();
+/// Held while a test waits for places, so that one that needs all of them gets its turn.
+static NEXT: Mutex<()> = Mutex::new(());
+
+/// Places of a test, held for as long as its processes run.
+pub(crate) struct Places(usize);
+
+impl Places {
+    fn take(count: usize) -> Self {
+        let _next = NEXT.lock().expect("nothing panics with it");
+        let taken = FREED.wait_while(TAKEN.lock().expect("as above"), |taken| *taken + count > PLACES);
+        *taken.expect("as above") += count;
+        Self(count)
+    }
+}
+
+impl Drop for Places {
+    fn drop(&mut self) {
+        *TAKEN.lock().expect("nothing panics with it") -= self.0;
+        FREED.notify_one();
+    }
+}
+
+/// A place beside one other test.
+pub(crate) fn place() -> Places {
+    Places::take(1)
+}
+
+/// All places, for a test that another one would disturb.
+pub(crate) fn exclusive() -> Places {
+    Places::take(PLACES)
 }
 
 /// The binary under test.
@@ -46,29 +77,40 @@ pub(crate) fn shape(nodes: u64) -> Shape {
     }
 }
 
-/// A running cluster, its folder, and the lock that keeps other test clusters from running.
+/// A running cluster, its folder, and its places.
 pub(crate) struct TestCluster {
     cluster: LocalCluster,
     // Dropped after the cluster, in this order.
     _folder: TempDir,
-    _exclusive: MutexGuard<'static, ()>,
+    _places: Places,
 }
 
 impl TestCluster {
     /// Starts a cluster and waits until it serves.
     pub(crate) fn start(shape: &Shape) -> Self {
-        let mut cluster = Self::prepare(shape);
-        cluster.start().expect("nodes start");
-        cluster.serve();
-        cluster
+        Self::prepare(shape).started()
+    }
+
+    /// Like `start`, but no other test runs processes meanwhile.
+    pub(crate) fn start_alone(shape: &Shape) -> Self {
+        Self::create(shape, exclusive()).started()
+    }
+
+    fn started(mut self) -> Self {
+        self.cluster.start().expect("nodes start");
+        self.serve();
+        self
     }
 
     /// Creates a cluster without starting it.
     pub(crate) fn prepare(shape: &Shape) -> Self {
-        let exclusive = exclusive();
+        Self::create(shape, place())
+    }
+
+    fn create(shape: &Shape, places: Places) -> Self {
         let folder = folder();
         let cluster = LocalCluster::create(folder.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
-        Self { cluster, _folder: folder, _exclusive: exclusive }
+        Self { cluster, _folder: folder, _places: places }
     }
 
     /// Waits until all nodes answer and all groups have leaders that serve.

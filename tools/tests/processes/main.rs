@@ -1,6 +1,6 @@
 //! Tests with real processes: a cluster's guarantees while nodes are killed, stopped, damaged or attacked.
 //!
-//! Invariant: clusters run one at a time (`harness::exclusive`), so tests do not disturb each other's timing.
+//! Invariant: at most two tests run processes at a time (`harness::place`). One that depends on timing runs alone.
 
 mod attacks;
 mod backup;
@@ -20,6 +20,7 @@ mod insiders;
 mod joins;
 mod library;
 mod load;
+mod machines;
 mod measure;
 mod moved_node;
 mod operator;

@@ -25,7 +25,7 @@ fn transfer(cluster: &TestCluster, arguments: &[&str]) -> (Option<i32>, Value) {
 
 #[test]
 fn leadership_goes_around_under_load_and_no_request_is_lost() {
-    let mut cluster = TestCluster::start(&shape(3));
+    let mut cluster = TestCluster::start_alone(&shape(3));
     let endpoints = cluster.file().endpoints();
     let load = Load::start(&endpoints, 4, PATIENCE);
     load.wait_for_more(100, PATIENCE);
@@ -49,7 +49,7 @@ fn leadership_goes_around_under_load_and_no_request_is_lost() {
 
 #[test]
 fn what_cannot_be_done_is_said_and_leadership_stays() {
-    let mut cluster = TestCluster::start(&shape(3));
+    let mut cluster = TestCluster::start_alone(&shape(3));
     let leader = cluster.leader(0);
     let to = leader % 3 + 1;
     let (code, answer) = transfer(&cluster, &["--to", "9"]);
@@ -77,7 +77,7 @@ fn what_cannot_be_done_is_said_and_leadership_stays() {
 fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
     let mut shape = shape(3);
     shape.node_arguments.extend(LONG_ELECTIONS.map(String::from));
-    let mut cluster = TestCluster::start(&shape);
+    let mut cluster = TestCluster::start_alone(&shape);
     let endpoints = cluster.file().endpoints();
     let load = Load::start(&endpoints, 4, PATIENCE);
     load.wait_for_more(100, PATIENCE);

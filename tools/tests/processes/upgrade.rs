@@ -3,7 +3,7 @@
 use std::env;
 use std::process::Command;
 
-use crate::harness::{binary, exclusive};
+use crate::harness::{binary, place};
 
 #[test]
 fn nodes_are_upgraded_one_by_one_under_load() {
@@ -11,7 +11,7 @@ fn nodes_are_upgraded_one_by_one_under_load() {
         println!("skipped: RINGRAFT_BEFORE does not name a `ringraft` binary of the release before");
         return;
     };
-    let _exclusive = exclusive();
+    let _exclusive = place();
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/upgrade.sh");
     let mut upgrade = Command::new(script);
     upgrade.arg(before).arg(binary()).current_dir(env!("CARGO_TARGET_TMPDIR"));

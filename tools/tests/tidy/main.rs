@@ -20,8 +20,13 @@ use std::sync::LazyLock;
 use rules::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 4] =
-    ["bench/src/real_time.rs", "engine/heap/src/lib.rs", "net/src/glommio.rs", "wal/src/lock.rs"];
+const UNSAFE_FILES: [&str; 5] = [
+    "bench/src/real_time.rs",
+    "engine/heap/src/lib.rs",
+    "engine/heap/src/names.rs",
+    "net/src/glommio.rs",
+    "wal/src/lock.rs",
+];
 /// Files longer than the rule: (path, lines).
 const LONG_FILES: [(&str, usize); 0] = [];
 /// Functions longer than the rule: (path, function, lines).
@@ -136,6 +141,16 @@ fn mutants_only_under_their_feature() {
 #[test]
 fn glommio_only_in_hosts() {
     check(rules::glommio_only_in_hosts);
+}
+
+#[test]
+fn one_door_to_the_timers_of_glommio() {
+    check(|files| {
+        let is_outside =
+            |file: &&SourceFile| file.path.starts_with("engine/src/") && !file.path.ends_with("host/timers.rs");
+        let users = files.iter().filter(is_outside).filter(|file| !scan::word(&file.code, "timer").is_empty());
+        users.map(|file| format!("{}: wait with `host::timers`, not with `glommio::timer`", file.path)).collect()
+    });
 }
 
 #[test]

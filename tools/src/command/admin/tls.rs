@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
-use ringraft_tools::authority::Authority;
+use ringraft_tools::authority::{Authority, NODE_DAYS, USER_DAYS};
 use ringraft_tools::protection::{self, NodeProtection, Recommendation};
 use ringraft_tools::status::{self, ClusterStatus};
 use serde_json::json;
@@ -101,7 +101,7 @@ pub(crate) struct NodeCertificate {
     #[arg(long, value_name = "NAME")]
     host: Vec<String>,
     /// How many days it is valid.
-    #[arg(long, default_value_t = 730, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+    #[arg(long, default_value_t = NODE_DAYS, value_parser = clap::value_parser!(u32).range(1..=3_650))]
     days: u32,
     /// Replaces the certificate and the key that are there.
     #[arg(long)]
@@ -118,7 +118,7 @@ pub(crate) struct User {
     /// Name of the user: lower-case letters, digits and dashes.
     name: String,
     /// How many days it is valid.
-    #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=3_650))]
+    #[arg(long, default_value_t = USER_DAYS, value_parser = clap::value_parser!(u32).range(1..=3_650))]
     days: u32,
     /// Replaces the certificate and the key that are there.
     #[arg(long)]

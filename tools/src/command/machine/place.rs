@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_engine::config::{NodeArgs, ValidNodeConfig};
+use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig};
 
 /// Data directory and shards of a node, by flags or by its configuration file.
 #[derive(Clone, Debug, Args)]
@@ -28,6 +28,12 @@ impl NodeLocation {
     pub(crate) fn read(&self) -> Result<Option<ValidNodeConfig>> {
         self.config.as_deref().map(read).transpose()
     }
+
+    /// The settings of the node: those of its file, or else the defaults with the flags.
+    pub(crate) fn settings(&self, file: Option<&ValidNodeConfig>) -> NodeConfig {
+        let of_flags = || NodeConfig { data_dir: self.data_dir.clone(), shards: self.shards, ..NodeConfig::default() };
+        file.map_or_else(of_flags, |file| NodeConfig::clone(file))
+    }
 }
 
 /// Reads a node's configuration file, ignoring environment variables.
@@ -36,10 +42,15 @@ pub(crate) fn read(path: &Path) -> Result<ValidNodeConfig> {
     Ok(arguments.resolve_file()?.config.validate()?)
 }
 
-/// The folder itself, or the nearest one above it that exists.
-pub(crate) fn nearest_folder(path: &Path) -> PathBuf {
+/// The folder itself, or the nearest one above it that exists, with its symbolic links resolved.
+///
+/// # Errors
+/// A node could not create the folder, because a file or a broken link is in the way.
+pub(crate) fn nearest_folder(path: &Path) -> Result<PathBuf, String> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    absolute.ancestors().find(|folder| folder.is_dir()).unwrap_or(Path::new("/")).to_owned()
+    let nearest = absolute.ancestors().find(|path| path.symlink_metadata().is_ok()).unwrap_or(Path::new("/"));
+    let folder = nearest.canonicalize().ok().filter(|folder| folder.is_dir());
+    folder.ok_or_else(|| format!("{} is neither a folder nor a link to one", nearest.display()))
 }
 
 /// Where a folder is stored.

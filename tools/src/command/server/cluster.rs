@@ -1,4 +1,4 @@
-//! `ringraft cluster`: a cluster of node processes on this machine.
+//! `ringraft cluster`: a cluster of node processes on this machine, and the way to `prepare`.
 
 use std::path::{Path, PathBuf};
 use std::thread;
@@ -12,6 +12,7 @@ use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, S
 use ringraft_tools::status::{self, GroupStatus};
 use serde_json::{Value, json};
 
+use super::prepare::{self, Prepare};
 use crate::command::admin::status as status_command;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
 use crate::command::shared::permissions::keep_files_private;
@@ -24,7 +25,8 @@ Examples:
   ringraft cluster leader --dir ./cluster
   ringraft cluster add --dir ./cluster
   ringraft cluster remove 4 --dir ./cluster
-  ringraft cluster stop --dir ./cluster";
+  ringraft cluster stop --dir ./cluster
+  ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3";
 
 const START_EXAMPLES: &str = "\
 Examples:
@@ -69,10 +71,11 @@ Examples:
   ringraft cluster stop --dir ./cluster
   ringraft cluster stop --dir ./cluster --patience-seconds 30";
 
-/// Starts, stops and shows a cluster whose nodes all run on this machine.
+/// Starts, stops and shows a cluster whose nodes all run on this machine, or prepares one for several machines.
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum ClusterCommand {
+    Prepare(Prepare),
     Start(Start),
     Status(ShowReplicas),
     Leader(ShowLeaders),
@@ -82,10 +85,10 @@ pub(crate) enum ClusterCommand {
 }
 
 impl ClusterCommand {
-    /// Whether the subcommand starts, stops, adds or removes nodes.
+    /// Whether the subcommand prepares, starts, stops, adds or removes nodes.
     pub(crate) fn makes_a_change(&self) -> bool {
         match self {
-            Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
+            Self::Prepare(_) | Self::Start(_) | Self::Add(_) | Self::Remove(_) | Self::Stop(_) => true,
             Self::Status(_) | Self::Leader(_) => false,
         }
     }
@@ -209,6 +212,7 @@ pub(crate) struct Stop {
 pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
     keep_files_private();
     match arguments {
+        ClusterCommand::Prepare(arguments) => prepare::run(&arguments),
         ClusterCommand::Start(arguments) => start(arguments),
         ClusterCommand::Status(arguments) => {
             let addresses = ClusterFile::read(&arguments.dir)?.addresses();

@@ -6,7 +6,7 @@ use clap::Args;
 use ringraft_engine::config::NodeArgs;
 use ringraft_engine::identity::NodeIdentity;
 
-use super::node::{exit_code, load};
+use super::node::{self, exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -28,7 +28,7 @@ pub(crate) fn run(arguments: &Format) -> ExitCode {
     keep_files_private();
     let mut is_new = true;
     let made = load(&arguments.node).map_err(|error| (error.to_string(), error.exit_code())).and_then(|config| {
-        is_new = !config.data_dir.join("identity.json").exists();
+        is_new = node::is_new(&config);
         let made = NodeIdentity::format(&config);
         made.map(|_| config).map_err(|error| (error.to_string(), error.exit_code()))
     });
@@ -36,6 +36,7 @@ pub(crate) fn run(arguments: &Format) -> ExitCode {
         Ok(config) => {
             let (path, id) = (config.data_dir.display(), config.id);
             if is_new {
+                node::warn_of_unused_cores(&config);
                 println!("node {id} is created in {path}: start it without --init");
             } else {
                 println!("{path} holds node {id} already: nothing has changed");

@@ -195,7 +195,9 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
 
 /// Checks that the node's TLS settings let it connect to the others, before the cluster relies on it.
 fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
-    config.tls_keys().map_err(Usage::of)?;
+    if let Some(keys) = config.tls_keys().map_err(Usage::of)?.filter(|_| config.tls != Mode::Accept) {
+        keys.check_dialing().map_err(|problem| Usage::of(format_args!("tls_certificate: {problem}")))?;
+    }
     let is_secured = credentials::tls_of(seeds).mode() == Mode::Require;
     // With `accept` it would connect to the others without TLS.
     if is_secured && matches!(config.tls, Mode::Off | Mode::Accept) {

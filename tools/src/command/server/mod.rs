@@ -5,6 +5,7 @@ pub(super) mod format;
 pub(super) mod join;
 pub(super) mod node;
 mod own_addresses;
+mod prepare;
 mod prepared;
 pub(super) mod recover;
 pub(super) mod restore;

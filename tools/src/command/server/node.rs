@@ -13,10 +13,11 @@ use ringraft_engine::exit;
 use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, standard_error};
 use ringraft_net::tls::Tls;
-use rustix::process::{Resource, Rlimit, Signal, getpid, getrlimit, kill_process, setrlimit};
+use rustix::process::{Resource, Signal, getpid, kill_process};
 
 use super::{own_addresses, services};
 use crate::command::admin::members::MembersCommand;
+use crate::command::machine::cores;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -76,7 +77,12 @@ pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
         return exit_code(exit::CANNOT_START);
     }
     match configured(arguments) {
-        Ok(node) => serve(node, host::run),
+        Ok(node) => {
+            if node.config.init && is_new(&node.config) {
+                warn_of_unused_cores(&node.config);
+            }
+            serve(node, host::run)
+        }
         Err(error) => {
             eprintln!("ringraft: {error}");
             exit_code(error.exit_code())
@@ -93,6 +99,18 @@ pub(crate) fn load(arguments: &NodeArgs) -> Result<ValidNodeConfig, NodeConfigEr
     Ok(config)
 }
 
+/// Whether the data directory holds no node yet.
+pub(super) fn is_new(config: &ValidNodeConfig) -> bool {
+    !config.data_dir.join("identity.json").exists()
+}
+
+/// Says so if a cluster that is being created will not use this machine.
+pub(super) fn warn_of_unused_cores(config: &ValidNodeConfig) {
+    if let Some(warning) = cores::unused(config.shards, host::usable_cores()) {
+        eprintln!("ringraft: warning: {warning}");
+    }
+}
+
 fn configured(arguments: &NodeCommand) -> Result<Configured, NodeConfigError> {
     let config = load(&arguments.node)?;
     Ok(Configured { config, arguments: arguments.node.clone(), stop_on_stdin_end: arguments.stop_on_stdin_end })
@@ -100,9 +118,7 @@ fn configured(arguments: &NodeCommand) -> Result<Configured, NodeConfigError> {
 
 /// Raises the limit on open files to the hard limit, if possible, and returns the limit in effect.
 fn open_files() -> u64 {
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let is_raised = current != maximum && setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).is_ok();
-    if is_raised { maximum } else { current }.unwrap_or(u64::MAX)
+    host::raise_limit(Resource::Nofile).unwrap_or(u64::MAX)
 }
 
 /// Runs a node with the given `host` function.

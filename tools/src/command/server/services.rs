@@ -119,7 +119,7 @@ fn endpoints(config: &ValidNodeConfig) -> Result<Vec<SocketAddr>> {
     let mut endpoints = vec![resolved.with_context(|| format!("{own} resolves to no address"))?];
     for (node, addresses) in config.addresses() {
         let first = addresses.first().filter(|_| node != config.node());
-        endpoints.extend(first.and_then(|address| address.to_socket_addrs().ok()?.next()));
+        endpoints.extend(first.and_then(|address| address.to_socket_addrs().ok()).into_iter().flatten());
     }
     Ok(endpoints)
 }

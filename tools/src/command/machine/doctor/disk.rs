@@ -1,4 +1,4 @@
-//! The data folder: file system, space, direct I/O, flush latency.
+//! A disk of the log: file system, space, direct I/O, flush latency.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use hdrhistogram::Histogram;
-use ringraft_bench::scratch::{BLOCK_BYTES, Scratch};
+use ringraft_bench::scratch::Scratch;
+use ringraft_wal::glommio::{OpenError, check_direct_io, is_polled};
 use rustix::fs::{AtFlags, CWD, OFlags, StatxFlags, statvfs, statx};
 
 use super::{Finding, Level};
@@ -19,10 +20,15 @@ const SPACE_BYTES_MIN: u64 = 256 << 20;
 const SPACE_BYTES_GOOD: u64 = 2 << 30;
 const FLUSH_P99_WARN_US: u64 = 20_000;
 
-pub(super) fn examine(folder: &Path, seconds: u64) -> Vec<Finding> {
+pub(super) fn examine(folder: &Path, block_bytes: usize, seconds: u64) -> Vec<Finding> {
     let mut findings = vec![file_system(folder), free_space(folder)];
-    let (direct, usable) = direct_io(folder);
+    let (direct, usable) = direct_io(folder, block_bytes);
     findings.push(direct);
+    if is_polled(folder) {
+        let text = "the disk has poll queues, so a shard spins during each of its reads and writes";
+        let remedy = "give each shard a core of its own, or start the machine with nvme.poll_queues=0";
+        findings.push(Finding::new("polled I/O", Level::Warn, text, remedy));
+    }
     if usable {
         let patience = Duration::from_secs(seconds);
         findings.push(flushes(folder, Method::WriteThenSync, patience));
@@ -64,18 +70,21 @@ fn free_space(folder: &Path) -> Finding {
     }
 }
 
-/// Checks direct I/O in the folder, by asking the kernel for the alignment and by a test write.
-fn direct_io(folder: &Path) -> (Finding, bool) {
+/// Checks direct I/O in the folder, as the start of a node does and by a test write.
+fn direct_io(folder: &Path, block_bytes: usize) -> (Finding, bool) {
     const CHECK: &str = "direct I/O";
     let remedy = "use a folder on ext4 or XFS that this user may write to; ringraft does not run without direct I/O";
+    match check_direct_io(folder, block_bytes) {
+        Err(error @ OpenError::Alignment { .. }) => {
+            return (Finding::bad(CHECK, error.to_string(), "do what this says"), false);
+        }
+        Err(error) => return (Finding::bad(CHECK, error.to_string(), remedy), false),
+        Ok(()) => {}
+    }
     let reported = alignment(folder);
     let tried = Scratch::create(folder, "direct", OFlags::DIRECT, 1);
     match (tried, reported) {
         (Err(error), _) => (Finding::bad(CHECK, format!("{error:#}"), remedy), false),
-        (Ok(_), Some((memory, offset))) if offset as usize > BLOCK_BYTES => {
-            let text = format!("offsets must be multiples of {offset} bytes, memory of {memory}");
-            (Finding::new(CHECK, Level::Warn, text, "use a device with blocks of at most 4096 bytes"), true)
-        }
         (Ok(_), Some((memory, offset))) => {
             let text = format!("works; offsets in multiples of {offset} bytes, memory of {memory}");
             (Finding::ok(CHECK, text).with("offset_align_bytes", offset).with("memory_align_bytes", memory), true)

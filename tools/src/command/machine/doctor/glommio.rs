@@ -1,29 +1,50 @@
-//! The probe that `ringraft doctor` runs in a child process: starts an executor like a node, and writes one small file.
+//! The probe of `ringraft doctor`: starts the executors of a node, and writes a small file to each of its disks.
 //!
 //! Invariant: it leaves no file behind when it succeeds.
 
+use std::io::ErrorKind;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use glommio::io::DmaFile;
+use ringraft_engine::config::NodeConfig;
+use ringraft_engine::host::{raise_limit, try_executors};
+use rustix::process::Resource;
 
 const BLOCK_BYTES: usize = 4096;
+const PATIENCE: Duration = Duration::from_secs(30);
 
-pub(super) fn probe(folder: &Path) -> Result<()> {
-    // Hide glommio's panic messages: they do not help to fix the machine.
-    std::panic::set_hook(Box::new(|_| ()));
-    ringraft_engine::host::try_io_uring()?;
-    let path = folder.join(format!(".ringraft-doctor-{}", std::process::id()));
-    let builder = ringraft_engine::host::executor_builder("doctor", None, Duration::ZERO);
-    let task = |path: PathBuf| async move { write_and_read(&path).await };
-    let thread = builder.spawn({
-        let path = path.clone();
-        move || task(path)
-    });
-    let result = thread.map_err(|error| anyhow!("{error}"))?.join().map_err(|error| anyhow!("{error}"))?;
-    let _ = std::fs::remove_file(&path);
-    result
+pub(super) fn probe(node: &NodeConfig, folders: &[PathBuf]) -> Result<()> {
+    raise_limit(Resource::Nofile);
+    let (mut node, folders, (done, is_done)) = (node.clone(), folders.to_vec(), mpsc::channel());
+    if is_running(&node) {
+        node.shards = 1; // it holds the locked memory of its shards
+    }
+    let trial = async move || {
+        for folder in folders {
+            let path = folder.join(format!(".ringraft-doctor-{}", std::process::id()));
+            let result = write_and_read(&path).await;
+            let _ = std::fs::remove_file(&path);
+            result.map_err(|error| format!("{error:#}"))?;
+        }
+        Ok(())
+    };
+    thread::Builder::new().spawn(move || done.send(try_executors(&node, trial)))?;
+    Ok(is_done
+        .recv_timeout(PATIENCE)
+        .map_err(|_| anyhow!("an executor did not finish a small file within {PATIENCE:?}"))??)
+}
+
+/// Whether the port of the node's first shard is taken.
+fn is_running(node: &NodeConfig) -> bool {
+    let address = node.listen.as_ref().or(node.peers.0.get(&node.id));
+    address.is_some_and(|address| {
+        TcpListener::bind(address.of_shard(0)).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+    })
 }
 
 async fn write_and_read(path: &Path) -> Result<()> {

@@ -4,6 +4,7 @@
 //! It changes nothing, except for temporary files in the folder, which it removes.
 
 mod disk;
+mod folders;
 mod glommio;
 mod network;
 mod security;
@@ -59,7 +60,7 @@ pub(crate) struct Doctor {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Builds an executor and writes one file: what the main process runs in a child.
+    /// Only builds the executors and writes a file to each disk.
     #[arg(long, hide = true)]
     probe_executor: bool,
 }
@@ -119,24 +120,25 @@ impl Finding {
 }
 
 pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
-    if arguments.probe_executor {
-        self::glommio::probe(&arguments.place.data_dir)?;
-        return Ok(SUCCESS);
-    }
     let place = &arguments.place;
     let config = place.read()?;
-    let (folder, shards) =
-        config.as_ref().map_or((&place.data_dir, place.shards), |config| (&config.data_dir, config.shards));
-    let folder = nearest_folder(folder);
-    let mut findings = vec![system::kernel(), system::io_uring_allowed(), system::executor(&folder)];
-    findings.extend([system::memlock(shards), system::open_files(), system::cores(shards)]);
-    findings.extend(disk::examine(&folder, arguments.seconds));
+    let node = place.settings(config.as_ref());
+    let (logs, of_folders) = folders::examine(&node);
+    if arguments.probe_executor {
+        self::glommio::probe(&node, &logs)?;
+        return Ok(SUCCESS);
+    }
+    let mut findings = vec![system::kernel(), system::io_uring_allowed(), system::executor(&node, &logs)];
+    findings.extend([system::memlock(&node), system::open_files(), system::cores(&node, config.is_some())]);
+    findings.extend(logs.iter().flat_map(|log| disk::examine(log, node.block_bytes as usize, arguments.seconds)));
+    findings.extend(of_folders);
     findings.push(network::loopback());
     findings.push(election_timeout(&findings));
     findings.extend(tune::advise(&TunedNode::of(place, config.as_ref())).into_iter().map(tuning::finding));
     findings.extend(config.iter().flat_map(security::examine));
     let worst = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     if arguments.json {
+        let folder = nearest_folder(&node.data_dir).unwrap_or(node.data_dir);
         let report = json!({ "worst": worst, "data_dir": folder, "findings": findings });
         println!("{}", serde_json::to_string_pretty(&report)?);
     } else {
@@ -150,11 +152,10 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
 const FLUSHES_PER_ELECTION_TIMEOUT: u64 = 10;
 
 fn election_timeout(findings: &[Finding]) -> Finding {
-    let p999 = |name: &str| {
-        let values = findings.iter().filter_map(|finding| finding.values.get(name)).filter_map(Value::as_u64);
-        values.min()
-    };
-    let Some(flush_us) = p999("p999_us") else {
+    let p999 =
+        |name: &str| -> Vec<u64> { findings.iter().filter_map(|finding| finding.values.get(name)?.as_u64()).collect() };
+    // Each disk has two findings, and a node takes the better method. The slowest disk counts.
+    let Some(flush_us) = p999("p999_us").chunks(2).filter_map(|disk| disk.iter().min().copied()).max() else {
         return Finding::new(
             "election timeout",
             Level::Warn,
@@ -162,7 +163,7 @@ fn election_timeout(findings: &[Finding]) -> Finding {
             "make direct I/O work in the folder first",
         );
     };
-    let round_trip_us = p999("round_trip_p999_us").unwrap_or(0);
+    let round_trip_us = p999("round_trip_p999_us").pop().unwrap_or(0);
     let bears_ms = FLUSHES_PER_ELECTION_TIMEOUT * (flush_us + round_trip_us).div_ceil(1000);
     let (tick_ms, used_ms) = system::default_timers_ms();
     let text =
@@ -194,7 +195,7 @@ mod tests {
     fn slow_flushes_call_for_a_longer_election_timeout() {
         let flush = |us: u64| Finding::ok("flush", "").with("p999_us", us);
         assert_eq!(election_timeout(&[flush(900)]).level, Level::Ok);
-        let slow = election_timeout(&[flush(400_000), flush(500_000)]);
+        let slow = election_timeout(&[flush(900), flush(800), flush(400_000), flush(500_000)]);
         assert_eq!(slow.level, Level::Warn);
         assert_eq!(slow.values["bears_ms"], 4000);
         assert!(slow.remedy.is_some_and(|remedy| remedy.contains("--election-ticks-min=160")));

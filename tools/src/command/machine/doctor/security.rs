@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringraft_engine::config::{Switch, ValidNodeConfig};
+use ringraft_engine::host::reload::renewal;
 use ringraft_net::tls::Mode;
 use ringraft_tools::protection::{ENDS_SOON, date};
 
@@ -41,7 +42,6 @@ fn connections(config: &ValidNodeConfig) -> Finding {
 
 fn certificate(config: &ValidNodeConfig) -> Option<Finding> {
     const CHECK: &str = "certificate";
-    let remedy = format!("create another one: `ringraft tls node --dir FOLDER --id {} --renew`", config.id);
     let keys = match config.tls_keys() {
         Ok(keys) => keys?,
         Err(problem) => return Some(Finding::bad(CHECK, problem, "a node does not start before this is right")),
@@ -49,7 +49,7 @@ fn certificate(config: &ValidNodeConfig) -> Option<Finding> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let is_ending = keys.expires() < (now + ENDS_SOON).as_secs();
     let level = if is_ending { Level::Warn } else { Level::Ok };
-    let finding = Finding::new(CHECK, level, format!("ends on {}", date(keys.expires())), remedy);
+    let finding = Finding::new(CHECK, level, format!("ends on {}", date(keys.expires())), renewal(config.id, &keys));
     Some(finding.with("ends_s", keys.expires()))
 }
 

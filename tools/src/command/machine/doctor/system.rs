@@ -1,24 +1,19 @@
 //! Kernel, io_uring, resource limits, cores.
 
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::path::PathBuf;
 use std::thread;
-use std::time::{Duration, Instant};
 
 use ringraft_engine::config::NodeConfig;
-use rustix::process::{Resource, getrlimit};
+use ringraft_engine::host::{locked_bytes, raise_limit, usable_cores};
+use rustix::process::Resource;
 
 use super::{Finding, Level};
+use crate::command::machine::cores::unused;
 
 /// The executor needs the io_uring of Linux 5.8.
 const KERNEL_MIN: (u32, u32) = (5, 8);
-/// The locked memory that glommio requires to start an executor.
-const MEMLOCK_BYTES_MIN: u64 = 512 << 10;
-/// Registered buffers and rings of one executor.
-const MEMLOCK_BYTES_PER_SHARD: u64 = 2 << 20;
 const OPEN_FILES_MIN: u64 = 4096;
-const PROBE_PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) fn kernel() -> Finding {
     let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
@@ -61,67 +56,51 @@ pub(super) fn io_uring_allowed() -> Finding {
     }
 }
 
-/// Starts an executor as a node does. Uses a child process, because a failure may be a panic.
-pub(super) fn executor(folder: &Path) -> Finding {
+/// Starts the executors as a node does.
+pub(super) fn executor(node: &NodeConfig, logs: &[PathBuf]) -> Finding {
     const CHECK: &str = "io_uring works";
     let remedy = "do what this says, and look at the findings about the kernel and locked memory";
-    match run_probe(folder) {
-        Ok(()) => Finding::ok(CHECK, "an executor started, wrote, synced and read a file with direct I/O"),
-        Err(reason) => Finding::bad(CHECK, reason, remedy),
+    match super::glommio::probe(node, logs) {
+        Ok(()) => Finding::ok(CHECK, "the executors started; one wrote, synced and read a file with direct I/O"),
+        Err(reason) => Finding::bad(CHECK, reason.to_string(), remedy),
     }
 }
 
-fn run_probe(folder: &Path) -> Result<(), String> {
-    let this = std::env::current_exe().map_err(|error| format!("cannot find the own binary: {error}"))?;
-    let mut command = Command::new(this);
-    command.args(["doctor", "--probe-executor", "--data-dir"]).arg(folder);
-    let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
-    let mut child = child.map_err(|error| format!("cannot start a child: {error}"))?;
-    let deadline = Instant::now() + PROBE_PATIENCE;
-    while child.try_wait().map_err(|error| error.to_string())?.is_none() {
-        if Instant::now() > deadline {
-            let _ = child.kill();
-            let _ = child.wait();
-            return Err(format!("an executor did not finish a small file within {PROBE_PATIENCE:?}"));
-        }
-        thread::sleep(Duration::from_millis(5));
-    }
-    let output = child.wait_with_output().map_err(|error| error.to_string())?;
-    if output.status.success() {
-        return Ok(());
-    }
-    let said = String::from_utf8_lossy(&output.stderr);
-    let said = said.trim().trim_start_matches("ringraft: ");
-    Err(if said.is_empty() { format!("an executor failed ({})", output.status) } else { said.to_owned() })
-}
-
-pub(super) fn memlock(shards: u16) -> Finding {
-    let limit = getrlimit(Resource::Memlock).current;
-    let wanted = MEMLOCK_BYTES_PER_SHARD * u64::from(shards);
-    let remedy = format!("ulimit -l {} (systemd: LimitMEMLOCK=infinity; docker: --ulimit memlock=-1)", wanted >> 10);
+/// Whether the limit is too low in fact depends on the kernel and the user, and [`executor`] finds that out.
+pub(super) fn memlock(node: &NodeConfig) -> Finding {
+    let (limit, needed) = (raise_limit(Resource::Memlock), locked_bytes(node));
+    let (kib, shards) = (needed.div_ceil(1 << 10), node.shards);
+    let remedy = format!("ulimit -l {kib} (systemd: LimitMEMLOCK=infinity; docker: --ulimit memlock=-1)");
     let text = limit.map_or_else(|| "unlimited".to_owned(), |bytes| format!("{} KiB", bytes >> 10));
-    let finding = match limit {
-        Some(bytes) if bytes < MEMLOCK_BYTES_MIN => Finding::bad("locked memory", text, remedy),
-        Some(bytes) if bytes < wanted => Finding::new("locked memory", Level::Warn, text, remedy),
-        _ => Finding::ok("locked memory", text),
-    };
-    finding.with("limit_bytes", limit)
+    let level = if limit.is_some_and(|bytes| bytes < needed) { Level::Warn } else { Level::Ok };
+    let finding =
+        Finding::new("locked memory", level, format!("{text}; {shards} shard(s) need up to {kib} KiB"), remedy);
+    finding.with("limit_bytes", limit).with("needed_bytes", needed)
 }
 
 pub(super) fn open_files() -> Finding {
-    let limit = getrlimit(Resource::Nofile).current;
+    let limit = raise_limit(Resource::Nofile);
     let text = limit.map_or_else(|| "unlimited".to_owned(), |files| format!("{files} descriptors"));
     let level = if limit.is_some_and(|files| files < OPEN_FILES_MIN) { Level::Warn } else { Level::Ok };
     let remedy =
-        format!("ulimit -n {OPEN_FILES_MIN} or more (systemd: LimitNOFILE=): each client connection takes one");
+        format!("ulimit -Hn {OPEN_FILES_MIN} or more (systemd: LimitNOFILE=): each client connection takes one");
     Finding::new("open files", level, text, remedy).with("limit", limit)
 }
 
-pub(super) fn cores(shards: u16) -> Finding {
-    let cores = thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let text = format!("{cores} for {shards} shard(s)");
-    let level = if usize::from(shards) > cores { Level::Warn } else { Level::Ok };
-    Finding::new("cores", level, text, "have at most as many shards as cores").with("cores", cores)
+/// `is_configured`: `cpus` is known, because there is a configuration file.
+pub(super) fn cores(node: &NodeConfig, is_configured: bool) -> Finding {
+    let (cores, shards) = (usable_cores(), node.shards);
+    let unpinned = thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let remedy = if usize::from(shards) > cores {
+        Some(String::from("have at most as many shards as cores"))
+    } else if is_configured && node.cpus.0.is_empty() && usize::from(shards) > unpinned {
+        Some(format!("set cpus: without it the shards share {unpinned} core(s), because of isolcpus or taskset"))
+    } else {
+        unused(shards, cores)
+    };
+    let level = if remedy.is_some() { Level::Warn } else { Level::Ok };
+    Finding::new("cores", level, format!("{cores} for {shards} shard(s)"), remedy.unwrap_or_default())
+        .with("cores", cores)
 }
 
 /// The default (tick, shortest election timeout), in milliseconds.

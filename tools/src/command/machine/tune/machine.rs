@@ -6,6 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use ringraft_engine::host::on_all_cores;
+
 use super::cores::{self, Cores};
 use super::devices::{Card, cards};
 use super::disks::Disks;
@@ -56,7 +58,7 @@ impl Machine {
         let memory = tree.text("/proc/meminfo");
         let of_memory = |key: &str| value(memory.as_deref()?, key);
         Self {
-            usable: usable(tree, &online, &isolated),
+            usable: usable(tree, &online),
             isolated,
             shows_isolated,
             tickless: list("/sys/devices/system/cpu/nohz_full").unwrap_or_default(),
@@ -116,15 +118,11 @@ fn by_core<T>(cores: &Cores, read: impl Fn(u16) -> Option<T>) -> BTreeMap<u16, T
     cores.iter().filter_map(|core| Some((*core, read(*core)?))).collect()
 }
 
-/// A process is kept off isolated cores until it asks for one. A container may have fewer cores than the machine.
-fn usable(tree: &Tree, online: &Cores, isolated: &Cores) -> Cores {
-    let status = tree.text("/proc/self/status").unwrap_or_default();
+/// A container may have fewer cores than the machine. The mask shows them only while it is as wide as it can be.
+fn usable(tree: &Tree, online: &Cores) -> Cores {
+    let status = on_all_cores(|| tree.text("/proc/self/status")).unwrap_or_default();
     let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).and_then(cores::parse);
-    let common = online - isolated;
-    match allowed {
-        Some(allowed) if !common.is_subset(&allowed) => &allowed & online,
-        _ => online.clone(),
-    }
+    allowed.map_or_else(|| online.clone(), |allowed| &allowed & online)
 }
 
 fn numa(tree: &Tree) -> BTreeMap<u32, Cores> {

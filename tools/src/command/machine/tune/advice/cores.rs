@@ -3,9 +3,8 @@
 use super::super::cores::{Cores, show};
 use super::super::machine::Machine;
 use super::{Advice, Remedy, Requires, TunedNode};
+use crate::command::machine::cores::PINNED_CORES_MIN;
 
-/// With fewer cores, other work is too likely to need the core that a shard is pinned to.
-const CORES_MIN: usize = 4;
 /// Long enough for a flush of a good disk and a round trip to another machine.
 const SPIN_US: u64 = 100;
 /// More steal than this means that the hypervisor shares the CPU with other work.
@@ -19,7 +18,7 @@ fn proposal(machine: &Machine, node: &TunedNode) -> Result<Vec<u16>, String> {
         return Ok(near(machine, &isolated, count));
     }
     let shared = physical(machine, &(&machine.usable - &machine.isolated));
-    if shared.len() < CORES_MIN.max(count + 1) {
+    if shared.len() < PINNED_CORES_MIN.max(count + 1) {
         let cores = shared.len();
         return Err(format!(
             "{count} shard(s) on {cores} core(s) do best if the kernel moves them to one that is idle"
@@ -105,7 +104,8 @@ pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
         is_shared.then_some("the host of this virtual machine needs its processors for others, too")
     };
     let set = |us: u64, why: &str| {
-        let command = format!("spin_before_park_us = {us} in the node's configuration; then restart it");
+        let with = if us > 0 && node.cpus.is_empty() { ", together with cpus" } else { "" };
+        let command = format!("spin_before_park_us = {us} in the node's configuration{with}; then restart it");
         Remedy::new(us.to_string(), why, command).taking(Requires::NodeRestart)
     };
     match (node.spin_us, others) {
@@ -113,6 +113,9 @@ pub(super) fn spin(machine: &Machine, node: &TunedNode) -> Advice {
         (0, None) => {
             let why = "an idle shard sleeps at once, and has to be woken for each request";
             Advice::optional(CHECK, "0", set(SPIN_US, why))
+        }
+        (us, _) if node.cpus.is_empty() => {
+            Advice::optional(CHECK, us.to_string(), set(0, "it has no effect without cpus"))
         }
         (us, None) => Advice::good(CHECK, us.to_string()),
         (us, Some(others)) => {

@@ -1,0 +1,43 @@
+//! Finds the disks that a node would write to, behind `wal_dir` and symbolic links.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use ringraft_engine::config::NodeConfig;
+use ringraft_wal::glommio::file_system_of;
+use rustix::fs::{Access, access};
+
+use super::{Finding, Level};
+use crate::command::machine::place::nearest_folder;
+
+const CHECK: &str = "folders";
+
+/// Returns one folder on each disk that holds the log of a shard, and what is wrong with the node's folders.
+pub(super) fn examine(node: &NodeConfig) -> (Vec<PathBuf>, Vec<Finding>) {
+    let wal = node.wal_dir.clone().unwrap_or_else(|| node.data_dir.join("wal"));
+    let logs = (0..node.shards).map(|shard| nearest_folder(&wal.join(format!("shard-{shard}"))));
+    let found = nearest_folder(&node.data_dir).and_then(|data| Ok((data, logs.collect::<Result<Vec<_>, _>>()?)));
+    let (data, mut logs) = match found {
+        Ok(found) => found,
+        Err(problem) => {
+            return (Vec::new(), vec![Finding::bad(CHECK, problem, "mount its disk, or name another folder")]);
+        }
+    };
+    let device = |folder: &Path| folder.metadata().map(|found| found.dev()).ok();
+    logs.sort_by_key(|log| device(log));
+    logs.dedup_by_key(|log| device(log));
+    let shown = data.display();
+    let finding = if let Err(error) = access(&data, Access::WRITE_OK) {
+        Some(Finding::bad(
+            CHECK,
+            format!("cannot write in {shown}: {error}"),
+            "give the data directory to the user of the node",
+        ))
+    } else {
+        let is_lost = ["tmpfs", "ramfs"].contains(&file_system_of(&data).as_str());
+        let text = format!("{shown} lives in memory: after a restart of the machine the node has lost its identity");
+        let is_apart = logs.iter().all(|log| device(log) != device(&data));
+        (is_lost && is_apart).then(|| Finding::new(CHECK, Level::Warn, text, "put data_dir on a disk"))
+    };
+    (logs, finding.into_iter().collect())
+}

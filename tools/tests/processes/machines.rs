@@ -1,0 +1,209 @@
+//! A node on machines unlike the developer's: other disks, limits, masks of cores, and clients that pause.
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+use std::time::Duration;
+
+use ringraft_tools::ports;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::client::Session;
+use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
+
+/// Writes the configuration of a lone node with further settings. Returns its path and the node's address.
+fn configure(folder: &Path, data: &Path, further: &str) -> (String, String) {
+    let (path, address) = (folder.join("node.toml"), format!("127.0.0.1:{}", ports::free_run(2).expect("ports")));
+    let settings = format!(
+        "id = 1\ncluster_id = '000102030405060708090a0b0c0d0e0f'\npeers = '1={address}'\ndata_dir = {data:?}\n\
+         segment_bytes = '32MiB'\nsegment_pool = 1\n{further}"
+    );
+    fs::write(&path, settings).expect("a file");
+    (path.to_string_lossy().into_owned(), address)
+}
+
+/// Runs the binary behind a wrapper such as `taskset`, and ends it if it still runs after a minute.
+fn behind(wrapper: &[&str], arguments: &[&str]) -> Output {
+    Command::new("timeout").arg("60").args(wrapper).arg(binary()).args(arguments).output().expect("coreutils are there")
+}
+
+#[track_caller]
+fn does_not_start(wrapper: &[&str], config: &str, cause: &str) {
+    let node = behind(wrapper, &["node", "--init", "--config", config]);
+    let said = String::from_utf8_lossy(&node.stderr);
+    assert!(node.status.code() == Some(73) && said.contains(cause), "{:?}: {said}", node.status);
+    let doctor = behind(wrapper, &["doctor", "--seconds=1", "--json", "--config", config]);
+    assert!(doctor.status.code() == Some(1) && text(&doctor).contains(cause), "{}", text(&doctor));
+}
+
+/// The entry of `doctor --json` or `tune --json` for one check.
+fn entry(output: &Output, list: &str, check: &str) -> Value {
+    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    report[list].as_array().expect("a list").iter().find(|one| one["check"] == check).expect("it is looked at").clone()
+}
+
+/// A node that is killed at the end of the test.
+struct LoneNode(Child);
+
+impl LoneNode {
+    fn start(config: &str, more: &[&str]) -> Self {
+        let mut command = Command::new(binary());
+        command.args(["node", "--stop-on-stdin-end", "--config", config]).args(more).stdin(Stdio::piped());
+        Self(command.spawn().expect("the binary runs"))
+    }
+}
+
+impl Drop for LoneNode {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// ext4 with sectors of 4 KiB, on a partition of a loop device. Linux gives such partitions the major number 259.
+struct Partition {
+    device: String,
+    mounted: PathBuf,
+    folder: TempDir,
+}
+
+fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
+    let output = Command::new(program).args(arguments).output().map_err(|error| format!("{program}: {error}"))?;
+    let failed = || format!("{program}: {}", String::from_utf8_lossy(&output.stderr).trim());
+    if output.status.success() { Ok(text(&output).trim().to_owned()) } else { Err(failed()) }
+}
+
+impl Partition {
+    /// `None`, with the reason printed, if this machine or user gets no loop device.
+    fn create() -> Option<Self> {
+        let folder = folder();
+        let (image, node, mounted) =
+            (folder.path().join("image"), folder.path().join("node"), folder.path().join("disk"));
+        fs::File::create(&image).and_then(|file| file.set_len(600 << 20)).expect("a sparse file");
+        let device =
+            run("losetup", &["--find", "--show", "--partscan", "--sector-size=4096", &image.to_string_lossy()]);
+        let device = device.inspect_err(|why| println!("SKIPPED: a loop device needs root: {why}")).ok()?;
+        let made = Self { device, mounted, folder };
+        run("addpart", &[&made.device, "1", "2048", "1200000"]).expect("a partition");
+        let name = made.device.trim_start_matches("/dev/");
+        let number = fs::read_to_string(format!("/sys/block/{name}/{name}p1/dev")).expect("its number");
+        let (node, (major, minor)) = (node.to_string_lossy(), number.trim().split_once(':').expect("major:minor"));
+        assert_eq!(major, "259");
+        // Without udev, nobody else makes a file for the partition.
+        run("mknod", &[&node, "b", major, minor]).expect("a device file");
+        run("mkfs.ext4", &["-q", &node]).expect("a file system");
+        fs::create_dir(&made.mounted).expect("a folder");
+        run("mount", &[&node, &made.mounted.to_string_lossy()]).expect("it is mounted");
+        Some(made)
+    }
+}
+
+impl Drop for Partition {
+    fn drop(&mut self) {
+        let _ = run("umount", &["--lazy", &self.mounted.to_string_lossy()]);
+        let _ = run("losetup", &["--detach", &self.device]);
+    }
+}
+
+#[test]
+fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
+    let _place = place();
+    let Some(partition) = Partition::create() else { return };
+    let (folder, data) = (partition.folder.path(), partition.mounted.join("data"));
+    for method in ["auto", "fdatasync"] {
+        let (config, _) = configure(folder, &data, &format!("block_bytes = 512\nflush_method = '{method}'"));
+        does_not_start(&[], &config, "sectors of 4096 bytes; a new node needs block_bytes = 4096");
+    }
+    let (config, address) = configure(folder, &data, "");
+    let _node = LoneNode::start(&config, &["--init"]);
+    let mut session = Session::without(&[address]);
+    assert!(eventually(START_PATIENCE, || session.put("key", "value").ok()).is_some());
+}
+
+#[test]
+fn too_little_locked_memory_ends_the_start_and_names_the_need() {
+    let (_place, folder) = (place(), folder());
+    let data = folder.path().join("data");
+    let (config, _) = configure(folder.path(), &data, "shards = 2");
+    does_not_start(&["prlimit", "--memlock=65536"], &config, "need 1152 KiB");
+    assert!(!data.join("wal/shard-0").exists(), "no shard has begun");
+}
+
+#[test]
+fn doctor_looks_where_the_log_would_be() {
+    let (_place, folder) = (place(), folder());
+    let memory = TempDir::new_in("/dev/shm").expect("Linux has a tmpfs there");
+    let link = folder.path().join("link");
+    std::os::unix::fs::symlink(memory.path(), &link).expect("a link");
+    let wal_dir = format!("wal_dir = {:?}", memory.path().join("wal"));
+    for (data, further) in [(folder.path().join("data"), wal_dir.as_str()), (link.join("data"), "")] {
+        does_not_start(&[], &configure(folder.path(), &data, further).0, "(tmpfs) does not support direct I/O");
+    }
+    drop(memory);
+    let broken = ringraft(&["doctor", "--json", "--data-dir", &link.to_string_lossy()]);
+    assert_eq!((broken.status.code(), &entry(&broken, "findings", "folders")["level"]), (Some(1), &"bad".into()));
+}
+
+#[test]
+fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
+    let (_place, folder) = (place(), folder());
+    let allowed = rustix::thread::sched_getaffinity(None).expect("a mask");
+    let cores: Vec<usize> = (0..rustix::thread::CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
+    let ([first, second, ..], 2..) = (&cores[..], ringraft_engine::host::usable_cores()) else {
+        return println!("SKIPPED: this needs two cores");
+    };
+    let (mask, data) = (first.to_string(), folder.path().join("data"));
+    let ask = |command: &[&str], further: &str| {
+        let (config, _) = configure(folder.path(), &data, further);
+        behind(&["taskset", "-c", &mask], &[command, &["--json", "--config", &config]].concat())
+    };
+    let pinned = format!("shards = 2\ncpus = '{first},{second}'");
+    assert_eq!(entry(&ask(&["tune"], &pinned), "advice", "cpus")["verdict"], "good");
+    let remedy = |further| entry(&ask(&["doctor", "--seconds=1"], further), "findings", "cores")["remedy"].to_string();
+    assert!(!remedy(&pinned).contains("at most as many"), "{}", remedy(&pinned));
+    assert!(remedy("shards = 2").contains("set cpus"));
+    assert!(remedy("").contains("cores stay unused"));
+    let formatted = ringraft(&["format", "--config", &configure(folder.path(), &data, "spin_before_park_us = 50").0]);
+    let said = String::from_utf8_lossy(&formatted.stderr);
+    assert!(said.contains("cores stay unused") && said.contains("spin_before_park_us has no effect"), "{said}");
+}
+
+#[test]
+fn a_client_that_pauses_its_reading_keeps_its_connection() {
+    const GETS: usize = 12;
+    let cluster = TestCluster::start(&shape(1));
+    let value = "x".repeat(1 << 20);
+    Session::without(&[cluster.address(1)]).put("key", &value).expect("it is written");
+    let mut client = TcpStream::connect(cluster.address(1)).expect("the node listens");
+    client.write_all(&b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n".repeat(GETS)).expect("it is sent");
+    std::thread::sleep(Duration::from_secs(15)); // longer than a node waits for another node
+    let mut replies = vec![0; GETS * ("$1048576\r\n".len() + value.len() + 2)];
+    client.set_read_timeout(Some(START_PATIENCE)).expect("an option");
+    client.read_exact(&mut replies).expect("all replies arrive");
+    assert!(replies.ends_with(b"x\r\n"));
+}
+
+#[test]
+fn a_prepared_folder_starts_a_secured_node_and_is_never_overwritten() {
+    let (_place, folder) = (place(), folder());
+    let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
+    let port = ports::free_run(3).expect("ports");
+    let (native, http) = (format!("--port={port}"), format!("--http-port={}", port + 2));
+    let (dir, data, files) = (path("prod"), path("data"), path("prod/node-1"));
+    let prepare = ["cluster", "prepare", "--dir", &dir, "--data-dir", &data, "--config-dir", &files, &native, &http];
+    let prepare = [&prepare[..], &["127.0.0.1=2", "--", "--segment-bytes=32MiB", "--segment-pool=1"]].concat();
+    let steps = text(&ringraft(&prepare));
+    assert!(steps.contains(&format!("TCP {port}-{}", port + 1)), "{steps}");
+    let config = fs::read_to_string(path("prod/node-1/node.toml")).expect("it is there");
+    assert_eq!(ringraft(&prepare).status.code(), Some(2));
+    assert_eq!(fs::read_to_string(path("prod/node-1/node.toml")).ok(), Some(config));
+    assert!(!Path::new(&path("prod/node-1/authority.key")).exists());
+    let _node = LoneNode::start(&path("prod/node-1/node.toml"), &["--init"]);
+    let (endpoints, credentials) = (format!("--endpoints=127.0.0.1:{port}"), path("prod/operator/admin.json"));
+    let put = ["put", "key", "value", &endpoints, "--credentials", &credentials];
+    assert!(eventually(START_PATIENCE, || ringraft(&put).status.success().then_some(())).is_some());
+    assert!(!ringraft(&["status", &endpoints]).status.success(), "without credentials");
+}

@@ -1,7 +1,9 @@
 # The binary on a plain Debian; see docker-compose.yml for what io_uring needs of the container.
-FROM rust:1-bookworm AS build
+# The slim image has all that the build needs: Rust and a C compiler.
+FROM rust:1-slim-bookworm AS build
 WORKDIR /ringraft
 COPY . .
+# Profiles need frame pointers, which .cargo/config.toml turns on (RUSTFLAGS would override it), and symbols: do not strip.
 RUN cargo build --release --locked
 
 FROM debian:bookworm-slim

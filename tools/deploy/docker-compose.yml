@@ -8,7 +8,7 @@
 #
 # io_uring: Docker's default seccomp profile refuses its system calls, hence `seccomp=unconfined`. To keep the profile, copy
 # the default one, allow io_uring_setup, io_uring_enter and io_uring_register in it, and name that file instead.
-# The buffers of io_uring count as locked memory on kernels before 5.12, hence `memlock`.
+# Its buffers count as locked memory, and since Linux 6.14 its rings too, for all containers of a user together: hence `memlock`.
 
 x-node: &node
   build:
@@ -33,6 +33,7 @@ x-environment: &environment
   RINGRAFT_DATA_DIR: /data
   RINGRAFT_LISTEN: 0.0.0.0:7100
   RINGRAFT_HTTP_ADDRESS: 0.0.0.0:8080
+  RINGRAFT_HTTP_PROXY: "on" # else a follower redirects writes to nodeN:8080, which the host cannot resolve
   RINGRAFT_OPEN_NETWORK: "on" # only these containers are in the network; to others the ports are open at loopback alone
   RINGRAFT_TRACING_ENABLED: "${RINGRAFT_TRACING_ENABLED:-off}"
   RINGRAFT_TRACING_ENDPOINT: jaeger:4317

@@ -1,23 +1,59 @@
 #!/usr/bin/env bash
 # Builds the Debian package and prints its path: tools/scripts/package.sh
-# tools/Cargo.toml says what is in it. A release build that is up to date is used as it is.
+# It packs the binary that RINGRAFT names, else the release build of this tree. Needs dpkg-dev.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+# shellcheck source=tools/scripts/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+binary=$(realpath "$(command -v "$RINGRAFT")")
+tools=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
+output=$(realpath -m "${CARGO_TARGET_DIR:-$tools/../target}/debian")
 
-release=${CARGO_TARGET_DIR:-target}/release
-cargo build --release --quiet --locked --package ringraft-tools
+umask 022
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$output" "$work"/{debian,root}
+cd "$work/root"
 
-made=$release/package
-rm -rf "$made"
-"$release/ringraft" man "$made/man"
-sed -i 's/^\.SH EXTRA$/.SH NOTES\n.ad l/' "$made"/man/* # do not justify command lines
-gzip --best --no-name "$made"/man/*
-for shell in bash zsh fish; do
-    "$release/ringraft" completions "$shell" >"$made/ringraft.$shell"
-done
+# Not stripped: `ringraft profile` and perf need the symbols to name the functions of a node in production.
+install -D "$binary" usr/bin/ringraft
+install -D -t usr/lib/ringraft "$tools/scripts/backup.sh"
+install -D -t DEBIAN "$tools"/deploy/debian/{postinst,postrm}
+install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
+install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
+install -D -m 644 -t usr/share/doc/ringraft "$tools"/{GUIDE,RUNBOOK,SECURITY,REDIS,CHANGELOG,CONTRIBUTING}.md
+install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
+printf 'Copyright: The ringraft authors\n\n' | cat - "$tools/../LICENSE" >usr/share/doc/ringraft/copyright
 
-# These options build cargo-deb in less than half the time. The system's xz then compresses the package.
-command -v cargo-deb >/dev/null ||
-    CARGO_PROFILE_RELEASE_OPT_LEVEL=0 cargo install --quiet --locked --no-default-features cargo-deb --version 3.8.0
-# With its symbols, `ringraft profile` and perf can name the functions of a node in production.
-cargo deb --quiet --locked --no-build --no-strip --fast --package ringraft-tools
+mkdir -p usr/share/{man,bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
+"$binary" completions bash >usr/share/bash-completion/completions/ringraft
+"$binary" completions zsh >usr/share/zsh/vendor-completions/_ringraft
+"$binary" completions fish >usr/share/fish/vendor_completions.d/ringraft.fish
+"$binary" man usr/share/man/man1 >/dev/null
+sed -i 's/^\.SH EXTRA$/.SH NOTES\n.ad l/' usr/share/man/man1/* # do not justify command lines
+gzip --best --no-name usr/share/man/man1/*
+
+version=$("$binary" --version | awk 'NR == 1 { gsub("-", "~", $2); print $2 "-1" }')
+architecture=$(dpkg --print-architecture)
+touch ../debian/control # dpkg-shlibdeps does not start without it
+libraries=$(cd .. && dpkg-shlibdeps -O root/usr/bin/ringraft)
+find etc -type f -printf '/%p\n' >DEBIAN/conffiles
+find usr -type f -exec md5sum {} + >DEBIAN/md5sums
+cat >DEBIAN/control <<END
+Package: ringraft
+Version: $version
+Architecture: $architecture
+Maintainer: The ringraft maintainers
+Section: database
+Priority: optional
+Installed-Size: $(du -sk --apparent-size . | cut -f1)
+Depends: ${libraries#shlibs:Depends=}, passwd
+Suggests: linux-perf
+Description: durable, linearizable, replicated key-value store
+ A key-value store for data that several machines share and that must survive
+ the loss of a machine. An acknowledged write is on the disks of a majority,
+ and reads are linearizable. The package never starts, stops or restarts a node.
+END
+
+package=$output/ringraft_${version}_$architecture.deb
+dpkg-deb --root-owner-group -Zxz -z1 --build . "$package" >/dev/null
+echo "$package"

@@ -37,7 +37,7 @@ pub enum OpenError {
     },
     /// The file system does not do direct I/O.
     #[error(
-        "{}: the file system ({file_system}) does not support direct I/O; put the data folder on ext4 or XFS \
+        "{}: the file system ({file_system}) does not support direct I/O; put this folder on ext4 or XFS \
          (not tmpfs, ramfs or a network file system)",
         directory.display()
     )]

@@ -42,10 +42,10 @@ pub fn renewal(node: u64, keys: &Keys) -> String {
             "its authority ends first: change the authority (tools/RUNBOOK.md, Secure a running cluster)",
         );
     }
-    format!(
-        "`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority; if the file \
-         has intermediate certificates, it ends with the first of them"
-    )
+    if keys.chain_expires() < keys.own_expires() {
+        return String::from("an intermediate certificate in its file ends first: get a new chain from your authority");
+    }
+    format!("`ringraft tls node --dir FOLDER --id {node} --renew` makes a new one in the folder of the authority")
 }
 
 /// The state kept between reloads.

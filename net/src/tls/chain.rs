@@ -14,6 +14,8 @@ const NEVER: u64 = 253_402_300_799;
 /// What [`examine`] found. Times are in Unix seconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Examined {
+    /// When the own certificate ends.
+    pub(super) own_ends: u64,
     /// When the certificate ends, or an intermediate one if that is earlier.
     pub(super) chain_ends: u64,
     /// When the authority behind the chain ends. rustls ignores this, but other programs do not.
@@ -33,7 +35,8 @@ pub(super) fn examine(
     let own = EndEntityCert::try_from(&chain[0]).map_err(|error| problem(&error))?;
     let anchors: Vec<TrustAnchor<'_>> = authorities.iter().flat_map(anchor_from_trusted_cert).collect();
     // A file may hold an intermediate that is not needed, so the chain ends at the latest time at which it verifies.
-    let mut times: Vec<u64> = chain.iter().map(ends).filter(|time| *time <= ends(&chain[0])).collect();
+    let own_ends = ends(&chain[0]);
+    let mut times: Vec<u64> = chain.iter().map(ends).filter(|time| *time <= own_ends).collect();
     times.sort_unstable();
     let verify = |usage: KeyUsage| {
         let at = |time: &u64| {
@@ -50,7 +53,7 @@ pub(super) fn examine(
     };
     let is_behind = |authority: &&CertificateDer<'_>| anchor_from_trusted_cert(authority).is_ok_and(|it| it == anchor);
     let authority_ends = authorities.iter().filter(is_behind).map(ends).max().unwrap_or(NEVER);
-    Ok(Examined { chain_ends, authority_ends, may_serve, may_dial })
+    Ok(Examined { own_ends, chain_ends, authority_ends, may_serve, may_dial })
 }
 
 /// When one certificate ends. webpki tells this only in the error for a later time, which is its first check.

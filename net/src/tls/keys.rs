@@ -183,6 +183,12 @@ impl Keys {
         self.examined.chain_ends
     }
 
+    /// When the own certificate expires, whatever the others do.
+    #[must_use]
+    pub fn own_expires(&self) -> u64 {
+        self.examined.own_ends
+    }
+
     /// Checks that the certificate is one with which to connect to a node.
     ///
     /// # Errors

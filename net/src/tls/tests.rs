@@ -232,6 +232,7 @@ fn a_chain_ends_with_the_first_of_its_certificates() {
     for days in [[30, 20, 10], [30, 10, 20], [10, 30, 20]] {
         let (files, [root, between, leaf]) = of_company(&folder, &[], days);
         let keys = Keys::read(CLUSTER, &files).unwrap();
+        assert_eq!(keys.own_expires(), leaf);
         assert_eq!(
             (keys.expires(), keys.chain_expires()),
             (root.min(between).min(leaf), between.min(leaf)),

@@ -4,7 +4,6 @@ pub(super) mod cluster;
 pub(super) mod format;
 pub(super) mod join;
 pub(super) mod node;
-mod own_addresses;
 mod prepare;
 mod prepared;
 pub(super) mod recover;

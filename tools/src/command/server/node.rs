@@ -15,9 +15,10 @@ use ringraft_engine::host::{self, HostError, Observer, standard_error};
 use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Signal, getpid, kill_process};
 
-use super::{own_addresses, services};
+use super::services;
 use crate::command::admin::members::MembersCommand;
 use crate::command::machine::cores;
+use crate::command::shared::own_addresses;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\

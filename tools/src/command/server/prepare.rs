@@ -7,7 +7,8 @@
 //! Invariants: it connects to nothing, looks up no name and overwrites nothing. It checks every configuration before it
 //! writes the first file.
 
-use std::fmt::Write as _;
+mod steps;
+
 use std::fs;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -15,12 +16,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use clap::{Args, FromArgMatches};
 use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig, complete_file};
-use ringraft_engine::host::locked_bytes;
 use ringraft_net::tls::{self, Mode};
 use ringraft_tools::authority::{self, Authority, NODE_DAYS, USER_DAYS};
 
+use self::steps::steps;
 use crate::command::machine::cores::{pinned, shards_for};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+use crate::command::shared::own_addresses;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -35,8 +37,6 @@ backup and a restore.";
 
 /// Where the package's service looks for its configuration.
 const CONFIG_DIR: &str = "/etc/ringraft";
-/// The usual limit of locked memory.
-const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
 /// The user whose credentials the operator gets.
 const ADMIN: &str = "admin";
 
@@ -110,6 +110,22 @@ impl Host {
 
     fn is_loopback(&self) -> bool {
         self.name == "localhost" || self.name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+    }
+
+    /// Settings behind `--` go to every machine, so they must not name what only one of them has.
+    fn check(&self, config: &ValidNodeConfig) -> Result<(), String> {
+        if let Some(core) = config.cpus.0.iter().find(|core| **core >= self.cores) {
+            return Err(format!("cpus names core {core}, but {} has the cores 0 to {}", self.name, self.cores - 1));
+        }
+        let everywhere = [&self.bracketed(), "0.0.0.0", "[::]", "127.0.0.1", "[::1]", "localhost"];
+        let is_there = |address: &str| address.rsplit_once(':').is_some_and(|(host, _)| everywhere.contains(&host));
+        match own_addresses::of(config).into_iter().find(|(_, address)| !is_there(address)) {
+            Some((setting, address)) => Err(format!(
+                "{setting} = {address} would go to every machine, also to {}: use 0.0.0.0, or edit each node.toml",
+                self.name
+            )),
+            None => Ok(()),
+        }
     }
 
     fn bracketed(&self) -> String {
@@ -198,7 +214,7 @@ fn configure(arguments: &Prepare, cluster_id: &str) -> Result<Vec<PreparedNode>,
         let name = |flag: &str| flag.split('=').next().map(str::to_owned);
         match arguments.node_arguments.iter().find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
             Some(given) => Err(format!("{given} cannot stand behind `--`: this command chooses it; see --help")),
-            None => Ok(PreparedNode { host, config, text }),
+            None => host.check(&config).map(|()| PreparedNode { host, config, text }),
         }
     };
     hosts.into_iter().zip(1..).map(node).collect()
@@ -240,75 +256,6 @@ fn write(dir: &Path, cluster_id: &str, nodes: &[PreparedNode], steps: &str) -> R
     }
     signer.map(|signer| signer.user(ADMIN, USER_DAYS)).transpose()?;
     authority::write(&operator.join("steps.txt"), steps, false)
-}
-
-/// What the operator still has to do. Commands are indented, and nothing else is.
-fn steps(arguments: &Prepare, nodes: &[PreparedNode]) -> String {
-    let quoted = |word: &str| shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from);
-    // Without the dot, scp would take a folder with a colon for a host.
-    let here = |file: &str| {
-        quoted(&Path::new(".").join(&arguments.dir).join(file).components().collect::<PathBuf>().to_string_lossy())
-    };
-    let first = &nodes[0].config;
-    let (count, shards, groups) = (nodes.len(), first.shards, first.groups);
-    let mut text = format!("{count} node(s) with {shards} shard(s) each, and {groups} groups.\n");
-    if count < 3 {
-        text.push_str("With fewer than three nodes, the cluster stops when one of them does.\n");
-    }
-    let last = first.peers.0[&1].port + (shards - 1);
-    let native = if shards == 1 { last.to_string() } else { format!("{}-{last}", arguments.port) };
-    let _ = write!(text, "\n1. In the firewalls, open TCP {native} to the other nodes and to native and Redis clients");
-    let services =
-        [("HTTP and gRPC", &first.http_address), ("gRPC", &first.grpc_address), ("metrics", &first.metrics_address)];
-    for (what, port) in services.iter().filter_map(|(what, address)| Some((what, address.as_ref()?.port))) {
-        let _ = write!(text, ", and {port} for {what}");
-    }
-    text.push_str(".\n\n2. Copy its folder to each machine:\n");
-    for PreparedNode { host, config, .. } in nodes {
-        let _ = writeln!(
-            text,
-            "  scp -r {} {}",
-            here(&format!("node-{}", config.id)),
-            quoted(&format!("{}:ringraft-node", host.bracketed()))
-        );
-    }
-    // The service has no limit of locked memory, but `runuser` has that of a login.
-    let as_service = match locked_bytes(first) > LOGIN_LOCKED_BYTES {
-        true => "prlimit --memlock=unlimited setpriv --reuid ringraft --regid ringraft --init-groups",
-        false => "runuser -u ringraft --",
-    };
-    let folder = quoted(arguments.config_dir.trim_end_matches('/'));
-    let _ = write!(
-        text,
-        "\n3. On each machine, install the package of ringraft, and run as root where ringraft-node is:\n  \
-         install -b -D -o ringraft -g ringraft -m 600 -t {folder}/ ringraft-node/* && rm -r ringraft-node\n  \
-         {as_service} ringraft doctor --config {folder}/node.toml\n  \
-         runuser -u ringraft -- ringraft format --config {folder}/node.toml\n  \
-         systemctl enable --now ringraft\n"
-    );
-    let is_foreign = |path: &Path| !path.starts_with("/var/lib/ringraft");
-    if folder != CONFIG_DIR
-        || is_foreign(&first.data_dir)
-        || first.wal_dir.iter().chain(&first.audit_file).any(|path| is_foreign(path))
-    {
-        text.push_str(
-            "The service knows only /etc/ringraft and /var/lib/ringraft. Before these commands, create your folders for the \
-             user ringraft, and name them in the unit (systemctl edit --full ringraft).\n",
-        );
-    }
-    let endpoints: Vec<String> = nodes.iter().map(|node| node.host.at(arguments.port)).collect();
-    let _ =
-        write!(text, "\n4. Here, once all nodes run:\n  export RINGRAFT_ENDPOINTS={}\n", quoted(&endpoints.join(",")));
-    if !arguments.open {
-        let _ = writeln!(text, "  export RINGRAFT_CREDENTIALS={}", here(&format!("operator/{ADMIN}.json")));
-    }
-    text.push_str("  ringraft wait --healthy\n\n");
-    text.push_str(if arguments.open {
-        "The cluster is open: whoever can connect to one of these ports can read and change all data.\n"
-    } else {
-        "Keep the folder operator secret and away from the nodes: whoever has authority.key can make certificates.\n"
-    });
-    text
 }
 
 #[cfg(test)]
@@ -357,6 +304,8 @@ mod tests {
             ("--port 65535 a=8", "leaves no room"),
             ("localhost=4 b=4", "cannot reach localhost"),
             ("a=4 -- --wal-dir wal", "must begin with /"),
+            ("a=2 -- --cpus 1,2", "cores 0 to 1"),
+            ("10.0.0.1=2 10.0.0.2=2 -- --http-address 10.0.0.1:80", "also to 10.0.0.2"),
             ("a=4 -- --id 3", "this command chooses it"),
             ("a=4 -- --no-such-flag", "--no-such-flag"),
         ] {

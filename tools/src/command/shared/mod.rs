@@ -3,5 +3,6 @@
 pub(super) mod bytes;
 pub(super) mod client;
 pub(super) mod outcome;
+pub(super) mod own_addresses;
 pub(super) mod permissions;
 pub(super) mod removal;

@@ -44,7 +44,7 @@ fn file_system(folder: &Path) -> Finding {
         return Finding::new(CHECK, Level::Warn, "unknown", "mount /proc");
     };
     let text = format!("{kind} at {at} for {}", folder.display());
-    let remedy = "put the data folder on ext4 or XFS of a local disk";
+    let remedy = "put this folder on ext4 or XFS of a local disk";
     let (level, loses) = match kind.as_str() {
         "ext4" | "xfs" => (Level::Ok, ""),
         "tmpfs" | "ramfs" => (Level::Bad, ", which lives in memory: a node does not start there"),

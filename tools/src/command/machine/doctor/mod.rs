@@ -133,6 +133,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
     findings.extend(logs.iter().flat_map(|log| disk::examine(log, node.block_bytes as usize, arguments.seconds)));
     findings.extend(of_folders);
     findings.push(network::loopback());
+    findings.extend(config.iter().flat_map(network::missing_addresses));
     findings.push(election_timeout(&findings));
     findings.extend(tune::advise(&TunedNode::of(place, config.as_ref())).into_iter().map(tuning::finding));
     findings.extend(config.iter().flat_map(security::examine));

@@ -6,14 +6,30 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use hdrhistogram::Histogram;
+use ringraft_engine::config::ValidNodeConfig;
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 use super::{Finding, Level};
+use crate::command::shared::own_addresses;
 
 const MESSAGE_BYTES: usize = 64;
 const ROUND_TRIPS: u32 = 2_000;
 const PATIENCE: Duration = Duration::from_secs(5);
 const WARN_P50_US: u64 = 1_000;
+
+/// Warns of each address that the node would wait for.
+pub(super) fn missing_addresses(config: &ValidNodeConfig) -> Vec<Finding> {
+    let missing = |(setting, address): (&str, String)| {
+        let text = format!("{setting} names {address}, but {}", own_addresses::check(&address).err()?);
+        Some(Finding::new(
+            "address",
+            Level::Warn,
+            text,
+            "correct the setting: a node waits until the machine has the address",
+        ))
+    };
+    own_addresses::of(config).into_iter().filter_map(missing).collect()
+}
 
 pub(super) fn loopback() -> Finding {
     match measure() {

@@ -19,8 +19,8 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// The interval between warnings about a missing address.
 const LINE_PAUSE: Duration = Duration::from_secs(30);
 
-/// Returns when all of the node's listen addresses resolve and belong to this machine.
-pub(super) fn wait(config: &ValidNodeConfig) {
+/// The addresses on which a node listens, each with its setting.
+pub(crate) fn of(config: &ValidNodeConfig) -> Vec<(&'static str, String)> {
     let others = [
         ("http_address", &config.http_address),
         ("grpc_address", &config.grpc_address),
@@ -29,6 +29,11 @@ pub(super) fn wait(config: &ValidNodeConfig) {
     ];
     let others = others.into_iter().filter_map(|(key, address)| Some((key, address.as_ref()?.of_shard(0))));
     let own = if config.listen.is_some() { "listen" } else { "peers" };
+    std::iter::once((own, config.listen_address(0))).chain(others).collect()
+}
+
+/// Returns when all of the node's listen addresses resolve and belong to this machine.
+pub(crate) fn wait(config: &ValidNodeConfig) {
     let is_waiting = Arc::new(AtomicBool::new(true));
     if std::process::id() == 1 {
         for signal in [SIGTERM, SIGINT] {
@@ -38,7 +43,7 @@ pub(super) fn wait(config: &ValidNodeConfig) {
             }
         }
     }
-    for (setting, address) in std::iter::once((own, config.listen_address(0))).chain(others) {
+    for (setting, address) in of(config) {
         let mut next_line = None;
         while let Err(problem) = check(&address) {
             if next_line.is_none_or(|next| Instant::now() >= next) {
@@ -58,7 +63,7 @@ pub(super) fn wait(config: &ValidNodeConfig) {
 }
 
 /// Checks that `host:port` resolves to an address of this machine. Ignores whether the port is in use.
-fn check(address: &str) -> Result<(), String> {
+pub(crate) fn check(address: &str) -> Result<(), String> {
     let mut found = address.to_socket_addrs().map_err(|error| format!("it cannot be resolved: {error}"))?;
     let mut found: SocketAddr = found.next().ok_or("it resolves to no address")?;
     found.set_port(0);

@@ -91,9 +91,14 @@ impl Partition {
         let name = made.device.trim_start_matches("/dev/");
         let number = fs::read_to_string(format!("/sys/block/{name}/{name}p1/dev")).expect("its number");
         let (node, (major, minor)) = (node.to_string_lossy(), number.trim().split_once(':').expect("major:minor"));
-        assert_eq!(major, "259");
+        if major != "259" {
+            println!("the partition has the major number {major}, because the module loop was given max_part");
+        }
         // Without udev, nobody else makes a file for the partition.
-        run("mknod", &[&node, "b", major, minor]).expect("a device file");
+        let node = match format!("{}p1", made.device) {
+            usual if Path::new(&usual).exists() => usual,
+            _ => run("mknod", &[&node, "b", major, minor]).map(|_| node.into_owned()).expect("a device file"),
+        };
         run("mkfs.ext4", &["-q", &node]).expect("a file system");
         fs::create_dir(&made.mounted).expect("a folder");
         run("mount", &[&node, &made.mounted.to_string_lossy()]).expect("it is mounted");

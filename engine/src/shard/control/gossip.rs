@@ -31,6 +31,10 @@ const ALIVE_REPORTS: u64 = 3;
 /// Report intervals after which information that was not repeated expires.
 const KEPT_REPORTS: u64 = 5;
 
+/// Report intervals from a new link until every shard knows the leaders behind it: one for an election, one until the
+/// leader's shard publishes it, one until its node reports it, and one until shard 0 here passes it on.
+const FIRST_REPORTS: u64 = 4;
+
 /// Limit on received transfer requests that wait for the next tick.
 const TRANSFER_REQUESTS_MAX: usize = 64;
 
@@ -228,8 +232,16 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Handles a new or re-established link.
-    pub(in crate::shard) fn forget_epoch_of(&mut self, node: NodeId) {
+    pub(in crate::shard) fn await_report_of(&mut self, node: NodeId) {
         self.control.gossip.relinked(node);
+        self.control.linked_at = self.ticks;
+    }
+
+    /// Whether some group may have a leader whose first report is still on its way here.
+    pub(in crate::shard) fn awaits_reports(&self) -> bool {
+        let period = u64::from(self.settings.report_ticks.max(1));
+        self.ticks < self.control.linked_at + FIRST_REPORTS * period
+            && (0..self.settings.groups).any(|group| self.known_leader(GroupId(group)).is_none())
     }
 
     /// Whether the topologies reported by other nodes have changed.

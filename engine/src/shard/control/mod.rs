@@ -63,6 +63,8 @@ pub(super) struct Control {
     refused_by: BTreeSet<NodeId>,
     /// The request count at the last report.
     requests_reported: u64,
+    /// The tick at which the latest link came up.
+    linked_at: u64,
 }
 
 impl<D: Disk> Shard<D> {

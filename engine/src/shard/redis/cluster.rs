@@ -83,6 +83,12 @@ fn endpoints(Reachable { topology, shown }: &Reachable) -> Vec<Endpoint> {
     endpoints
 }
 
+/// Whether the answer to `CLUSTER ...` tells a client which addresses are masters.
+pub(super) fn names_masters(words: &Words<'_>) -> bool {
+    let part = words.get(1).unwrap_or_default();
+    ["SLOTS", "SHARDS", "NODES"].iter().any(|name| part.eq_ignore_ascii_case(name.as_bytes()))
+}
+
 /// Answers `CLUSTER ...` for the shard `own` of a node.
 pub(super) fn tell(reachable: &Reachable, own: (u64, u16), words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     let endpoints = endpoints(reachable);

@@ -32,6 +32,9 @@ const SETTINGS: &[(&str, &str)] = &[
 
 impl<D: Disk> Shard<D> {
     pub(super) fn reply_here(&mut self, connection: ConnectionId, action: Here, words: &Words<'_>) -> Next {
+        if action == Here::Cluster && cluster::names_masters(words) && self.awaits_reports() {
+            return Next::WaitsForTick; // a guessed master would not list the keys of that group (`groups.rs`)
+        }
         if self.io.clients.take(connection, 1, 0, self.io.now_us).is_err() {
             return Next::WaitsForTick; // the user is rate-limited
         }

@@ -3,6 +3,7 @@
 mod blocking;
 mod costs;
 mod expiry;
+mod masters;
 
 use std::collections::BTreeMap;
 

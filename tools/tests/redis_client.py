@@ -126,7 +126,7 @@ class Counter(threading.Thread):
         while not self.ends:
             try:
                 return connect(self.folder, retry=Retry(NoBackoff(), 0))
-            except (redis.RedisError, OSError):
+            except (redis.RedisError, redis.exceptions.RedisClusterException, OSError):
                 time.sleep(0.05)
 
     def run(self):
@@ -137,7 +137,7 @@ class Counter(threading.Thread):
                 self.counted += 1
             except redis.exceptions.TryAgainError:
                 self.refused += 1
-            except (redis.RedisError, OSError):
+            except (redis.RedisError, redis.exceptions.RedisClusterException, OSError):
                 self.unknown += 1
                 client = self.connect()
 

@@ -31,6 +31,45 @@ pub struct SettingInfo {
     pub(super) aliases: &'static [&'static str],
 }
 
+impl SettingInfo {
+    /// The kind of value, for the help.
+    fn value_name(&self) -> String {
+        let name = match (self.key, self.unit, self.bounds) {
+            ("cluster_id", ..) => "HEX",
+            ("peers", ..) => "ID=HOST:PORT,..",
+            ("moved", ..) => "OLD=NEW,..",
+            ("cpus", ..) => "CORE,..",
+            ("log_level", ..) => "LEVEL",
+            ("tracing_service_name", ..) => "NAME",
+            ("tracing_sample_ratio", ..) => "SHARE",
+            ("data_dir" | "wal_dir", ..) => "FOLDER",
+            (_, "text", "a path or empty") => "FILE",
+            (_, "text", "host:port" | "host:port or empty") => "HOST:PORT",
+            (_, "text", choices) => return choices.replace(", ", "|").replace(" or ", "|"),
+            (_, "a number" | "a number, at least 1", _) => "NUMBER",
+            (_, unit, _) => unit,
+        };
+        name.to_uppercase()
+    }
+}
+
+/// The settings that `-h` shows, in its order.
+const FIRST_SETTINGS: [&str; 12] = [
+    "id",
+    "cluster_id",
+    "data_dir",
+    "peers",
+    "shards",
+    "groups",
+    "http_address",
+    "tls",
+    "tls_certificate",
+    "tls_key",
+    "tls_authorities",
+    "open_network",
+];
+const FIRST_HEADING: &str = "Settings of a first cluster (--help has all)";
+
 /// The values that flags and environment variables give to settings, by key.
 #[derive(Clone, Debug, Default)]
 pub struct GivenSettings(Vec<(&'static str, String)>);
@@ -46,8 +85,12 @@ impl clap::Args for GivenSettings {
     fn augment_args(command: Command) -> Command {
         command.args(SETTINGS.iter().map(|info| {
             let flag = Arg::new(info.key).long(info.key.replace('_', "-")).aliases(info.aliases).env(info.environment);
-            let value_name = if info.unit == "text" { "TEXT" } else { "NUMBER" };
-            flag.value_name(value_name).help(info.text.trim_start()).long_help(info.long_help.trim_start())
+            let first = FIRST_SETTINGS.iter().position(|key| *key == info.key);
+            let flag = match first {
+                Some(place) => flag.help_heading(FIRST_HEADING).display_order(place),
+                None => flag.help_heading("Other settings").hide_short_help(true),
+            };
+            flag.value_name(info.value_name()).help(info.text.trim_start()).long_help(info.long_help.trim_start())
         }))
     }
 
@@ -218,3 +261,24 @@ macro_rules! settings {
 }
 
 pub(super) use {help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
+
+#[cfg(test)]
+mod tests {
+    use clap::Args;
+
+    use super::*;
+
+    #[test]
+    fn the_short_help_has_a_dozen_settings_and_the_long_one_names_every_kind_of_value() {
+        let mut command = GivenSettings::augment_args(Command::new("node").disable_help_flag(true));
+        let flags = |help: String| -> Vec<String> {
+            help.lines().filter_map(|line| Some(line.strip_prefix("      --")?.split_once('>')?.0.to_owned())).collect()
+        };
+        let (short, long) = (flags(command.render_help().to_string()), flags(command.render_long_help().to_string()));
+        assert_eq!((short.len(), long.len()), (FIRST_SETTINGS.len(), SETTINGS.len()));
+        for flag in ["listen <HOST:PORT", "segment-bytes <BYTES", "tls <off|accept|prefer|require", "tls-key <FILE"] {
+            assert!(long.iter().any(|shown| shown == flag), "{flag}");
+        }
+        assert!(long.iter().all(|flag| flag.matches(' ').count() == 1), "a kind is one word: {long:?}");
+    }
+}

@@ -1,0 +1,37 @@
+"""Formats figures, and puts blocks of them between the markers `<!-- figures: NAME -->` and `<!-- end -->` of the pages."""
+
+import re
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from .lab import CHECKOUT, Failure
+
+DOCS = CHECKOUT / "tools/docs"
+PAGES = (CHECKOUT / "README.md", DOCS / "performance.md", DOCS / "operate.md")
+BLOCK = re.compile(r"(<!-- figures: ([a-z-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+
+
+def number(value: float) -> str:
+    """Three digits at most: more would be noise."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if abs(rounded) >= 10 else f"{rounded:.1f}" if abs(rounded) >= 1 else f"{rounded:.2f}"
+
+
+def ratio(value: float) -> str:
+    """Our rate divided by a rival's. A loss is bold."""
+    text = f"{value:.2f}" if value < 10 else f"{value:.0f}"
+    return f"**{text}**" if float(text) < 1 else text
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [f"| {' | '.join(cells)} |" for cells in (head, *rows)]
+    return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
+
+
+def filled(blocks: dict[str, str]) -> dict[Path, str]:
+    """The new text of each page. Every block must have exactly one place."""
+    texts = {page: page.read_text(encoding="utf-8") for page in PAGES}
+    places = sorted(found[2] for text in texts.values() for found in BLOCK.finditer(text))
+    if places != sorted(blocks):
+        raise Failure(f"the pages have markers for {places}, but the figures are {sorted(blocks)}")
+    return {page: BLOCK.sub(lambda at: f"{at[1]}{blocks[at[2]]}\n{at[3]}", text) for page, text in texts.items()}

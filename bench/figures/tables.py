@@ -1,0 +1,305 @@
+"""The measurements. Each function returns a table, with the command that it ran."""
+
+import json
+import os
+import re
+import socket
+import statistics
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from .lab import (
+    CHECKOUT,
+    WAL_BENCH,
+    WAL_RIVAL,
+    Cluster,
+    Command,
+    Failure,
+    Lab,
+    Report,
+    Runs,
+)
+from .pages import number, ratio, table
+
+NAMES = {"valkey": "Valkey", "redis": "Redis", "etcd": "etcd"}
+SHAPES = {"one node": (1, 1), "three nodes, 1 group": (3, 1), "three nodes, 6 groups": (3, 6)}
+LOADS = {
+    "puts, 1 client": "--clients 1",
+    "puts, 64 clients": "--clients 64",
+    "puts, 256 clients": "--clients 256",
+    "puts, 1,024 clients": "--clients 1024",
+    "puts, 256 clients with a connection each": "--clients 256 --connections 256",
+    "linearizable gets, 256 clients": "--clients 256 --read-percent 100 --keys 2000",
+}
+HEADLINE = "puts, 256 clients"
+VARIANTS = (
+    "--nodes 5",
+    "--nodes 7",
+    "--groups 6",
+    "--secure",
+    "-- --commit-delay-max-us 0",
+    "--rate 2000",
+    "--rate 2000 -- --commit-delay-max-us 0",
+)
+STOLEN = ("--steal 5", "--steal 10")
+LATENCY_HEAD = ("p50, ms", "p99, ms", "range of p99", "CPU per put, us", "steal")
+
+
+def measure(lab: Lab) -> dict[str, str]:
+    """All blocks, by the name of their marker."""
+    lab.say("the main job")
+    main = lab.in_turns({"": "--duration 1s --warmup 0s" if lab.is_check else ""}, 3)[""]
+    if (steal := main.median("steal_percent")) >= 5:
+        lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
+    blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
+    with lab.rivals() as rivals:
+        with ExitStack() as running:
+            lab.say("warming three clusters")
+            clusters = {name: running.enter_context(lab.cluster(*shape, 6)) for name, shape in SHAPES.items()}
+            runs = throughput(lab, clusters, rivals)
+            blocks["throughput"] = throughput_tables(lab, runs, rivals)
+            blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
+            blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
+        blocks["variants"] = variants(lab, rivals)
+    blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
+    blocks["machine"] = machine(lab, main, [runs[HEADLINE][name].reports[0] for name in rivals])
+    blocks["headline"] = headline(main, runs, rivals)
+    lab.say("done")
+    return blocks
+
+
+def latencies(runs: Runs) -> list[str]:
+    tails = [number(us / 1000) for us in sorted(runs.each("latency_us.p99"))]
+    medians = [number(runs.median(f"latency_us.{name}") / 1000) for name in ("p50", "p99")]
+    cpu, steal = runs.median("server_cpu_us_per_op"), runs.median("steal_percent")
+    return [*medians, f"{tails[0]} to {tails[-1]}", number(cpu), f"{steal:.0f}%"]
+
+
+def closed(lab: Lab) -> str:
+    return f"--closed --warmup 200ms --duration {lab.size(800, 200)}ms"
+
+
+def target(name: str, rivals: dict[str, str]) -> str:
+    return f"--target {name} --{name} {rivals[name]}"
+
+
+def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -> dict[str, dict[str, Runs]]:
+    systems = {name: cluster.flags for name, cluster in clusters.items()} | {name: target(name, rivals) for name in rivals}
+    runs = {}
+    for load, flags in LOADS.items():
+        lab.say(load)
+        runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, 5)
+    return runs
+
+
+def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
+    systems = [*SHAPES, *rivals]
+    rates = [(load, *(number(of[name].rate) for name in systems)) for load, of in runs.items()]
+    tails = (number(runs[HEADLINE][name].median("latency_us.p99") / 1000) for name in systems)
+    costs = (number(runs[HEADLINE][name].median("server_cpu_us_per_op")) for name in systems)
+    details = [(f"{HEADLINE}: p99, ms", *tails), (f"{HEADLINE}: CPU per put, us", *costs)]
+    parts = [
+        f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds. A connection each is "
+        "`--connections 256`, and gets are `--read-percent 100 --keys 2000`. Operations per second:",
+        table(("load", *(NAMES.get(name, name) for name in systems)), rates + details),
+    ]
+    # A single node does not promise what three nodes of etcd do.
+    pairs = [(shape, name) for name in rivals for shape in SHAPES if (shape, name) != ("one node", "etcd")]
+    if pairs:
+        rows = [(load, *(ratio(of[shape].over(of[name])) for shape, name in pairs)) for load, of in runs.items()]
+        parts.append("Our rate divided by the rival's. **Bold: we lose.**")
+        parts.append(table(("load", *(f"{shape} / {NAMES[name]}" for shape, name in pairs)), rows))
+    return "\n\n".join(parts)
+
+
+def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
+    lab.say("HTTP and gRPC")
+    systems = {name: f"--protocol {name.lower()} --endpoints {cluster.http} --keep-keys" for name in ("HTTP", "gRPC")}
+    if "etcd" in rivals:
+        systems["etcd"] = target("etcd", rivals)
+    compared = ("HTTP", "gRPC") if "etcd" in rivals else ()
+    rows = []
+    for clients in (1, 64, 256):
+        load = f"{closed(lab)} --clients {clients} --connections {clients}"
+        runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, 3)
+        rates = (number(runs[name].rate) for name in systems)
+        rows.append((str(clients), *rates, *(ratio(runs[name].over(runs["etcd"])) for name in compared)))
+    command = f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --protocol P --clients N --connections N`"
+    head = ("clients", *systems, *(f"{name} / etcd" for name in compared))
+    return f"{command}, 3 rounds. Puts per second:\n\n{table(head, rows)}"
+
+
+def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
+    lab.say("rising rates")
+    load = f"--warmup 300ms --duration {lab.size(2000, 200)}ms --timeout 1s"
+    # etcd would still work off the higher rates while the next system is measured.
+    systems = " ".join([cluster.flags, *(f"--{name} {rivals[name]}" for name in rivals.keys() - {"etcd"})])
+    rates = ["--rates", "1000,2000"] if lab.is_check else []
+    output = lab.folder / "sweep"
+    lab.run([lab.binary, "bench", "sweep", *rates, "--output", output, "--", *f"{systems} {load}".split()])
+    return f"`ringraft bench sweep --output DIR -- --endpoints NODES --keep-keys {load} RIVAL`, one run for each point."
+
+
+def variants(lab: Lab, rivals: dict[str, str]) -> str:
+    lab.say("variants of the main job")
+    short = f"--warmup 500ms --duration {lab.size(2500, 300)}ms"
+    loads = {"none": short} | {f"`{flags}`": f"{short} {flags}" for flags in VARIANTS}
+    if can_steal():
+        loads |= {f"`{flags}`": f"{short} {flags}" for flags in STOLEN}
+        for name in rivals.keys() - {"etcd"}:
+            stop_flushing(rivals[name])
+            loads[f"`{STOLEN[-1]}`, {NAMES[name]} without a disk"] = f"{short} {STOLEN[-1]} {target(name, rivals)}"
+    rows = [(name, *latencies(runs)) for name, runs in lab.in_turns(loads, 3).items()]
+    return f"`ringraft bench {short} ARGUMENTS`, 3 rounds:\n\n{table(('arguments', *LATENCY_HEAD), rows)}"
+
+
+def can_steal() -> bool:
+    """`--steal` needs real-time threads."""
+    try:
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    except PermissionError:
+        return False
+    os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+    return True
+
+
+def stop_flushing(address: str) -> None:
+    host, port = address.rsplit(":", 1)
+    with socket.create_connection((host, int(port)), timeout=30) as connection:
+        connection.sendall(b"CONFIG SET appendonly no\r\n")
+        if (answer := connection.recv(256)) != b"+OK\r\n":
+            raise Failure(f"{address} does not switch its log off: {answer!r}")
+
+
+def groups(lab: Lab) -> str:
+    lab.say("many groups")
+    load = f"--closed --clients 64 --warmup 0s --duration {lab.size(800, 200)}ms"
+    with lab.cluster(1, 1, 2) as one, lab.cluster(1, 64, 2) as many:
+
+        def counted(endpoints: str) -> Report:
+            before = entries(lab, endpoints)
+            report = lab.bench(f"--endpoints {endpoints} --keep-keys {load}")
+            return report | {"entries_per_put": (entries(lab, endpoints) - before) / report["operations"]}
+
+        runs = lab.in_turns({"1": one.endpoints, "64": many.endpoints}, 5, counted)
+    paths = ("achieved_ops_s", "entries_per_put", "server_cpu_us_per_op")
+    rows = [(name, *(number(of.median(path)) for path in paths)) for name, of in runs.items()]
+    more_entries, more_cpu = (runs["64"].median(path) - runs["1"].median(path) for path in paths[1:])
+
+    idle = f"--idle --warmup 1s --duration {lab.size(4, 1)}s"
+    few, thousand = (lab.bench(f"{idle} --groups {count}")["idle"][0] for count in (1, 1000))
+    memory, cpu = ((thousand[key] - few[key]) / 999 / 3 for key in ("rss_bytes", "cpu_percent"))
+    return (
+        f"`ringraft bench --endpoints NODE --keep-keys {load}` on one node, 5 rounds:\n\n"
+        f"{table(('groups', 'puts/s', 'entries per put', 'CPU per put, us'), rows)}\n\n"
+        f"So an entry costs its leader about {number(more_cpu / more_entries)} us.\n"
+        f"An idle group costs a node {number(memory / 1024)} KiB, and {number(cpu * 10_000)} us of CPU per second "
+        f"(`ringraft bench {idle} --groups N`, 1,000 groups less one)."
+    )
+
+
+def entries(lab: Lab, endpoints: str) -> int:
+    status = json.loads(lab.run([lab.binary, "status", "--json", "--endpoints", endpoints]))
+    return sum(group["commit_index"] for shard in status["shards"] for group in shard["groups"])
+
+
+def wal(lab: Lab) -> str:
+    lab.say("the log alone")
+    short = f"--rounds {lab.size(5, 1)} --milliseconds {lab.size(150, 50)}"
+    flags: Command = [*short.split(), "--directory", lab.folder]
+    bare = []
+    for kibibytes in (4, 256):
+        rows = {row["name"]: row for row in lab.json([*WAL_BENCH, *flags, "--kibibytes", str(kibibytes)])["rows"]}
+        ours, loop = rows["wal, 2 overlapping, O_DSYNC"], rows["system calls, fdatasync"]
+        rates = (number(row["batches_per_s"]) for row in (ours, loop))
+        bare.append((f"{kibibytes} KiB", *rates, ratio(ours["to_system_calls"])))
+    engine = []
+    for load in lab.json([*WAL_RIVAL, *flags])["loads"]:
+        shape = (str(load[key]) for key in ("groups", "entries", "bytes"))
+        rates = (number(load[name]["entries_per_s"]) for name in ("ringraft-wal", "raft-engine"))
+        engine.append((*shape, *rates, ratio(load["ratio"])))
+    head = ("groups", "entries per batch", "bytes per entry", "ringraft", "raft-engine", "ratio")
+    return (
+        f"`cargo bench -p ringraft-wal --bench device -- {short}`. Batches per second:\n\n"
+        f"{table(('batch', 'ringraft', 'bare loop', 'ratio'), bare)}\n\n"
+        f"`cargo run --release --manifest-path bench/rivals/Cargo.toml -- {short}`. Entries per second:\n\n"
+        f"{table(head, engine)}"
+    )
+
+
+def restart(lab: Lab) -> str:
+    lab.say("restarts")
+    puts, rows = lab.size(1_000_000, 10_000), []
+    for count in (6, 64):
+        said = lab.run([CHECKOUT / "bench/restart.sh", lab.binary, str(count), str(puts)])
+        one, everyone = re.findall(r"healthy after (\S+) s;.* (\d+) MiB of memory", said)
+        rows.append((f"{count:,}", f"{one[0]} s", f"{everyone[0]} s", f"{max(int(one[1]), int(everyone[1]))} MiB"))
+    head = ("groups", f"one node returns after {puts:,} puts", "all nodes restart", "memory of a node")
+    return f"`bench/restart.sh target/release/ringraft GROUPS`, until the cluster is healthy:\n\n{table(head, rows)}"
+
+
+def backup(lab: Lab) -> str:
+    lab.say("a backup")
+    keys, file = lab.size(500_000, 5_000), lab.folder / "measured.backup"
+    with lab.cluster(3, 1, 0) as cluster:
+        data = f"{cluster.flags} --keys {keys} --value-size 1000 --warmup 0s"
+        lab.bench(f"{data} --closed --preload always --duration 100ms")
+        load = f"{data} --rate 5000 --duration {lab.size(3000, 300)}ms"
+        alone = lab.bench(load)
+        with lab.started([lab.binary, "bench", "--json", *load.split()]) as loading:
+            saved = timed(lab, [lab.binary, "backup", "--dir", cluster.folder, "--to", file])
+            beside = json.loads(lab.finish(loading))
+    node = f"--id 1 --cluster-id {'5' * 32} --peers 1=127.0.0.1:7100".split()  # this node is never started
+    restored = timed(lab, [lab.binary, "restore", file, "--data-dir", lab.folder / "restored", *node])
+    before, during = (number(report["latency_us"]["p99"] / 1000) for report in (alone, beside))
+    rows = [("`ringraft backup`", *saved), ("`ringraft restore`", *restored)]
+    return (
+        f"{table((f'{keys:,} values of 1,000 bytes', 'time', 'memory of the command'), rows)}\n\n"
+        f"The p99 of 5,000 puts/s is {before} ms alone, and {during} ms beside that backup."
+    )
+
+
+def timed(lab: Lab, command: Command) -> tuple[str, str]:
+    """The duration of a command, and the peak of its memory."""
+    began, peak_kib = time.monotonic(), 0
+    with lab.started(command) as process:
+        while process.poll() is None and time.monotonic() < began + 120:
+            found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text())
+            peak_kib = int(found[1]) if found else peak_kib
+            time.sleep(0.02)
+        seconds = time.monotonic() - began
+        lab.finish(process)
+    return f"{number(seconds)} s", f"{number(peak_kib / 1024)} MiB"
+
+
+def machine(lab: Lab, main: Runs, rivals: list[Report]) -> str:
+    host = main.reports[0]["host"]
+    kernel = ".".join(host["kernel"].split(".")[:2])
+    versions = ", ".join(
+        f"{NAMES[report['settings'].get('server', report['target'])]} {report['settings']['version']}" for report in rivals
+    )
+    flush_us = number(main.median("machine.before_load.flush_p50_us"))
+    rows = [
+        ("processor", f"{host['processor']}, {host['processors']} cores; Linux {kernel}"),
+        ("disk", f"{', '.join(disk['filesystem'] for disk in host['disks'])}; a flush of 4 KiB takes {flush_us} us"),
+        ("steal", f"{statistics.median(lab.steal):.0f}% in the median run, {max(lab.steal):.0f}% in the worst"),
+        ("rivals", versions or "none is installed"),
+    ]
+    return table(("the machine", ""), rows)
+
+
+def headline(main: Runs, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
+    p50, p99, *_, steal = latencies(main)
+    shared, each = runs[HEADLINE], runs["puts, 256 clients with a connection each"]
+    rows = [("three nodes, 10,000 puts/s offered", f"p50 {p50} ms, p99 {p99} ms, while the host took {steal} of the CPU")]
+    for label, shape, of in (
+        ("one node, 256 clients", "one node", shared),
+        ("three nodes, 256 clients", "three nodes, 1 group", shared),
+        ("the same with 6 groups, the default of `node --init`", "three nodes, 6 groups", shared),
+        ("one node, 256 clients with a connection each", "one node", each),
+    ):
+        others = [name for name in rivals if (shape, name) != ("one node", "etcd")]
+        times = [f"{ratio(of[shape].over(of[name]))} times {NAMES[name]}" for name in others]
+        rows.append((label, ", ".join([f"{number(of[shape].rate)} puts/s", *times])))
+    return table(("128-byte values, every write flushed", "result"), rows)

@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""Measures every figure of the manual with the current build, and rewrites the tables and plots that show them.
+
+It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
+takes at most 15 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
+"""
+
+import argparse
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from figures import pages, tables
+from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
+
+PLOTS = ("latency.svg", "cpu.svg")
+
+
+def build() -> Path:
+    """Builds what is measured, and returns the binary."""
+    subprocess.run(["cargo", "build", "--release", "--locked"], cwd=CHECKOUT, check=True)
+    for program in (WAL_BENCH, WAL_RIVAL):  # a short run compiles each
+        subprocess.run([*program, "--test"], cwd=CHECKOUT, check=True, stdout=subprocess.DEVNULL)
+    return CHECKOUT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/ringraft"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a folder on the disk to measure (/var/tmp)")
+    parser.add_argument("--check", action="store_true", help="one short round of each; print the tables, and change no page")
+    arguments = parser.parse_args()
+    if not arguments.dir.is_dir():
+        parser.error(f"{arguments.dir} is not a folder")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # stop the servers in any case
+
+    binary = build()
+    with ExitStack() as cleanup:
+        folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve())))
+        blocks = tables.measure(Lab(binary, folder, arguments.check))
+        texts = pages.filled(blocks)
+        if arguments.check:
+            print("\n\n".join(blocks.values()))
+            return
+        for page, text in texts.items():
+            page.write_text(text, encoding="utf-8")
+        for plot in PLOTS:
+            shutil.copyfile(folder / "sweep" / plot, pages.DOCS / plot)
+        print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except (Failure, OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"performance.py: {error}")
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -7,8 +7,8 @@
 # DIR must be on the disk that is to be measured (a tmpfs has no flushes).
 # VALKEY_SERVER names a valkey-server that is not on PATH.
 # ETCD_PORT, REDIS_PORT and VALKEY_PORT choose other ports, PATIENCE the seconds that each may take to listen or to end.
-# Debian: apt-get install etcd-server redis-server; METHODOLOGY.md says where to get a Valkey 9.
-# Every flag that decides what the figures mean is explained in METHODOLOGY.md.
+# Debian: apt-get install etcd-server valkey-server (or redis-server).
+# tools/docs/benchmarking.md explains every flag that decides what the figures mean.
 set -eu
 
 usage() {

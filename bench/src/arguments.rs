@@ -107,7 +107,7 @@ const EXAMPLES: &str = "Examples:
       what 1,000 idle groups cost, and how soon they have leaders after a restart
 
 Latency is measured from the moment when an operation was due, so a stall shows in every operation that it delayed.
-bench/METHODOLOGY.md explains the figures and their limits.";
+tools/docs/benchmarking.md explains the figures and their limits.";
 
 /// The flags of `ringraft bench`.
 #[derive(Args, Clone, Debug)]

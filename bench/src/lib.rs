@@ -13,7 +13,7 @@
 //! - histograms and server figures cover the same window: from the end of the warm-up to the end of the run.
 //!
 //! This crate does not start or stop servers; `ringraft bench` does that. It does not compare runs from different
-//! times either: ratios are only meaningful within one report. `METHODOLOGY.md` says what the figures mean.
+//! times either: ratios are only meaningful within one report. `tools/docs/benchmarking.md` explains them.
 
 pub mod arguments;
 pub mod clock;

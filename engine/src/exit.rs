@@ -38,7 +38,7 @@ pub const LOCKED: i32 = 74;
 /// The node was removed from the cluster.
 pub const REMOVED: i32 = 75;
 
-/// Every reason with its name, for `--help`, the runbook and messages about a node that ended.
+/// Every reason with its name, for `--help`, the manual and messages about a node that ended.
 pub const TABLE: [(i32, &str, &str); 10] = [
     (OK, "OK", "stopped gracefully"),
     (USAGE, "USAGE", "wrong usage or invalid configuration"),

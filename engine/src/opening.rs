@@ -1,8 +1,8 @@
 //! The request that opens a session, as a leader writes it to the log.
 //!
 //! In a secured cluster the leader adds a random salt. The session id is derived from it, so it cannot be guessed. The
-//! salt uses the field that holds the session in other requests. No leader accepts a salted request from a client, not
-//! even a leader of the previous release.
+//! salt uses the field that holds the session in other requests. No leader accepts a salted request from a client,
+//! whichever protocol it speaks.
 //! Invariant: the group is the only part of the logged request that the client chose.
 
 use ringraft_net::wire::{ArchivedRequest, Consistency, OperationRef, RequestRef};

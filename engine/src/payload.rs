@@ -9,7 +9,7 @@
 //!  0        4                 4+n      8+n
 //!  | n: u32 | archive, n bytes | m: u32 | archive, m bytes | ...      little endian, no alignment, no padding
 //! ```
-//! The highest bit of a length is set if the previous release does not understand the request. That release sees an
+//! The highest bit of a length is set if nodes of protocol 5 do not understand the request. Such a node sees an
 //! invalid length, so it stops instead of diverging.
 
 /// Bytes before each request: its length as little-endian u32.
@@ -18,7 +18,7 @@ pub const REQUEST_PREFIX_BYTES: usize = 4;
 /// Maximum requests per entry. A position plus one must fit in 16 bits of a client id (see `session.rs`).
 pub const ENTRY_REQUESTS_MAX: usize = 32_768;
 
-/// Set in the length of a request that the previous release does not understand.
+/// Set in the length of a request that nodes of protocol 5 do not understand.
 const NEW_FORM: u32 = 1 << 31;
 
 /// Why a payload is not a sequence of requests.
@@ -53,7 +53,7 @@ pub enum PayloadError {
     TooManyRequests,
 }
 
-/// The length prefix for a request's archive. `is_new` means that the previous release does not understand the request.
+/// The length prefix for a request's archive. `is_new` means that nodes of protocol 5 do not understand the request.
 ///
 /// # Panics
 /// If the archive is empty, or has 2 GiB or more. The frame limit is far lower.

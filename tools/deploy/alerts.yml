@@ -1,4 +1,4 @@
-# Alerts for a ringraft cluster. "When something is wrong" in tools/RUNBOOK.md says what to do.
+# Alerts for a ringraft cluster. tools/docs/troubleshoot.md says what to do.
 groups:
   - name: ringraft
     rules:
@@ -56,4 +56,4 @@ groups:
         expr: ringraft_certificate_expiry_seconds > 0 and ringraft_certificate_expiry_seconds - time() < 2592000
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than 30 days. Renew it with `ringraft tls node --renew`, as the runbook says."
+          summary: "The certificate of {{ $labels.instance }} ends in less than 30 days. Renew it with `ringraft tls node --renew`, as tools/docs/security.md says."

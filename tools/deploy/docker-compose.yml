@@ -4,7 +4,7 @@
 #                                                                                       with Jaeger at 16686 besides
 #
 # `--init` is given whenever a volume has no node yet. If a volume is lost, the other nodes refuse the empty node that takes
-# its place, and it ends with exit code 66: see "Replace a node" in tools/RUNBOOK.md.
+# its place, and it ends with exit code 66: see "Replace a node" in tools/docs/operate.md.
 #
 # io_uring: Docker's default seccomp profile refuses its system calls, hence `seccomp=unconfined`. To keep the profile, copy
 # the default one, allow io_uring_setup, io_uring_enter and io_uring_register in it, and name that file instead.

@@ -20,7 +20,7 @@ install -D -t usr/lib/ringraft "$tools/scripts/backup.sh"
 install -D -t DEBIAN "$tools"/deploy/debian/{postinst,postrm}
 install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
 install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
-install -D -m 644 -t usr/share/doc/ringraft "$tools"/{GUIDE,RUNBOOK,SECURITY,REDIS,CHANGELOG,CONTRIBUTING}.md
+install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,svg}
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
 printf 'Copyright: The ringraft authors\n\n' | cat - "$tools/../LICENSE" >usr/share/doc/ringraft/copyright
 

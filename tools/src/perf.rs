@@ -49,7 +49,7 @@ const START_TIME_MAX: Duration = Duration::from_secs(60);
 /// The number of error lines to keep from `perf`; its usage text follows them.
 const SAID_LINES: usize = 4;
 const RIGHTS: &str = "run this as root, or allow it with `sysctl kernel.perf_event_paranoid=-1`; a node that is a service also \
-                      needs the drop-in profiling.conf (tools/RUNBOOK.md, Run a node as a service)";
+                      needs the drop-in profiling.conf (tools/docs/profiling.md, Profile a service)";
 
 /// Checks that this user may record processes, including their kernel stacks.
 ///

@@ -84,7 +84,7 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
         let text = match next {
             "accept" if highest == 0 => String::from(
                 "everybody who can connect to this cluster can read and change all data: create certificates, and set tls = \
-                 accept on one node after the other (tools/RUNBOOK.md, Secure a running cluster)",
+                 accept on one node after the other (tools/docs/security.md, Secure a running cluster)",
             ),
             "require" if plain > 0 => format!(
                 "{plain} connections do not use TLS yet: give these clients their credentials, and then set tls = require on \
@@ -103,7 +103,7 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
     (!nodes.iter().all(|node| node.access_enforced)).then(|| Recommendation {
         text: String::from(
             "every user may do everything: create users with rights of their own, and run `ringraft access on` \
-             (tools/SECURITY.md)",
+             (tools/docs/security.md)",
         ),
         is_pressing: false,
     })

@@ -115,7 +115,7 @@ test_package() { # test_package [FILE]
     for file in usr/lib/systemd/system/{ringraft.service,ringraft-backup.service,ringraft-backup.timer} \
         usr/share/man/man1/{ringraft,ringraft-join}.1.gz usr/share/bash-completion/completions/ringraft \
         usr/share/zsh/vendor-completions/_ringraft usr/share/fish/vendor_completions.d/ringraft.fish \
-        usr/share/doc/ringraft/{copyright,RUNBOOK.md,examples/profiling.conf}; do
+        usr/share/doc/ringraft/{copyright,operate.md,latency.svg,examples/profiling.conf}; do
         expect_file "$root" "$file" '644 0 0'
     done
     grep -q 'Apache' "$root/usr/share/doc/ringraft/copyright" || fail 'the copyright file does not name the licence'

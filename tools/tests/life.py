@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The life of a cluster on five machines, by the commands of tools/RUNBOOK.md, which are read from the document.
+"""The life of a cluster on five machines, by the commands of tools/docs, which are read from the pages.
 
     tools/tests/life.py BINARY [BEFORE]
 
-BINARY is a build of `ringraft`. If BEFORE (the previous release) is given, the cluster starts with it and is upgraded to BINARY.
+BINARY is a build of `ringraft`. If BEFORE (another release) is given, the cluster starts with it and is upgraded to BINARY.
 Each machine is a network, mount and process namespace with its own address, its own /etc, /usr and /var, and its own disk.
 Clients write all the time. No operation may fail as long as a majority of the nodes works. Needs root.
 """
@@ -20,8 +20,8 @@ import time
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-RUNBOOK = CHECKOUT / "tools/RUNBOOK.md"
-SERVICE, UPGRADE = "Run a node as a service", "Stop, restart, upgrade"
+RUNBOOK = [CHECKOUT / f"tools/docs/{page}.md" for page in ("deploy", "operate", "upgrade", "troubleshoot")]
+SERVICE, UPGRADE = "Run a node as a service", "Upgrade node by node"
 SEVERAL, NODES = "A cluster on several machines", "Add, remove and replace nodes"
 BACKUP, MAJORITY = "Back up and restore", "A majority is lost for good"
 # Timeout for one command, long enough for the slowest machine.
@@ -102,9 +102,9 @@ STATE.mkdir(exist_ok=True)
 
 @functools.cache
 def documented_commands():
-    """(section, command) for each command in a shell block of the runbook."""
+    """(section, command) for each command in a shell block of the manual."""
     commands, section, block, begun = [], "", None, ""
-    for line in RUNBOOK.read_text().splitlines():
+    for line in "".join(page.read_text() for page in RUNBOOK).splitlines():
         if line.startswith("```"):
             block = line[3:] if block is None else None
         elif block == "sh" and line.endswith("\\"):
@@ -301,7 +301,7 @@ class Life:
 
 
 def as_service(command):
-    """As the runbook says: the user of the service runs it, where that user can write."""
+    """As the manual says: the user of the service runs it, where that user can write."""
     return f"cd /var/lib/ringraft; runuser -u ringraft -- {command}"
 
 

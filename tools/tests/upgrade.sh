@@ -2,7 +2,7 @@
 # Rolls a cluster under load from one release to the next, node by node, and one node back again if the log allows it.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
-# Run it before a release with the binary of the release before: no operation may fail.
+# Run it before a release with the binary of the latest one: no operation may fail.
 set -euo pipefail
 before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
@@ -31,7 +31,7 @@ roll() { # roll ID BINARY
 }
 
 "$before" cluster start --dir "$cluster" --groups 2 >/dev/null
-"$before" put kept 'from the release before' --dir "$cluster" >/dev/null
+"$before" put kept 'from BEFORE' --dir "$cluster" >/dev/null
 endpoints=$(python3 -c 'import json, sys
 print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["nodes"]))' "$cluster/cluster.json")
 
@@ -48,20 +48,20 @@ done
 log_version() { "$1" --version | grep -o 'write-ahead log [0-9]*'; }
 if [ "$(log_version "$before")" = "$(log_version "$after")" ]; then
     roll 2 "$before"
-    echo 'node 2 runs the release before again'
+    echo 'node 2 runs BEFORE again'
     roll 2 "$after"
 elif roll 2 "$before" 2>/dev/null || ! grep -q 'wal.meta has version' "$cluster/node-2/log"; then
-    echo 'the release before has not refused the newer version of the log' >&2
+    echo 'BEFORE has not refused the newer version of the log' >&2
     exit 1
 else
-    echo 'the release before refuses the newer log of node 2'
+    echo 'BEFORE refuses the newer log of node 2'
     "$after" cluster start --dir "$cluster" >/dev/null
 fi
 for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
 done
 
-[ "$("$after" get kept --dir "$cluster")" = 'from the release before' ] || { echo 'a value is lost' >&2; exit 1; }
+[ "$("$after" get kept --dir "$cluster")" = 'from BEFORE' ] || { echo 'a value is lost' >&2; exit 1; }
 for id in 1 2 3; do
     # Each node records its own instance, and those of both peers once they have connected with the new version.
     [ "$(grep -c '^    "' "$cluster/node-$id/data/instances.json")" -eq 3 ] ||

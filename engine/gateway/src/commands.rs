@@ -21,7 +21,7 @@ pub(crate) fn command(place: usize, words: &[Vec<u8>]) -> Result<Operation, Fail
         Err(Failure::bad_request(format!("command {place}, {name:?}: {why}")))
     };
     match words.first().and_then(|name| commands::find(name)) {
-        None => refuse("there is no such command about keys; tools/REDIS.md lists them"),
+        None => refuse("there is no such command about keys; tools/docs/redis.md lists them"),
         Some(command) if command.is_about_group() => refuse("it is about all keys: list them instead"),
         Some(command) if !command.takes(words.len()) => refuse("it has the wrong number of words"),
         Some(_) => Ok(Operation::command(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())),

@@ -6,7 +6,7 @@
 //! | a site points its name at 127.0.0.1 to become same-origin (DNS rebinding) | a foreign `Host` on a loopback connection |
 //!
 //! Invariant: non-browser clients that use an address or a name of this machine are unaffected.
-//! This is not authentication; see `tools/SECURITY.md`.
+//! This is not authentication; see `tools/docs/security.md`.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -26,7 +26,7 @@ pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         }
         _ => {} // a damaged file is reported when the node starts
     }
-    // The configurations of the reference documents describe clusters with one leader.
+    // The configurations of other Raft programs describe clusters with one leader.
     let per_shard = if resolved.has_foreign_peers() { 1 } else { resolved.config.groups };
     resolved.config.groups = per_shard * u32::from(resolved.config.shards);
     Ok(())

@@ -171,7 +171,7 @@ settings! {
         /// The node closes an HTTP connection when the headers of the next request are not complete after this long. A
         /// body may take as long, but at most 10 s.
         http_head_timeout_ms: u64 = 60_000, 10..=86_400_000, "milliseconds", "RINGRAFT_HTTP_HEAD_TIMEOUT_MS", own;
-        /// Time limit for HTTP and gRPC requests that set none themselves.
+        /// Time limit of every gRPC call, even of one with a later deadline, and of HTTP requests without timeout_ms.
         http_request_timeout_ms: u64 = 5_000, 10..=3_600_000, "milliseconds", "RINGRAFT_HTTP_REQUEST_TIMEOUT_MS", own;
         /// Time between two comparisons of the replicas' state hashes.
         digest_ms: u64 = 1_000, 10..=3_600_000, "milliseconds", "RINGRAFT_DIGEST_MS", own + reload;
@@ -195,7 +195,7 @@ settings! {
         http_address: Option<Address> = "", "host:port or empty", "RINGRAFT_HTTP_ADDRESS", own;
         /// Address that serves gRPC, if it should have a port of its own.
         grpc_address: Option<Address> = "", "host:port or empty", "RINGRAFT_GRPC_ADDRESS", own;
-        /// Additional address that serves only the metrics.
+        /// Additional address that serves only the metrics and the probes /livez, /readyz and /health, never with TLS.
         metrics_address: Option<Address> = "", "host:port or empty", "RINGRAFT_METRICS_ADDRESS", own;
         /// Address that serves only profiles: /debug/pprof/heap, and /debug/pprof/profile, which runs perf. Let only
         /// operators reach this address. Empty: none.
@@ -236,7 +236,8 @@ settings! {
         /// Whether Redis clients may run Lua scripts. The interpreter is C code that runs inside the node, so switch
         /// this off if no client needs it.
         scripts: Switch = "on", "off or on", "RINGRAFT_SCRIPTS", own + reload;
-        /// How log writes are made durable. auto measures both methods at the start and uses the faster one.
+        /// How log writes are made durable. auto measures both methods at the start, and uses dsync, which needs less CPU,
+        /// unless fdatasync is clearly faster.
         flush_method: FlushMethod = "auto", "auto, fdatasync or dsync", "RINGRAFT_FLUSH_METHOD", own;
         /// CPU core of each shard. none: the kernel decides.
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;

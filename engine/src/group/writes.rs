@@ -233,7 +233,7 @@ pub(crate) struct Proposal {
     length: u32,
     requester: Requester,
     arrived_us: u64,
-    /// The previous release does not understand the request.
+    /// Nodes of protocol 5 do not understand the request.
     is_new: bool,
     /// The bytes that applying it scans or writes, in addition to its own. A short command can write a long value.
     cost_bytes: u32,
@@ -261,7 +261,7 @@ impl Proposal {
         Self::new(Rc::new(buffer), 0, bytes.len(), requester, now_us)
     }
 
-    /// Marks the request as one that the previous release does not understand.
+    /// Marks the request as one that nodes of protocol 5 do not understand.
     pub(crate) fn in_new_form(self) -> Self {
         Self { is_new: true, ..self }
     }

@@ -163,7 +163,7 @@ pub enum HostError {
 }
 
 impl HostError {
-    /// The process exit code, as listed in `tools/RUNBOOK.md`.
+    /// The process exit code, as listed in `tools/docs/troubleshoot.md`.
     #[must_use]
     pub fn exit_code(&self) -> i32 {
         match self {
@@ -244,7 +244,7 @@ pub fn run_as(
     {
         warn!(
             address,
-            "whoever can connect to this address can read and change all data: secure the cluster (tools/RUNBOOK.md, Secure a \
+            "whoever can connect to this address can read and change all data: secure the cluster (tools/docs/security.md, Secure a \
              running cluster), or set open_network = on if nobody else can connect"
         );
     }
@@ -357,7 +357,7 @@ impl NodeContext {
                 configured,
                 kept,
                 "`peers` gives this node another address than the cluster has; the cluster's address is used. If the node \
-                 moved, tell the cluster with `ringraft node move`; otherwise correct `peers` (tools/RUNBOOK.md, Move a node to \
+                 moved, tell the cluster with `ringraft node move`; otherwise correct `peers` (tools/docs/operate.md, Move a node to \
                  another address)"
             );
         }

@@ -39,7 +39,7 @@ impl Reload {
 pub fn renewal(node: u64, keys: &Keys) -> String {
     if keys.expires() < keys.chain_expires() {
         return String::from(
-            "its authority ends first: change the authority (tools/RUNBOOK.md, Secure a running cluster)",
+            "its authority ends first: change the authority (tools/docs/security.md, Change the authority)",
         );
     }
     if keys.chain_expires() < keys.own_expires() {

@@ -83,7 +83,7 @@ pub enum IdentityError {
     /// A new node would accept unauthenticated connections from the network.
     #[error(
         "a new node that listens on {address} needs tls = require, since whoever can connect to it could read and change all \
-         data: create certificates (ringraft tls node; tools/SECURITY.md says how). If nobody else can connect to this \
+         data: create certificates (ringraft tls node; tools/docs/security.md says how). If nobody else can connect to this \
          network, set open_network = on instead"
     )]
     OpenNetwork {

@@ -1,7 +1,7 @@
 //! `instances.json` in the data directory: the instance of each node's data directory, including this node's.
 //!
-//! It decides which process may connect as which node; see `shard/introductions.rs`. Nodes of the previous release have
-//! no such file.
+//! It decides which process may connect as which node; see `shard/introductions.rs`. A data directory of protocol 3
+//! has no such file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

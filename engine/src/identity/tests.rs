@@ -45,7 +45,7 @@ fn a_node_is_created_once_and_found_again() {
     drop(made);
     finish_introduction(&path).unwrap();
     let text = std::fs::read_to_string(path.join(FILE)).unwrap();
-    assert!(!text.contains("being_made") && !text.contains("newcomer"), "as earlier releases write it: {text}");
+    assert!(!text.contains("being_made") && !text.contains("newcomer"), "as nodes of protocol 3 write it: {text}");
     assert!(!NodeIdentity::open(&config(&path, |_| {})).unwrap().is_newcomer());
     assert_eq!(NodeIdentity::open(&config(&path, init)).unwrap().instance(), instance, "`init` changes nothing then");
 }

@@ -99,7 +99,7 @@ impl Peers {
         }
     }
 
-    /// Whether `node` ran an older release on its latest link.
+    /// Whether `node` spoke an older protocol on its latest link.
     #[must_use]
     pub fn speaks_older(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && (1..PROTOCOL_VERSION).contains(&peer.protocol))

@@ -206,8 +206,7 @@ impl<D: Disk> Shard<D> {
         Ok(())
     }
 
-    /// Whether the request is unknown to the previous release. If so, it is refused while a member is known to run that
-    /// release.
+    /// Whether the request is unknown in protocol 5. If so, it is refused while a member is known to speak that.
     fn is_new(&self, request: &ArchivedRequest, group: GroupId) -> Result<bool, NotAdmitted> {
         if !request.is_new() {
             return Ok(false);

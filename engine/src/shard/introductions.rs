@@ -17,8 +17,8 @@
 //! A sole founder has no peer to ask. Before it participates, it waits longer than other nodes pause between reconnect
 //! attempts. A node that knows its old instance then tells it (`net/PROTOCOL.md`, `expects`).
 //!
-//! Two cases are not covered. One is a sole founder while all nodes that know it are down: it exits when one of them
-//! returns, but the writes it acknowledged until then are lost. The other is nodes that speak protocol version 3.
+//! One case is not covered: a sole founder while all nodes that know it are down. It exits when one of them returns, but
+//! the writes it acknowledged until then are lost.
 
 #[cfg_attr(feature = "mutants", path = "introductions/planted.rs")]
 mod rules;

@@ -4,8 +4,9 @@
 //! Invariants: the stream is the state as of the entry that was applied last when the snapshot began, whatever is
 //! applied between its slices; at most one snapshot runs at a time; a slice does a bounded amount of work. Sessions
 //! come first, since they all change at once under load; keys follow. The saved pre-images are at most as large as the
-//! state at the start. `snapshot_pending_bytes` reports their size; when it grows, the caller takes larger or more
-//! frequent slices. It knows nothing of files and chunks; `crate::snapshot` does. The record layout is in `records`.
+//! state at the start. `snapshot_pending_bytes` reports their size; above a bound, the caller ignores its
+//! limit of bytes per second. It knows nothing of files and chunks; `crate::snapshot` does. The record layout is in
+//! `records`.
 //!
 //! ```text
 //!   begin_snapshot -> head      apply  slice  apply  apply  slice  slice (answers: no more)

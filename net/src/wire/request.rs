@@ -451,7 +451,7 @@ impl ArchivedRequest {
     }
 
     /// Whether the request needs the current protocol version, because it has a new command or sets a collection. Nodes
-    /// of the previous release would not understand it.
+    /// of protocol 5 would not understand it.
     #[must_use]
     pub fn is_new(&self) -> bool {
         let is_collection = |value: &[u8]| collection::Kind::of(value).is_some();

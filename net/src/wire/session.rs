@@ -14,10 +14,10 @@ use rkyv::{Archive, Deserialize, Serialize};
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
 pub const PROTOCOL_VERSION: u16 = 6;
 
-/// The previous release's version. It is used with nodes of that release, so that rolling upgrades work.
+/// The oldest version that is spoken with other nodes, so that rolling upgrades work.
 pub const PROTOCOL_VERSION_BEFORE: u16 = 5;
 
-/// The version that clients offer: the last one that changed anything for them. Nodes accept it and all later ones.
+/// The version that clients offer: the oldest that nodes accept. It does not limit what a client sends.
 pub const CLIENT_PROTOCOL_VERSION: u16 = 3;
 
 /// The role of the dialing side.

@@ -63,7 +63,9 @@ Exit codes of client commands (`ringraft node --help` lists those of `node`):
  141 the program that read standard output went away (`| head -1`); a change may have been made
 
 If standard output cannot be written, for example because the disk is full, a command that changes something exits \
-with the code of the change, and a command that only reads exits with 1.";
+with the code of the change, and a command that only reads exits with 1.
+
+The manual is in tools/docs of the repository. The Debian package has it in /usr/share/doc/ringraft.";
 
 /// The text of `--version`: the release, and the protocol and format versions that matter for an upgrade.
 static VERSIONS: LazyLock<String> = LazyLock::new(|| {
@@ -361,9 +363,9 @@ mod tests {
     }
 
     #[test]
-    fn the_runbook_has_the_versions_of_this_release() {
+    fn the_manual_has_the_versions_of_this_release() {
         let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
-        let runbook = include_str!("../../RUNBOOK.md");
+        let page = include_str!("../../docs/upgrade.md");
         for (what, version) in [
             ("protocol between nodes", format!("{PROTOCOL_VERSION} | {PROTOCOL_VERSION_BEFORE}")),
             ("protocol of clients", format!("{CLIENT_PROTOCOL_VERSION} | ")),
@@ -371,7 +373,7 @@ mod tests {
             ("snapshot", format!("{snapshot} | ")),
             ("backup", format!("{backup} | ")),
         ] {
-            assert!(runbook.contains(&format!("| {what} | {version}")), "{what}: {version}");
+            assert!(page.contains(&format!("| {what} | {version}")), "{what}: {version}");
         }
     }
 

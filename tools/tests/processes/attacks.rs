@@ -1,6 +1,6 @@
 //! Attacks by strangers who can reach a node's ports and know only its address.
 //!
-//! Each test attacks the real binary with raw frames or raw HTTP. `tools/SECURITY.md` says what is protected and what
+//! Each test attacks the real binary with raw frames or raw HTTP. `tools/docs/security.md` says what is protected and what
 //! is not yet.
 
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Attacks by users with few rights who send raw protocol frames, and by a man in the middle.
 //!
-//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
+//! Each test runs the real binary; `tools/docs/security.md` says what is protected.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;

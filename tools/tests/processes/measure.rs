@@ -1,4 +1,4 @@
-//! Tests the steps in `bench/METHODOLOGY.md` that trace a slowdown to a function.
+//! Tests the steps in `tools/docs/profiling.md` that trace a slowdown to a function.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use ringraft_tools::ports;
 use crate::harness::{TestCluster, binary, exclusive, shape};
 use crate::http::get;
 
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../bench/METHODOLOGY.md");
+const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/profiling.md");
 
 /// The commands between the document's markers.
 fn commands() -> Vec<String> {

@@ -1,4 +1,4 @@
-//! Nodes that move to other addresses with their data, as the runbook says: one of them, and all at once.
+//! Nodes that move to other addresses with their data, as the manual says: one of them, and all at once.
 
 use std::fs;
 use std::process::{Child, Command, Stdio};

@@ -1,6 +1,6 @@
 //! Secured clusters refuse clients and peers without the right certificate.
 //!
-//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
+//! Each test runs the real binary; `tools/docs/security.md` says what is protected.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! A token authenticates its user on every protocol until it expires or is removed. Guessing tokens fails and does not
 //! delay other clients.
 //!
-//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
+//! Each test runs the real binary; `tools/docs/security.md` says what is protected.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};

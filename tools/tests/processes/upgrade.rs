@@ -1,4 +1,4 @@
-//! Upgrades from the previous release and rolls one node back, while clients of both releases write.
+//! Upgrades from the binary in `RINGRAFT_BEFORE` and rolls one node back, while clients of both write.
 
 use std::env;
 use std::process::Command;
@@ -8,7 +8,7 @@ use crate::harness::{binary, place};
 #[test]
 fn nodes_are_upgraded_one_by_one_under_load() {
     let Some(before) = env::var_os("RINGRAFT_BEFORE") else {
-        println!("skipped: RINGRAFT_BEFORE does not name a `ringraft` binary of the release before");
+        println!("skipped: RINGRAFT_BEFORE does not name a `ringraft` binary to upgrade from");
         return;
     };
     let _exclusive = place();

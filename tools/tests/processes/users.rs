@@ -1,6 +1,6 @@
 //! Users of a secured cluster can do only what their roles allow, on every protocol and every node.
 //!
-//! Each test runs the real binary; `tools/SECURITY.md` says what is protected.
+//! Each test runs the real binary; `tools/docs/security.md` says what is protected.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;

@@ -2,8 +2,6 @@
 //!
 //! External links and code blocks are ignored.
 
-use std::collections::BTreeSet;
-
 use crate::rules::SourceFile;
 
 /// Reports the broken relative links of all documents. `exists` tests a path relative to the repository's root.
@@ -22,19 +20,13 @@ pub(crate) fn links_lead_somewhere(files: &[SourceFile], exists: impl Fn(&str) -
     broken
 }
 
-/// Each folder in `runs` has a README, and a document outside that folder links into it.
-pub(crate) fn recorded_runs_are_used(files: &[SourceFile], runs: &BTreeSet<String>) -> Vec<String> {
+/// Reports the pages of the manual that a message, a help text or a comment names, and that do not exist.
+pub(crate) fn named_pages_exist(files: &[SourceFile], exists: impl Fn(&str) -> bool) -> Vec<String> {
     let mut broken = Vec::new();
-    for run in runs {
-        if !files.iter().any(|file| file.path == format!("{run}/README.md")) {
-            broken.push(format!("{run}: add a README.md with the command, the machine and the reason"));
-        }
-        let others = files.iter().filter(|file| file.path.ends_with(".md") && !file.path.starts_with(run));
-        let mut targets =
-            others.flat_map(|file| links(&file.text).into_iter().filter_map(|(_, link)| resolved(&file.path, &link)));
-        if !targets.any(|target| target.starts_with(run)) {
-            broken.push(format!("{run}: no document links to this run; cite it or delete it"));
-        }
+    for file in files {
+        let words = file.text.split(|letter: char| !letter.is_alphanumeric() && !"/._-".contains(letter));
+        let pages = words.map(|word| word.trim_end_matches('.')).filter(|word| word.starts_with("tools/docs/"));
+        broken.extend(pages.filter(|page| !exists(page)).map(|page| format!("{}: there is no {page}", file.path)));
     }
     broken
 }
@@ -114,11 +106,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_without_a_readme_or_a_link_is_found() {
-        let files = [SourceFile::new("b/run/README.md", "[own](a.json)"), SourceFile::new("b/A.md", "[a](run)")];
-        let runs = BTreeSet::from([String::from("b/run")]);
-        let counts = [&files[..], &files[..1], &files[1..]].map(|files| recorded_runs_are_used(files, &runs).len());
-        assert_eq!(counts, [0, 1, 1]);
+    fn a_page_that_is_gone_is_found() {
+        let text = "// See DOCS/guide.md.\nfail(\"(DOCS/gone.md, Heading)\")".replace("DOCS", "tools/docs");
+        let broken = named_pages_exist(&[SourceFile::new("a.rs", &text)], |path| path.ends_with("/guide.md"));
+        assert!(matches!(&broken[..], [only] if only.ends_with("/gone.md")), "{broken:?}");
     }
 
     #[test]

@@ -209,17 +209,14 @@ fn links_lead_somewhere() {
 }
 
 #[test]
-fn recorded_runs_are_used() {
-    let entries = fs::read_dir(root().join("bench/baselines")).expect("readable folder");
-    let names = entries.map(|entry| entry.expect("readable folder").file_name());
-    let runs = names.map(|name| format!("bench/baselines/{}", name.display())).collect();
-    check(|files| links::recorded_runs_are_used(files, &runs));
+fn named_pages_exist() {
+    check(|files| links::named_pages_exist(files, |path| root().join(path).exists()));
 }
 
 #[test]
 fn recipes_name_existing_files() {
-    let missing = links::missing_paths(include_str!("../../CONTRIBUTING.md"), |path| root().join(path).exists());
-    assert!(missing.is_empty(), "tools/CONTRIBUTING.md names paths that do not exist: {missing:?}");
+    let missing = links::missing_paths(include_str!("../../docs/contributing.md"), |path| root().join(path).exists());
+    assert!(missing.is_empty(), "tools/docs/contributing.md names paths that do not exist: {missing:?}");
 }
 
 #[test]

@@ -83,8 +83,8 @@ pub(crate) async fn lock_when_written(file: &impl AsRawFd, name: &str, on_progre
     Ok(())
 }
 
-/// Waits for direct writes of earlier releases, which took no lock. Preallocating allocated space changes nothing, but
-/// waits for direct writes on ext4 and XFS. The wait comes first, so an error (as on a full XFS) can be ignored.
+/// Waits for direct writes of a process that held no lock on the file. Preallocating allocated space changes nothing,
+/// but waits for direct writes on ext4 and XFS. The wait comes first, so an error (as on a full XFS) can be ignored.
 pub(crate) async fn wait_for_direct_writes(file: &DmaFile, bytes: u64) {
     if bytes > 0 {
         file.pre_allocate(bytes, true).await.ok();

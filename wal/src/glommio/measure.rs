@@ -27,6 +27,9 @@ pub struct Measured {
 
 impl Measured {
     /// Prefers `O_DSYNC` writes, unless their median time is more than a quarter longer.
+    ///
+    /// The bare times are usually close. But an `O_DSYNC` write wakes the shard once, and a write with `fdatasync`
+    /// twice. On shared cores that second wake-up costs about a tenth of the puts per second.
     #[must_use]
     pub fn better(&self) -> FlushMethod {
         let median = |durations: &[Duration]| {

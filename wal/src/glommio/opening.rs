@@ -30,7 +30,7 @@ impl Folder {
         self.make_first_segments(on_progress).await?;
         let snapshots = self.snapshots.clear_parts(on_progress).await?;
         let mut recovered = self.read(snapshots, on_progress).await?;
-        // Convert a log of version 1 last, so that the earlier release can still read a folder that is refused.
+        // Convert a log of version 1 last, so that a folder that is refused stays readable in that version.
         if recovered.salt.is_none() {
             self.add_salt(recovered.file_count).await?;
             recovered.salt = self.config.salt();

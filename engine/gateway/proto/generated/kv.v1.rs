@@ -600,7 +600,7 @@ pub mod kv_service_client {
             self.inner.unary(req, path, codec).await
         }
         /// Commands of the Redis protocol about keys of one group, carried out together: counters, keys that expire, conditions on
-        /// several keys. tools/REDIS.md lists them.
+        /// several keys. tools/docs/redis.md lists them.
         pub async fn execute(
             &mut self,
             request: impl tonic::IntoRequest<super::ExecuteRequest>,
@@ -772,7 +772,7 @@ pub mod kv_service_server {
             tonic::Status,
         >;
         /// Commands of the Redis protocol about keys of one group, carried out together: counters, keys that expire, conditions on
-        /// several keys. tools/REDIS.md lists them.
+        /// several keys. tools/docs/redis.md lists them.
         async fn execute(
             &self,
             request: tonic::Request<super::ExecuteRequest>,

@@ -1,4 +1,4 @@
-//! `/kv/{key}`: sets, reads and removes one key, in the three dialects of the reference documents.
+//! `/kv/{key}`: sets, reads and removes one key, in three forms.
 //!
 //! ```text
 //!   PUT|POST /kv/{key}   {"value": v}             GET|DELETE /kv/{key}              the key is the rest of the path

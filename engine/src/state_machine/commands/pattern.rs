@@ -180,7 +180,7 @@ mod tests {
         }
     }
 
-    /// The matcher of earlier releases. Replicas of both must give the same replies.
+    /// The plain matcher, which backtracks. It defines the replies that every replica must give.
     fn backtracks(pattern: &[u8], key: &[u8]) -> bool {
         let (mut rest, mut left) = (pattern, key);
         let mut again = None;

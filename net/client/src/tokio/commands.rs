@@ -11,7 +11,7 @@ use ringraft_net::{
 use std::time::Duration;
 
 impl Client {
-    /// Executes a command on keys of one group, such as `["INCR", "visits"]`. `tools/REDIS.md` lists the commands.
+    /// Executes a command on keys of one group, such as `["INCR", "visits"]`. `tools/docs/redis.md` lists the commands.
     ///
     /// # Errors
     /// [`ClientError`]. A failure of the command itself is returned as a [`Value::Error`].

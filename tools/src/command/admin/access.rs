@@ -226,7 +226,7 @@ fn check_certificates(target: &ClusterArgs) -> Result<()> {
     ensure!(
         open.is_empty(),
         "connections without a certificate are still possible: set tls = require on the nodes {open:?}, step by \
-         step as in tools/RUNBOOK.md, Secure a running cluster"
+         step as in tools/docs/security.md, Secure a running cluster"
     );
     Ok(())
 }

@@ -23,7 +23,7 @@ Examples:
   ringraft node move 3 --address 10.1.0.3:7100 --endpoints 10.0.0.1:7100
 
 Then stop the node, move its machine or its data, and start it with the new address in `peers`. The command waits until it answers \
-there. tools/RUNBOOK.md, \"Move a node to another address\", also says what to do if all nodes move.
+there. tools/docs/operate.md, \"Move a node to another address\", also says what to do if all nodes move.
 
 Exit code 1: the cluster refused the new address, or the node does not answer there yet.";
 

@@ -30,7 +30,7 @@ Examples:
   kill -HUP PID                                   the node reads its configuration again
   ringraft node list --endpoints 10.0.0.1:7100    shows the nodes of a running cluster
 
-Exit codes (tools/RUNBOOK.md says what to do):
+Exit codes (tools/docs/troubleshoot.md says what to do):
    0 stopped gracefully
   64 wrong usage or invalid configuration
   65 the log is damaged

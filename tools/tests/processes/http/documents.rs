@@ -1,6 +1,6 @@
-//! Runs every API example of the reference documents against a live cluster.
+//! Runs `curl` commands that were written for other Raft stores against a live cluster.
 //!
-//! A shell runs the commands verbatim, with only hosts and ports replaced. Where our reply differs from a document's, a
+//! A shell runs the commands verbatim, with only hosts and ports replaced. Where our reply differs from theirs, a
 //! comment on the row says so.
 
 use std::process::Command;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{get, http, three};
 use crate::harness::TestCluster;
 
-/// Maps the documents' addresses to our nodes. Their node 1 is our node 1, the leader.
+/// Maps the addresses in the commands to our nodes. Their node 1 is our node 1, the leader.
 const HOSTS: [(&str, u64); 7] = [
     ("127.0.0.1:9101", 1),
     ("127.0.0.1:9102", 2),

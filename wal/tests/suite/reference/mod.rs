@@ -1,7 +1,7 @@
 //! A second implementation of `FORMAT.md`, which the tests use as an oracle.
 //!
 //! It shares no encoder, parser, constant or checksum with the crate. So a change that the crate's writer and reader make
-//! together is noticed, and so is a log of an earlier release that can no longer be read. Change this code only together
+//! together is noticed, and so is a log of version 1 that cannot be read. Change this code only together
 //! with `FORMAT.md`.
 
 pub(crate) mod bytes;

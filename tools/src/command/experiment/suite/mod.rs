@@ -43,7 +43,7 @@ Examples:
   ringraft bench suite --nodes 5 -- --log-level warn              more arguments for every node
   ringraft bench suite --json | jq '.benchmarks.failover_time.first_write_ms'
 
-bench/METHODOLOGY.md says what each benchmark measures.
+tools/docs/benchmarking.md says what each benchmark measures.
 
 Exit code 0: no operation failed, every read was as fresh as required, and every follower caught up.";
 

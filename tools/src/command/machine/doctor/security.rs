@@ -27,7 +27,7 @@ fn connections(config: &ValidNodeConfig) -> Finding {
             true => (Level::Bad, text + ", so that a new node does not start"),
             false => (Level::Warn, text),
         };
-        let remedy = "create certificates and set tls = require (tools/SECURITY.md); if nobody else can connect, set \
+        let remedy = "create certificates and set tls = require (tools/docs/security.md); if nobody else can connect, set \
                       open_network = on";
         return Finding::new(CHECK, level, text, remedy);
     }

@@ -92,6 +92,11 @@ impl Peers {
         self.peers.iter().any(|peer| peer.node == node && peer.connected)
     }
 
+    /// Whether a link to `node` has been up since this shard started.
+    pub(crate) fn was_linked(&self, node: NodeId) -> bool {
+        self.peers.iter().any(|peer| peer.node == node && peer.protocol != 0)
+    }
+
     /// The handshake with `node` is done.
     pub fn connected(&mut self, node: NodeId, protocol: u16) {
         if let Some(peer) = self.find(node) {

@@ -35,9 +35,9 @@ use self::sharing::Sharing;
 use self::trial::Trial;
 use super::settings::LargeRound;
 
-/// The gap between the starts of rounds in a steady stream, in round durations. At 3, the nodes need about two thirds
-/// of the CPU that they need without this delay, and the median latency is 2.5 rounds. A gap of 2 lowers
-/// the median by a fifth, but needs half as much CPU again.
+/// The gap between the starts of rounds in a steady stream, in round durations. A round costs about the same whatever
+/// it holds, so the CPU falls as the gap grows. At 3 the median latency is 2.5 rounds. At 2 it is a fifth lower, for
+/// 1.5 times the CPU.
 const ROUND_GAP: u64 = 3;
 /// The same for shared rounds. They take longer, and need half the flushes.
 const SHARED_ROUND_GAP: u64 = 2;

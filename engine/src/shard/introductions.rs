@@ -11,8 +11,8 @@
 //! the same number of admissions again. One of those nodes knows its old instance, even if the cluster loses as many
 //! disks at once as it can tolerate.
 //!
-//! The instance of a node that joined is in the topology. A node whose directory was created by a release without these
-//! rules admits no new founder, because that founder may have run before.
+//! The instance of a node that joined is in the topology. A node whose directory was created under protocol 3, without these
+//! rules, admits no new founder, because that founder may have run before.
 //!
 //! A sole founder has no peer to ask. Before it participates, it waits longer than other nodes pause between reconnect
 //! attempts. A node that knows its old instance then tells it (`net/PROTOCOL.md`, `expects`).

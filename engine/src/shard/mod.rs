@@ -343,8 +343,8 @@ impl<D: Disk> Shard<D> {
 
     /// The link to `node` is up, with this protocol version.
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
-        self.io.peers.connected(node, protocol);
         self.await_report_of(node);
+        self.io.peers.connected(node, protocol);
         self.taken_by(node);
     }
 

@@ -231,16 +231,20 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Handles a new or re-established link.
+    /// Handles a new or re-established link, before the peers know of it. A link that flaps brings no news.
     pub(in crate::shard) fn await_report_of(&mut self, node: NodeId) {
         self.control.gossip.relinked(node);
+        let forgotten_at = self.control.linked_at + KEPT_REPORTS * u64::from(self.settings.report_ticks.max(1));
+        if self.ticks >= forgotten_at || !self.io.peers.was_linked(node) {
+            self.control.awaits_since = self.ticks;
+        }
         self.control.linked_at = self.ticks;
     }
 
     /// Whether some group may have a leader whose first report is still on its way here.
     pub(in crate::shard) fn awaits_reports(&self) -> bool {
         let period = u64::from(self.settings.report_ticks.max(1));
-        self.ticks < self.control.linked_at + FIRST_REPORTS * period
+        self.ticks < self.control.awaits_since + FIRST_REPORTS * period
             && (0..self.settings.groups).any(|group| self.known_leader(GroupId(group)).is_none())
     }
 

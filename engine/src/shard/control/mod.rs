@@ -65,6 +65,8 @@ pub(super) struct Control {
     requests_reported: u64,
     /// The tick at which the latest link came up.
     linked_at: u64,
+    /// The same for the latest link to a node that this shard has no report of.
+    awaits_since: u64,
 }
 
 impl<D: Disk> Shard<D> {

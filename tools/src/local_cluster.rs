@@ -262,6 +262,7 @@ impl LocalCluster {
         let stdin = if self.lifetime == Lifetime::Tied { Stdio::piped() } else { Stdio::null() };
         let mut command = Command::new(&self.executable);
         command.args(arguments).stdin(stdin).stdout(log.try_clone()?).stderr(log);
+        command.env_remove("RINGRAFT_CREDENTIALS"); // they are for another cluster; a secured one has its own
         // With a separate process group, ^C reaches only this process, which then stops its nodes gracefully.
         command.process_group(0);
         let start = || command.spawn().with_context(|| format!("cannot start {}", self.executable.display()));

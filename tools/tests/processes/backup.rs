@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use ringraft_net::slots::group_of_key;
 use ringraft_tools::local_cluster::Shape;
 
 use crate::client::Session;
-use crate::harness::{TestCluster, eventually, folder, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
 use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -77,8 +78,14 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     let said = does(&[&["restore", &file, "--id=1", "--peers=1=127.0.0.1:7100", &alone, &id][..], &small].concat());
     assert!(said.contains("keys in 3 groups"), "as many as the old cluster had: {said}");
     let start = ["cluster", "start", "--dir", &folder, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
-    does(&[&start[..], &small].concat());
+    // The credentials in an operator's environment are for another cluster, and must not reach the new nodes.
+    let tls = place.path().join("tls").display().to_string();
+    does(&["tls", "authority", "--dir", &tls, &id]);
+    does(&["tls", "user", "--dir", &tls, "ada"]);
     let stopped = Stopped(&folder);
+    let mut command = Command::new(binary());
+    let started = command.args(start).args(small).env("RINGRAFT_CREDENTIALS", format!("{tls}/ada.json")).output();
+    assert!(started.as_ref().is_ok_and(|output| output.status.success()), "{started:?}");
     let cluster = fs::read_to_string(Path::new(&folder).join("cluster.json")).expect("it is there");
     let cluster: serde_json::Value = serde_json::from_str(&cluster).expect("JSON");
     let restored = listed(cluster["nodes"][0]["addresses"][0].as_str().expect("an address"));

@@ -33,11 +33,12 @@ impl NodeConfig {
         let fewer_clients = lower(&mut self.connections_max, share / u64::from(self.shards.max(1)));
         let fewer_http = serves_http && lower(&mut self.http_connections_max, share);
         (fewer_clients || fewer_http).then(|| {
-            let http = if serves_http { format!(" and {} HTTP connections", self.http_connections_max) } else { String::new() };
+            let clients = fewer_clients.then(|| format!("{} client connections per shard", self.connections_max));
+            let http = fewer_http.then(|| format!("{} HTTP connections", self.http_connections_max));
+            let lowered = [clients, http].into_iter().flatten().collect::<Vec<_>>().join(" and ");
             format!(
-                "the limit of {open_files} open files leaves room for only {} client connections per shard{http}, because \
-                 the node itself needs {aside} files: raise the limit for more (ulimit -n, systemd: LimitNOFILE=)",
-                self.connections_max
+                "the limit of {open_files} open files leaves room for only {lowered}, because the node itself needs {aside} \
+                 files: raise the limit for more (ulimit -n, systemd: LimitNOFILE=)"
             )
         })
     }

@@ -12,13 +12,20 @@ import signal
 import subprocess
 import sys
 import tempfile
-from contextlib import ExitStack
 from pathlib import Path
 
 from figures import pages, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 
 PLOTS = ("latency.svg", "cpu.svg")
+STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def interrupt(*_: object) -> None:
+    """Unwinds, which stops the servers. A second signal must not interrupt that."""
+    for stop in STOPS:
+        signal.signal(stop, lambda *_: None)  # unlike SIG_IGN, children do not inherit this
+    raise KeyboardInterrupt
 
 
 def build() -> Path:
@@ -36,11 +43,12 @@ def main() -> None:
     arguments = parser.parse_args()
     if not arguments.dir.is_dir():
         parser.error(f"{arguments.dir} is not a folder")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # stop the servers in any case
+    for stop in STOPS:
+        signal.signal(stop, interrupt)
 
     binary = build()
-    with ExitStack() as cleanup:
-        folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve())))
+    with tempfile.TemporaryDirectory(prefix="ringraft-", dir=arguments.dir.resolve()) as name:
+        folder = Path(name)
         blocks = tables.measure(Lab(binary, folder, arguments.check))
         texts = pages.filled(blocks)
         if arguments.check:

@@ -47,6 +47,8 @@ class Runs:
         def look_up(value: Any) -> float:
             for key in path.split("."):
                 value = value[key]
+            if value is None:
+                raise Failure(f"this machine does not tell {path}")
             return float(value)
 
         return [look_up(report) for report in self.reports]
@@ -61,7 +63,7 @@ class Runs:
     def over(self, other: "Runs") -> float:
         """The median of the ratios within the rounds, so that a slow minute hits both sides."""
         pairs = zip(self.each("achieved_ops_s"), other.each("achieved_ops_s"), strict=True)
-        return statistics.median(ours / theirs for ours, theirs in pairs)
+        return statistics.median(ours / max(theirs, 1) for ours, theirs in pairs)
 
 
 class Lab:
@@ -129,6 +131,10 @@ class Lab:
                 runs[name].reports.append((bench or self.bench)(loads[name]))
         return runs
 
+    def warm(self, system: str, seconds: int) -> None:
+        if seconds and not self.is_check:
+            self.bench(f"{system} --closed --clients 1024 --warmup 0s --duration {seconds}s")
+
     @contextmanager
     def cluster(self, nodes: int, groups: int, warm_seconds: int) -> Iterator[Cluster]:
         """A running cluster. A new one writes each file of its log twice, so it gets full load before it is measured."""
@@ -137,8 +143,7 @@ class Lab:
             shape = f"--json --nodes {nodes} --groups {groups} -- --http-proxy on".split()
             told = self.json([self.binary, "cluster", "start", "--dir", folder, *shape])
             cluster = Cluster(folder, ",".join(told["endpoints"]), ",".join(told["http"]))
-            if warm_seconds and not self.is_check:
-                self.bench(f"{cluster.flags} --closed --clients 1024 --warmup 0s --duration {warm_seconds}s")
+            self.warm(cluster.flags, warm_seconds)
             yield cluster
         finally:
             if (folder / "cluster.json").exists():
@@ -149,7 +154,11 @@ class Lab:
         """The addresses of etcd, and of Valkey or else Redis, as far as they are installed."""
         script, folder = CHECKOUT / "bench/rivals.sh", self.folder / "rivals"
         try:
-            words = self.run([script, "start", folder]).split()
+            try:
+                words = self.run([script, "start", folder]).split()
+            except Failure as error:  # the logs are deleted with the folder
+                logs = (log.read_text(errors="replace")[-500:] for log in sorted(folder.glob("*.log")))
+                raise Failure("\n".join([str(error), *logs])) from None
             found = {flag.removeprefix("--"): address for flag, address in zip(words[::2], words[1::2], strict=True)}
             yield {name: found[name] for name in ("valkey" if "valkey" in found else "redis", "etcd") if name in found}
         finally:

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import socket
 import statistics
 import time
@@ -32,7 +33,13 @@ LOADS = {
     "puts, 256 clients with a connection each": "--clients 256 --connections 256",
     "linearizable gets, 256 clients": "--clients 256 --read-percent 100 --keys 2000",
 }
+# With this protocol the generator needs one node that leads all groups.
+REDIS_LOADS = {
+    "Redis protocol: puts, 256 clients": "--clients 256",
+    "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
+}
 HEADLINE = "puts, 256 clients"
+WARM_SECONDS = 5
 VARIANTS = (
     "--nodes 5",
     "--nodes 7",
@@ -48,6 +55,13 @@ LATENCY_HEAD = ("p50, ms", "p99, ms", "range of p99", "CPU per put, us", "steal"
 
 def measure(lab: Lab) -> dict[str, str]:
     """All blocks, by the name of their marker."""
+    for wanted, is_there in (
+        ("etcd", shutil.which("etcd")),
+        ("Valkey or Redis", shutil.which(os.environ.get("VALKEY_SERVER", "valkey-server")) or shutil.which("redis-server")),
+        ("the right to real-time threads", can_steal()),
+    ):
+        if not is_there:
+            lab.say(f"warning: without {wanted} some figures are left out")
     lab.say("the main job")
     main = lab.in_turns({"": "--duration 1s --warmup 0s" if lab.is_check else ""}, 3)[""]
     if (steal := main.median("steal_percent")) >= 5:
@@ -55,8 +69,10 @@ def measure(lab: Lab) -> dict[str, str]:
     blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}
     with lab.rivals() as rivals:
         with ExitStack() as running:
-            lab.say("warming three clusters")
-            clusters = {name: running.enter_context(lab.cluster(*shape, 6)) for name, shape in SHAPES.items()}
+            lab.say("warming up")
+            clusters = {name: running.enter_context(lab.cluster(*shape, WARM_SECONDS)) for name, shape in SHAPES.items()}
+            for name in rivals:
+                lab.warm(target(name, rivals), WARM_SECONDS)
             runs = throughput(lab, clusters, rivals)
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
@@ -90,24 +106,33 @@ def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -
     for load, flags in LOADS.items():
         lab.say(load)
         runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, 5)
+    systems = {name: f"{clusters[name].flags} --protocol redis" for name, (_, groups) in SHAPES.items() if groups == 1}
+    systems |= {name: target(name, rivals) for name in rivals.keys() - {"etcd"}}
+    for load, flags in REDIS_LOADS.items():
+        lab.say(load)
+        runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, 5)
     return runs
 
 
 def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
     systems = [*SHAPES, *rivals]
-    rates = [(load, *(number(of[name].rate) for name in systems)) for load, of in runs.items()]
+    rates = [(load, *(number(of[name].rate) if name in of else "" for name in systems)) for load, of in runs.items()]
     tails = (number(runs[HEADLINE][name].median("latency_us.p99") / 1000) for name in systems)
     costs = (number(runs[HEADLINE][name].median("server_cpu_us_per_op")) for name in systems)
     details = [(f"{HEADLINE}: p99, ms", *tails), (f"{HEADLINE}: CPU per put, us", *costs)]
     parts = [
-        f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds. A connection each is "
-        "`--connections 256`, and gets are `--read-percent 100 --keys 2000`. Operations per second:",
+        f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --clients N`, 5 rounds, after {WARM_SECONDS} s of "
+        "full load for each system. A rival has `--target NAME --NAME ADDRESSES` in place of `--endpoints`. As they say, "
+        "rows add `--connections 256`, `--read-percent 100 --keys 2000` or `--protocol redis`. Operations per second:",
         table(("load", *(NAMES.get(name, name) for name in systems)), rates + details),
     ]
     # A single node does not promise what three nodes of etcd do.
     pairs = [(shape, name) for name in rivals for shape in SHAPES if (shape, name) != ("one node", "etcd")]
     if pairs:
-        rows = [(load, *(ratio(of[shape].over(of[name])) for shape, name in pairs)) for load, of in runs.items()]
+        rows = [
+            (load, *(ratio(of[shape].over(of[name])) if {shape, name} <= of.keys() else "" for shape, name in pairs))
+            for load, of in runs.items()
+        ]
         parts.append("Our rate divided by the rival's. **Bold: we lose.**")
         parts.append(table(("load", *(f"{shape} / {NAMES[name]}" for shape, name in pairs)), rows))
     return "\n\n".join(parts)
@@ -125,7 +150,7 @@ def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
         runs = lab.in_turns({name: f"{system} {load}" for name, system in systems.items()}, 3)
         rates = (number(runs[name].rate) for name in systems)
         rows.append((str(clients), *rates, *(ratio(runs[name].over(runs["etcd"])) for name in compared)))
-    command = f"`ringraft bench --endpoints NODES --keep-keys {closed(lab)} --protocol P --clients N --connections N`"
+    command = f"`ringraft bench --endpoints HTTP_ADDRESSES --keep-keys {closed(lab)} --protocol P --clients N --connections N`"
     head = ("clients", *systems, *(f"{name} / etcd" for name in compared))
     return f"{command}, 3 rounds. Puts per second:\n\n{table(head, rows)}"
 
@@ -144,12 +169,12 @@ def sweep(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:
 def variants(lab: Lab, rivals: dict[str, str]) -> str:
     lab.say("variants of the main job")
     short = f"--warmup 500ms --duration {lab.size(2500, 300)}ms"
-    loads = {"none": short} | {f"`{flags}`": f"{short} {flags}" for flags in VARIANTS}
+    loads = {"none, to compare with": short} | {f"`{flags}`": f"{short} {flags}" for flags in VARIANTS}
     if can_steal():
         loads |= {f"`{flags}`": f"{short} {flags}" for flags in STOLEN}
         for name in rivals.keys() - {"etcd"}:
             stop_flushing(rivals[name])
-            loads[f"`{STOLEN[-1]}`, {NAMES[name]} without a disk"] = f"{short} {STOLEN[-1]} {target(name, rivals)}"
+            loads[f"`{STOLEN[-1]} --target {name}`, with `appendonly no`"] = f"{short} {STOLEN[-1]} {target(name, rivals)}"
     rows = [(name, *latencies(runs)) for name, runs in lab.in_turns(loads, 3).items()]
     return f"`ringraft bench {short} ARGUMENTS`, 3 rounds:\n\n{table(('arguments', *LATENCY_HEAD), rows)}"
 
@@ -183,19 +208,18 @@ def groups(lab: Lab) -> str:
             return report | {"entries_per_put": (entries(lab, endpoints) - before) / report["operations"]}
 
         runs = lab.in_turns({"1": one.endpoints, "64": many.endpoints}, 5, counted)
-    paths = ("achieved_ops_s", "entries_per_put", "server_cpu_us_per_op")
-    rows = [(name, *(number(of.median(path)) for path in paths)) for name, of in runs.items()]
-    more_entries, more_cpu = (runs["64"].median(path) - runs["1"].median(path) for path in paths[1:])
+    paths = ("entries_per_put", "server_cpu_us_per_op")
+    more_entries, more_cpu = (runs["64"].median(path) - runs["1"].median(path) for path in paths)
 
     idle = f"--idle --warmup 1s --duration {lab.size(4, 1)}s"
     few, thousand = (lab.bench(f"{idle} --groups {count}")["idle"][0] for count in (1, 1000))
     memory, cpu = ((thousand[key] - few[key]) / 999 / 3 for key in ("rss_bytes", "cpu_percent"))
     return (
-        f"`ringraft bench --endpoints NODE --keep-keys {load}` on one node, 5 rounds:\n\n"
-        f"{table(('groups', 'puts/s', 'entries per put', 'CPU per put, us'), rows)}\n\n"
-        f"So an entry costs its leader about {number(more_cpu / more_entries)} us.\n"
+        f"On one node, 64 groups reach {runs['64'].over(runs['1']):.2f} of the puts/s of one group. They write "
+        f"{number(more_entries)} more entries per put, and each costs about {number(more_cpu / more_entries)} us of CPU "
+        f"(`ringraft bench --endpoints NODE --keep-keys {load}`, 5 rounds).\n\n"
         f"An idle group costs a node {number(memory / 1024)} KiB, and {number(cpu * 10_000)} us of CPU per second "
-        f"(`ringraft bench {idle} --groups N`, 1,000 groups less one)."
+        f"(`ringraft bench {idle} --groups N`, from the difference between 1 and 1,000 groups)."
     )
 
 
@@ -211,9 +235,10 @@ def wal(lab: Lab) -> str:
     bare = []
     for kibibytes in (4, 256):
         rows = {row["name"]: row for row in lab.json([*WAL_BENCH, *flags, "--kibibytes", str(kibibytes)])["rows"]}
-        ours, loop = rows["wal, 2 overlapping, O_DSYNC"], rows["system calls, fdatasync"]
+        ours = rows["wal, 2 overlapping, O_DSYNC"]
+        loop = max((row for name, row in rows.items() if name.startswith("system")), key=lambda row: row["to_system_calls"])
         rates = (number(row["batches_per_s"]) for row in (ours, loop))
-        bare.append((f"{kibibytes} KiB", *rates, ratio(ours["to_system_calls"])))
+        bare.append((f"{kibibytes} KiB", *rates, ratio(ours["to_system_calls"] / loop["to_system_calls"])))
     engine = []
     for load in lab.json([*WAL_RIVAL, *flags])["loads"]:
         shape = (str(load[key]) for key in ("groups", "entries", "bytes"))
@@ -221,9 +246,9 @@ def wal(lab: Lab) -> str:
         engine.append((*shape, *rates, ratio(load["ratio"])))
     head = ("groups", "entries per batch", "bytes per entry", "ringraft", "raft-engine", "ratio")
     return (
-        f"`cargo bench -p ringraft-wal --bench device -- {short}`. Batches per second:\n\n"
+        f"`cargo bench -p ringraft-wal --bench device -- {short} --directory DIR --kibibytes N`. Batches per second:\n\n"
         f"{table(('batch', 'ringraft', 'bare loop', 'ratio'), bare)}\n\n"
-        f"`cargo run --release --manifest-path bench/rivals/Cargo.toml -- {short}`. Entries per second:\n\n"
+        f"`cargo run --release --manifest-path bench/rivals/Cargo.toml -- {short} --directory DIR`. Entries per second:\n\n"
         f"{table(head, engine)}"
     )
 
@@ -256,7 +281,8 @@ def backup(lab: Lab) -> str:
     rows = [("`ringraft backup`", *saved), ("`ringraft restore`", *restored)]
     return (
         f"{table((f'{keys:,} values of 1,000 bytes', 'time', 'memory of the command'), rows)}\n\n"
-        f"The p99 of 5,000 puts/s is {before} ms alone, and {during} ms beside that backup."
+        f"`ringraft bench --rate 5000 --duration 3s` on these keys has a p99 of {before} ms alone, and of {during} ms "
+        "when it starts together with the backup."
     )
 
 
@@ -264,7 +290,9 @@ def timed(lab: Lab, command: Command) -> tuple[str, str]:
     """The duration of a command, and the peak of its memory."""
     began, peak_kib = time.monotonic(), 0
     with lab.started(command) as process:
-        while process.poll() is None and time.monotonic() < began + 120:
+        while process.poll() is None:
+            if time.monotonic() > began + 120:
+                raise Failure(f"this takes more than two minutes: {command!r}")
             found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text())
             peak_kib = int(found[1]) if found else peak_kib
             time.sleep(0.02)
@@ -291,15 +319,15 @@ def machine(lab: Lab, main: Runs, rivals: list[Report]) -> str:
 
 def headline(main: Runs, runs: dict[str, dict[str, Runs]], rivals: dict[str, str]) -> str:
     p50, p99, *_, steal = latencies(main)
-    shared, each = runs[HEADLINE], runs["puts, 256 clients with a connection each"]
+    shared, each = runs[HEADLINE], runs["Redis protocol: the same with a connection each"]
     rows = [("three nodes, 10,000 puts/s offered", f"p50 {p50} ms, p99 {p99} ms, while the host took {steal} of the CPU")]
     for label, shape, of in (
         ("one node, 256 clients", "one node", shared),
         ("three nodes, 256 clients", "three nodes, 1 group", shared),
         ("the same with 6 groups, the default of `node --init`", "three nodes, 6 groups", shared),
-        ("one node, 256 clients with a connection each", "one node", each),
+        ("three nodes, 256 Redis clients with a connection each", "three nodes, 1 group", each),
     ):
-        others = [name for name in rivals if (shape, name) != ("one node", "etcd")]
+        others = [name for name in rivals if name in of and (shape, name) != ("one node", "etcd")]
         times = [f"{ratio(of[shape].over(of[name]))} times {NAMES[name]}" for name in others]
         rows.append((label, ", ".join([f"{number(of[shape].rate)} puts/s", *times])))
     return table(("128-byte values, every write flushed", "result"), rows)

@@ -46,7 +46,7 @@ impl SettingInfo {
             (_, "text", "a path or empty") => "FILE",
             (_, "text", "host:port" | "host:port or empty") => "HOST:PORT",
             (_, "text", choices) => return choices.replace(", ", "|").replace(" or ", "|"),
-            (_, "a number" | "a number, at least 1", _) => "NUMBER",
+            (_, "a number" | "a number, at least 1" | "files", _) => "NUMBER",
             (_, unit, _) => unit,
         };
         name.to_uppercase()

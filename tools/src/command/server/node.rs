@@ -24,9 +24,10 @@ use crate::command::shared::permissions::keep_files_private;
 const EXAMPLES: &str = "\
 Examples:
   ringraft node --init --id 1 --cluster-id 000102030405060708090a0b0c0d0e0f \\
-      --data-dir /var/lib/ringraft/data --peers 1=10.0.0.1:7100,2=10.0.0.2:7100,3=10.0.0.3:7100 --config tls.toml
-  ringraft node --config /etc/ringraft.toml
-  RINGRAFT_ID=1 ringraft node --config /etc/ringraft.toml --log-level debug
+      --data-dir /var/lib/ringraft/data --peers 1=10.0.0.1:7100,2=10.0.0.2:7100,3=10.0.0.3:7100 \\
+      --config tls.toml
+  ringraft node --config /etc/ringraft/node.toml
+  RINGRAFT_ID=1 ringraft node --config /etc/ringraft/node.toml --log-level debug
   kill -HUP PID                                   the node reads its configuration again
   ringraft node list --endpoints 10.0.0.1:7100    shows the nodes of a running cluster
 

@@ -38,6 +38,7 @@ mod peer;
 mod reply;
 mod report;
 mod request;
+mod room;
 mod session;
 mod watch;
 
@@ -67,6 +68,7 @@ pub use request::{
     ArchivedConsistency, ArchivedOperation, ArchivedRequest, Consistency, Operation, OperationRef, Request, RequestRef,
     UnknownConsistency, set_session, view_request,
 };
+pub use room::{OUT_OF_MEMORY, is_out_of_room};
 pub use session::{
     CLIENT_PROTOCOL_VERSION, Hello, Introduction, NodeInfo, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode,
     Refused, Role, Topology, Welcome, append_goodbye, append_status, append_status_reply, view_hello,

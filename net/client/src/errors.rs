@@ -1,8 +1,8 @@
-//! Errors of a connection to one shard, and of admin calls.
+//! Errors of a connection to one shard and of admin calls, and the error of a request with its cause.
 
 use std::io;
 
-use ringraft_net::wire::Refused;
+use ringraft_net::wire::{DISK_FULL, Refused};
 
 use crate::ClientError;
 use crate::core::{NoCandidate, ProtocolError};
@@ -74,4 +74,21 @@ pub enum AdminError {
     /// The call was sent, and then the connection broke or the deadline passed.
     #[error("{0}: it may have been or may yet be done")]
     AnswerLost(String),
+}
+
+/// The error of a request, with what the client knows about its cause. [`Core::explain`](crate::Core::explain) makes one.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct ExplainedError {
+    /// The error.
+    pub error: ClientError,
+    /// The text for people. If [`ClientError::is_out_of_room`], it is the node's whole message.
+    pub message: String,
+}
+
+impl From<ClientError> for ExplainedError {
+    fn from(error: ClientError) -> Self {
+        let message = if error == ClientError::DiskFull { String::from(DISK_FULL) } else { error.to_string() };
+        Self { error, message }
+    }
 }

@@ -11,6 +11,7 @@
 //! | `OutcomeUnknown` from the server | retry | retry, same sequence | `OutcomeUnknown` |
 //! | `SessionExpired` | - | retry in a new session if surely not applied, else `SessionExpired` | - |
 //! | the leader's disk is full | - | retry for `disk_full_patience`, then `DiskFull` | the same |
+//! | a node is out of memory | - | retry for `disk_full_patience`, then `Refused` | the same |
 //! | the deadline passes | `DeadlineExceeded` | `DeadlineExceeded { outcome_unknown }` | the same |
 //!
 //! Invariants: every accepted request completes exactly once, at its deadline at the latest. A write in a session takes
@@ -29,7 +30,7 @@ pub mod watch;
 
 pub use self::address::{Address, addresses, listed};
 pub use self::core::{Action, ClusterInfo, Completion, ConnectionId, Core, CoreStatistics, Results, Submission};
-pub use self::errors::{AdminError, ConnectionError};
+pub use self::errors::{AdminError, ConnectionError, ExplainedError};
 pub use self::pages::{KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangePage, RangeQuery};
 // With these, an application needs no other crate of ringraft.
 pub use ringraft_net::keys::{key_behind, prefix_end};
@@ -68,7 +69,8 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// A connection with requests in flight is closed after it has received nothing for this long.
     pub stall_timeout: Duration,
-    /// How long to retry a write while the leader's disk is full. A node with free space may take over meanwhile.
+    /// How long to retry a write that is refused for want of disk space or memory. A node with room may take over
+    /// meanwhile.
     pub disk_full_patience: Duration,
     /// Initial backoff after a failure.
     pub backoff_min: Duration,
@@ -97,7 +99,7 @@ impl Default for Options {
             request_timeout: Duration::from_secs(5),
             connect_timeout: Duration::from_secs(1),
             stall_timeout: Duration::from_millis(1_500),
-            disk_full_patience: Duration::from_secs(86_400),
+            disk_full_patience: Duration::from_secs(1),
             backoff_min: Duration::from_millis(2),
             backoff_max: Duration::from_millis(100),
             near: None,
@@ -195,8 +197,9 @@ pub enum ClientError {
     /// Sent, and the connection broke or the server does not know: it may have been or may yet be applied.
     #[error("the outcome is unknown: it may have been or may yet be applied")]
     OutcomeUnknown,
-    /// The cluster refused this client, or is not the expected cluster.
-    #[error("refused by the cluster ({code:?}): {message}")]
+    /// The cluster refused this client, or is not the expected cluster. With [`RefusalCode::Stopping`] it only cannot
+    /// serve for now: a node is out of memory, or no node serves a watch. Nothing was applied.
+    #[error("{}{message}", if *.code == RefusalCode::Stopping { String::new() } else { format!("refused by the cluster ({code:?}): ") })]
     Refused {
         /// Machine-readable reason.
         code: RefusalCode,
@@ -216,10 +219,27 @@ impl ClientError {
         Self::BadRequest { message: format!("there is no shard {shard} of node {node}") }
     }
 
+    /// The cluster cannot serve for now.
+    fn unavailable(message: String) -> Self {
+        Self::Refused { code: RefusalCode::Stopping, message }
+    }
+
+    /// Whether a write was refused for want of disk space or memory. It was not applied.
+    #[must_use]
+    pub fn is_out_of_room(&self) -> bool {
+        matches!(self, Self::DiskFull) || matches!(self, Self::Refused { message, .. } if wire::is_out_of_room(message))
+    }
+
     /// Whether the request was certainly not applied and may succeed on a retry.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::DeadlineExceeded { outcome_unknown: false } | Self::DiskFull | Self::Overloaded { .. })
+        matches!(
+            self,
+            Self::DeadlineExceeded { outcome_unknown: false }
+                | Self::DiskFull
+                | Self::Overloaded { .. }
+                | Self::Refused { code: RefusalCode::Stopping, .. }
+        )
     }
 
     /// Whether the request may have been applied, or may yet be.

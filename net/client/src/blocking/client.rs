@@ -18,7 +18,7 @@ use ringraft_net::wire::{AdminReply, AdminRequest, Consistency, Operation, Opera
 
 use crate::tokio::{Answer, Client, ConnectError, VersionCompared, WatchStream};
 use crate::watch::{WatchFrom, WatchMessage};
-use crate::{AdminError, ClientError, ClusterInfo, KeyValue, Options, RangePage, RangeQuery};
+use crate::{AdminError, ClientError, ClusterInfo, ExplainedError, KeyValue, Options, RangePage, RangeQuery};
 
 #[derive(Debug)]
 struct DriverThread {
@@ -113,6 +113,7 @@ impl BlockingClient {
 
         fn administrate(group: u32, request: &AdminRequest) -> Result<AdminReply, AdminError>;
         fn status(node: u64, shard: u16) -> Result<String, ClientError>;
+        fn explain(error: ClientError) -> ExplainedError;
         fn info() -> Result<ClusterInfo, ClientError>;
     }
 }

@@ -127,13 +127,17 @@ impl Core {
             self.note_timer(until);
             return;
         }
-        self.pump_opening(group, now_us);
         self.pump_replica_reads(group, now_us);
         while let Some(index) = self.routing.groups[group as usize].reads.front() {
             if !self.send_waiting(index, now_us) {
                 break;
             }
         }
+        let until = self.routing.groups[group as usize].writes_paused_until_us;
+        if now_us < until {
+            return self.note_timer(until);
+        }
+        self.pump_opening(group, now_us);
         while let Some(index) = self.routing.groups[group as usize].writes.front() {
             match self.prepare(index, now_us) {
                 Prepared::Gone => {}
@@ -267,7 +271,7 @@ impl Core {
     fn open_connections(&mut self, endpoint: u32, now_us: u64) {
         let state = &self.routing.endpoints[endpoint as usize];
         let Some(address) = state.address.clone() else {
-            self.problem = Some(format!("shard {} of node {} has no usable address", state.shard, state.node));
+            self.note_problem(format!("shard {} of node {} has no usable address", state.shard, state.node), now_us);
             return;
         };
         if now_us < state.retry_at_us {
@@ -376,6 +380,11 @@ impl Core {
             .and_then(|node| self.routing.place_of(node))
             .filter(|&place| self.is_worth_asking(place, group, asked));
         let Some(place) = hint else {
+            // A leader that cannot be reached has a better explanation: the error of its connection.
+            if leader.is_none() {
+                let node = self.routing.endpoints[asked as usize].node;
+                self.note_problem(format!("node {node} knows no leader of group {group}"), now_us);
+            }
             self.routing.forget_leader(group, asked);
             return self.pause(group, 0, now_us);
         };
@@ -435,14 +444,14 @@ impl Core {
     /// Like `disconnected`, with a reason that [`Core::problem`] then reports.
     pub fn broke(&mut self, connection: ConnectionId, reason: &io::Error, now_us: u64) {
         if let Some(place) = self.place_of(connection) {
-            self.problem = Some(format!("{}: {reason}", self.connections[place as usize].address));
+            self.note_problem(format!("{}: {reason}", self.connections[place as usize].address), now_us);
             self.lose(place, now_us);
         }
     }
 
     /// Closes a connection on the core's own initiative.
     pub(super) fn give_up(&mut self, place: u32, problem: &str, now_us: u64) {
-        self.problem = Some(format!("{}: {problem}", self.connections[place as usize].address));
+        self.note_problem(format!("{}: {problem}", self.connections[place as usize].address), now_us);
         self.actions.push_back(Action::Close { connection: self.id_of(place) });
         self.lose(place, now_us);
     }

@@ -10,7 +10,7 @@ use super::{
     connection::ConnectionState,
     dispatch::REDIRECTS_AT_ONCE,
     protocol::{Decoded, NodeMessage},
-    slab::{RequestKind, SlotLocation},
+    slab::{NoRoom, RequestKind, SlotLocation},
 };
 use crate::{Address, ClientError};
 use ringraft_net::wire::{self, ArchivedOutcome, ArchivedReply, Outcome};
@@ -182,6 +182,7 @@ impl Core {
         let slot = self.slab.get(index);
         let (kind, group, sequence) = (slot.kind, slot.group, slot.sequence);
         let maybe_applied = slot.maybe_applied;
+        let is_write = matches!(kind, RequestKind::Write | RequestKind::OpenSession);
         let asked = self.connections[place as usize].endpoint;
         match reply.to_owned_reply().outcome {
             Outcome::Done(_) => {}
@@ -193,13 +194,7 @@ impl Core {
             Outcome::NotLeader { .. } | Outcome::Unavailable { .. } | Outcome::OutcomeUnknown
                 if kind == RequestKind::StaleRead =>
             {
-                // This refusal says nothing about the leader. Try the other replicas first, then the leader.
-                let slot = self.slab.get_mut(index);
-                slot.refusals += 1;
-                if slot.refusals as usize >= self.routing.nodes.len() {
-                    slot.kind = RequestKind::Read;
-                }
-                self.again(index);
+                self.stale_read_refused(index);
             }
             Outcome::NotLeader { leader, .. } => {
                 self.again(index);
@@ -210,14 +205,15 @@ impl Core {
                 self.moved(group, node, shard, &address, now_us);
             }
             Outcome::Overloaded { retry_after_us } => {
+                self.note_problem(format!("{} is overloaded", self.connections[place as usize].address), now_us);
                 self.again(index);
                 self.pause(group, retry_after_us.min(self.times.backoff_max_us), now_us);
             }
-            Outcome::Unavailable { message } if message == wire::DISK_FULL && self.has_no_room(index, now_us) => {
-                self.fail(index, ClientError::DiskFull);
+            Outcome::Unavailable { message } if is_write && wire::is_out_of_room(&message) => {
+                self.out_of_room(index, message, now_us);
             }
             Outcome::Unavailable { message } => {
-                self.problem = Some(message);
+                self.note_problem(message, now_us);
                 self.again(index);
                 self.routing.forget_leader(group, asked);
                 self.pause(group, 0, now_us);
@@ -249,16 +245,51 @@ impl Core {
         self.pump(group, now_us);
     }
 
-    /// Records that the leader's disk is full. Returns whether to fail the request: it is a write that was certainly
-    /// not applied and has been retried long enough.
-    fn has_no_room(&mut self, index: u32, now_us: u64) -> bool {
+    /// This refusal says nothing about the leader. Tries the other replicas first, then the leader.
+    fn stale_read_refused(&mut self, index: u32) {
         let slot = self.slab.get_mut(index);
-        if slot.disk_full_since_us == 0 {
-            slot.disk_full_since_us = now_us.max(1);
+        slot.refusals += 1;
+        if slot.refusals as usize >= self.routing.nodes.len() {
+            slot.kind = RequestKind::Read;
         }
-        !slot.maybe_applied
-            && slot.kind == RequestKind::Write
-            && now_us - slot.disk_full_since_us >= self.times.disk_full_us
+        self.again(index);
+    }
+
+    /// Handles a write, or the opening of a session, that was refused for want of disk space or memory. The node still
+    /// leads and serves reads, so only writes back off.
+    fn out_of_room(&mut self, index: u32, message: String, now_us: u64) {
+        let slot = self.slab.get(index);
+        let (kind, group) = (slot.kind, slot.group as usize);
+        self.routing.groups[group].writes_paused_until_us = now_us + self.times.backoff_max_us / 2;
+        self.note_problem(message.clone(), now_us);
+        let error = if message.starts_with(wire::DISK_FULL) {
+            self.disk_full = Some(message);
+            ClientError::DiskFull
+        } else {
+            ClientError::unavailable(message)
+        };
+        self.again(index);
+        if kind == RequestKind::Write {
+            return self.note_no_room(index, error, now_us);
+        }
+        // The refusal of a session holds for all writes that wait for it.
+        let mut next = self.routing.groups[group].writes.front();
+        while let Some(write) = next {
+            next = self.slab.after(write);
+            self.note_no_room(write, error.clone(), now_us);
+        }
+    }
+
+    /// Records the refusal of a waiting write. Fails it if it was certainly not applied and has been retried long enough.
+    fn note_no_room(&mut self, index: u32, error: ClientError, now_us: u64) {
+        let slot = self.slab.get_mut(index);
+        let since_us = slot.no_room.as_ref().map_or(now_us, |no_room| no_room.since_us);
+        if slot.maybe_applied || now_us - since_us < self.times.disk_full_us {
+            slot.no_room = Some(Box::new(NoRoom { since_us, error }));
+        } else {
+            self.unlist(index);
+            self.fail(index, error);
+        }
     }
 
     /// The client may not write to this group. Fails the writes that wait for a session; writes of an earlier session

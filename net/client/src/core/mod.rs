@@ -49,7 +49,7 @@ use self::{
     routing::Routing,
     slab::{RequestKind, Slab, SlotList, SlotLocation},
 };
-use crate::{Address, ClientError, IN_FLIGHT_MAX, Options, OptionsError};
+use crate::{Address, ClientError, ExplainedError, IN_FLIGHT_MAX, Options, OptionsError};
 use rand::{SeedableRng, rngs::SmallRng};
 use ringraft_net::{
     buffer::SendBuffer,
@@ -172,7 +172,10 @@ pub struct Core {
     stale_turn: usize,
     random: SmallRng,
     timer_us: u64,
-    problem: Option<String>,
+    /// The latest reason for a retry, and its time.
+    problem: Option<(String, u64)>,
+    /// The latest message about a full disk. [`ClientError::DiskFull`] cannot carry it.
+    disk_full: Option<String>,
     refusal: Option<ClientError>,
     statistics: CoreStatistics,
 }
@@ -212,6 +215,7 @@ impl Core {
             random: SmallRng::seed_from_u64(options.seed),
             timer_us: u64::MAX,
             problem: None,
+            disk_full: None,
             refusal: None,
             statistics: CoreStatistics::default(),
             options,
@@ -272,10 +276,27 @@ impl Core {
         self.routing.nodes.get(place).copied()
     }
 
-    /// The latest connection error, as readable text.
+    /// The latest reason for a retry, such as a connection error, as readable text.
     #[must_use]
     pub fn problem(&self) -> Option<&str> {
-        self.problem.as_deref()
+        self.problem.as_ref().map(|(problem, _)| problem.as_str())
+    }
+
+    fn note_problem(&mut self, problem: String, now_us: u64) {
+        self.problem = Some((problem, now_us));
+    }
+
+    /// Adds the cause to the error of a request that has just ended. It is the latest that this client has met, possibly
+    /// with another request.
+    #[must_use]
+    pub fn explain(&self, error: ClientError, now_us: u64) -> ExplainedError {
+        let recent = self.problem.as_ref().filter(|(_, at_us)| now_us <= at_us + self.times.request_us);
+        let message = match (&error, &self.disk_full, recent) {
+            (ClientError::DiskFull, Some(message), _) => message.clone(),
+            (ClientError::DeadlineExceeded { .. }, _, Some((problem, _))) => format!("{error}; last: {problem}"),
+            _ => return error.into(),
+        };
+        ExplainedError { error, message }
     }
 
     /// Set if the first node that answered refused this client. No request can succeed until that changes.

@@ -40,6 +40,8 @@ pub(super) struct GroupRoute {
     pub(super) attempts: u32,
     /// Nothing is sent to the group before this time.
     pub(super) paused_until_us: u64,
+    /// No waiting write is sent before this time, because the group has no room. Reads go on.
+    pub(super) writes_paused_until_us: u64,
     pub(super) session: ClientSession,
     /// The request that opens the session, while it waits.
     pub(super) opening: SlotList,
@@ -213,6 +215,7 @@ impl GroupRoute {
             guess: leader.unwrap_or(guess),
             attempts: 0,
             paused_until_us: 0,
+            writes_paused_until_us: 0,
             session: ClientSession::new(),
             opening: SlotList::new(),
             reads: SlotList::new(),

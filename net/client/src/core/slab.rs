@@ -6,6 +6,8 @@
 //! Invariants: a request is on at most one list; a free slot keeps its frame buffer for the next request; there are
 //! never more than `capacity` slots.
 
+use crate::ClientError;
+
 /// The null index, which terminates lists.
 pub(super) const NONE: u32 = u32::MAX;
 /// A buffer larger than this is not kept for the next request.
@@ -46,6 +48,15 @@ pub(super) enum SlotLocation {
     },
 }
 
+/// The refusals of a write for want of disk space or memory.
+#[derive(Debug)]
+pub(super) struct NoRoom {
+    /// When the first one came.
+    pub(super) since_us: u64,
+    /// The latest one.
+    pub(super) error: ClientError,
+}
+
 /// One request.
 #[derive(Debug)]
 pub(super) struct Slot {
@@ -71,8 +82,7 @@ pub(super) struct Slot {
     pub(super) maybe_applied: bool,
     /// The number of replicas that could not answer it.
     pub(super) refusals: u32,
-    /// When the leader first reported a full disk; 0 if it does not report one.
-    pub(super) disk_full_since_us: u64,
+    pub(super) no_room: Option<Box<NoRoom>>,
     previous: u32,
     next: u32,
 }
@@ -149,7 +159,7 @@ impl Slab {
         slot.sent_us = 0;
         slot.maybe_applied = false;
         slot.refusals = 0;
-        slot.disk_full_since_us = 0;
+        slot.no_room = None;
         Some(index)
     }
 
@@ -257,7 +267,7 @@ impl Slot {
             place: SlotLocation::Free,
             maybe_applied: false,
             refusals: 0,
-            disk_full_since_us: 0,
+            no_room: None,
             previous: NONE,
             next: NONE,
         }

@@ -71,7 +71,7 @@ impl Core {
             }
             let sent = matches!(place, SlotLocation::Sent { .. });
             let outcome_unknown = slot.kind == RequestKind::Write && (slot.maybe_applied || sent);
-            let has_no_room = slot.disk_full_since_us > 0 && !outcome_unknown;
+            let no_room = slot.no_room.as_ref().filter(|_| !outcome_unknown).map(|no_room| no_room.error.clone());
             if let SlotLocation::Sent { connection } = place {
                 // Keep the slot until the reply arrives or the connection closes, so that no other request gets the
                 // reply.
@@ -79,8 +79,7 @@ impl Core {
             } else {
                 self.unlist(index);
             }
-            let error = ClientError::DeadlineExceeded { outcome_unknown };
-            self.fail(index, if has_no_room { ClientError::DiskFull } else { error });
+            self.fail(index, no_room.unwrap_or(ClientError::DeadlineExceeded { outcome_unknown }));
         }
     }
 

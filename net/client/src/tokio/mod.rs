@@ -35,7 +35,7 @@ use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 
 use self::driver::Driver;
 use crate::address::unresolved;
-use crate::{ClientError, ClusterInfo, Core, Options, OptionsError};
+use crate::{ClientError, ClusterInfo, Core, ExplainedError, Options, OptionsError};
 
 /// Capacity of the channel from the handles to the driver.
 const QUEUE_MAX: usize = 1_024;
@@ -106,6 +106,10 @@ enum DriverCommand {
     },
     Info {
         reply: oneshot::Sender<ClusterInfo>,
+    },
+    Explain {
+        error: ClientError,
+        reply: oneshot::Sender<ExplainedError>,
     },
     Look {
         fresh: Duration,
@@ -252,6 +256,24 @@ impl Client {
         let (reply, answer) = oneshot::channel();
         self.send(DriverCommand::Info { reply }).await?;
         answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })
+    }
+
+    /// Adds the cause to the error of a call that has just ended; see [`Core::explain`].
+    pub async fn explain(&self, error: ClientError) -> ExplainedError {
+        let (reply, answer) = oneshot::channel();
+        let _ = self.send(DriverCommand::Explain { error: error.clone(), reply }).await; // a closed client drops `reply`
+        answer.await.unwrap_or_else(|_| error.into())
+    }
+
+    /// Returns the value of a call that has just ended.
+    ///
+    /// # Errors
+    /// Its error, with the cause.
+    pub async fn explained<T>(&self, result: Result<T, ClientError>) -> Result<T, ExplainedError> {
+        match result {
+            Ok(value) => Ok(value),
+            Err(error) => Err(self.explain(error).await),
+        }
     }
 
     /// Returns a function that gives the remaining time of a call that starts now.

@@ -6,6 +6,7 @@ mod client_blocking;
 mod client_core;
 mod client_exactly_once;
 mod client_reads;
+mod client_room;
 mod client_sessions;
 mod client_tokio;
 mod client_topology;

@@ -63,6 +63,8 @@ pub(crate) struct Cluster {
     pub(crate) received: Vec<Received>,
     /// How to handle the next requests, except `OpenSession`. If empty, requests are applied.
     pub(crate) script: VecDeque<Verdict>,
+    /// If set, every `OpenSession` is refused as `Unavailable` with this message.
+    pub(crate) no_sessions: Option<String>,
     /// Answers status requests with replies, and requests with statuses.
     pub(crate) confused: bool,
     /// Nodes that have replicas to watch; `None`: all.
@@ -98,6 +100,7 @@ impl Cluster {
             applied: BTreeMap::new(),
             received: Vec::new(),
             script: VecDeque::new(),
+            no_sessions: None,
             confused: false,
             watched_at: None,
             watch_answer: (1, Vec::new()),
@@ -161,7 +164,8 @@ impl Cluster {
     fn request(&mut self, node: u64, shard: u16, request: &Request) -> (Option<Reply>, bool) {
         self.received.push(Received { node, shard, request: request.clone() });
         let opens = matches!(request.operations[..], [Operation::OpenSession { .. }]);
-        let verdict = if opens { Verdict::Apply } else { self.script.pop_front().unwrap_or(Verdict::Apply) };
+        let refusal = || self.no_sessions.clone().map(|message| Verdict::Answer(Outcome::Unavailable { message }));
+        let verdict = if opens { refusal() } else { self.script.pop_front() }.unwrap_or(Verdict::Apply);
         let answer = |outcome| Some(Reply { position: Position::default(), outcome, term: 0 });
         match verdict {
             Verdict::Apply => (Some(self.route(node, shard, request)), false),

@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use ringraft_client::ClientError;
-use ringraft_net::wire::AdminRefusal;
+use ringraft_client::{ClientError, ExplainedError};
+use ringraft_net::wire::{self, AdminRefusal};
 
 /// A machine-readable error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -33,7 +33,7 @@ pub enum Code {
     NotLeader,
     /// A bound of the node is reached.
     Overloaded,
-    /// The request could not be served in time: there is no leader or no majority.
+    /// The request could not be served in time: there is no leader, no majority, or no room for a write.
     Unavailable,
     /// The request may have taken effect, or may yet.
     OutcomeUnknown,
@@ -106,18 +106,29 @@ impl Failure {
     pub fn bad_request(message: impl Into<String>) -> Self {
         Self::new(Code::BadRequest, message)
     }
+
+    /// Whether a node refused a write for want of disk space or memory.
+    pub(crate) fn is_out_of_room(&self) -> bool {
+        self.code == Code::Unavailable && wire::is_out_of_room(&self.message)
+    }
 }
 
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
-        let code = match &error {
+        ExplainedError::from(error).into()
+    }
+}
+
+impl From<ExplainedError> for Failure {
+    fn from(explained: ExplainedError) -> Self {
+        let code = match &explained.error {
             error if error.is_outcome_unknown() => Code::OutcomeUnknown,
             ClientError::Overloaded { .. } => Code::Overloaded,
             ClientError::BadRequest { .. } => Code::BadRequest,
-            ClientError::Refused { .. } => Code::Internal,
+            error @ ClientError::Refused { .. } if !error.is_retryable() => Code::Internal,
             _ => Code::Unavailable,
         };
-        Self::new(code, error.to_string())
+        Self::new(code, explained.message)
     }
 }
 
@@ -127,7 +138,7 @@ pub(crate) enum Unanswered {
     /// The gateway refused the request.
     Here(Failure),
     /// The request was forwarded and failed.
-    Cluster(ClientError),
+    Cluster(ExplainedError),
 }
 
 impl From<Failure> for Unanswered {
@@ -138,6 +149,12 @@ impl From<Failure> for Unanswered {
 
 impl From<ClientError> for Unanswered {
     fn from(error: ClientError) -> Self {
+        Self::Cluster(error.into())
+    }
+}
+
+impl From<ExplainedError> for Unanswered {
+    fn from(error: ExplainedError) -> Self {
         Self::Cluster(error)
     }
 }

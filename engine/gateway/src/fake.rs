@@ -1,6 +1,6 @@
 //! A fake node for tests that serves little besides its status.
 //!
-//! Invariant: it counts the requests it receives and never answers a client request.
+//! Invariant: it counts the requests it receives and never carries out a client request.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,7 +12,7 @@ use ringraft_client::tokio::Client;
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{self, NodeInfo, Topology};
+use ringraft_net::wire::{self, NodeInfo, OutcomeRef, Position, ReplyRef, Topology};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -42,6 +42,8 @@ pub(crate) struct Script {
     pub(crate) statuses: usize,
     /// Client requests received.
     pub(crate) requests: usize,
+    /// If set, it refuses client requests as `Unavailable` with this message. Otherwise it does not answer them.
+    pub(crate) refusal: Option<String>,
 }
 
 /// Runs a test on a runtime of its own.
@@ -78,7 +80,7 @@ pub(crate) struct Fake {
 impl Fake {
     pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let script = Script { leader: NODE, answers: true, statuses: 0, requests: 0 };
+        let script = Script { leader: NODE, answers: true, statuses: 0, requests: 0, refusal: None };
         let fake = Self { address: listener.local_addr().unwrap(), script: Arc::new(Mutex::new(script)) };
         let accepting = fake.clone();
         tokio::spawn(async move {
@@ -146,7 +148,13 @@ impl Fake {
                     wire::append_status_reply(out, correlation, &status(script.leader));
                 }
             }
-            _ => script.requests += 1,
+            _ => {
+                script.requests += 1;
+                if let Some(message) = &script.refusal {
+                    let outcome = OutcomeRef::Unavailable { message };
+                    ReplyRef { position: Position::default(), outcome, term: 0 }.append_frame(out, correlation);
+                }
+            }
         }
     }
 

@@ -26,8 +26,6 @@ use crate::{gate, grpc, http};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
-/// How long a write is retried on a full disk. By then a node with free space leads, if there is one.
-const DISK_FULL_PATIENCE: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds until they are accepted.
 const BACKLOG: u32 = 4_096;
 
@@ -152,7 +150,6 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
         cluster: settings.cluster,
         in_flight_max: settings.requests_max.clamp(1_024, ringraft_client::IN_FLIGHT_MAX),
         request_timeout: settings.request_timeout,
-        disk_full_patience: DISK_FULL_PATIENCE,
         near: Some(settings.node),
         tls: settings.tls.clone(),
         ..defaults

@@ -314,7 +314,8 @@ impl GatewayState {
             timeout.map(|timeout| if is_bound { timeout.min(self.inner.settings.request_timeout) } else { timeout });
         let bytes = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         self.take(operations.len(), bytes)?;
-        let answer = self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await?;
+        let answer = self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await;
+        let answer = self.inner.client.explained(answer).await?;
         self.add(answer.value.iter().map(answer_bytes).sum());
         Ok(answer)
     }
@@ -329,7 +330,8 @@ impl GatewayState {
         let RangeQuery { start, end, limit, keys_only } = query.clone();
         self.check_operations(&[Operation::Range { group: 0, start, end, limit, keys_only }])?;
         self.take(1, 0)?;
-        let page = self.inner.client.range_with(query, consistency, max_staleness_ms).await?;
+        let page = self.inner.client.range_with(query, consistency, max_staleness_ms).await;
+        let page = self.inner.client.explained(page).await?;
         self.add(page.items.iter().map(|item| item.key.len() + item.value.len()).sum());
         Ok(page)
     }
@@ -361,7 +363,8 @@ impl GatewayState {
     /// Begins a watch; see [`Client::watch`].
     pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
         self.check_watch(&prefix)?;
-        Ok(self.inner.client.watch(prefix, from).await?)
+        let watch = self.inner.client.watch(prefix, from).await;
+        Ok(self.inner.client.explained(watch).await?)
     }
 
     /// Ends all watches: their answers would not end by themselves.

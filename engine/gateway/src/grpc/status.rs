@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use ringraft_client::ClientError;
+use ringraft_client::{ClientError, ExplainedError};
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Code as GrpcCode, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
@@ -33,7 +33,7 @@ pub(super) struct Problem {
 impl From<Failure> for Problem {
     fn from(failure: Failure) -> Self {
         Self {
-            code: grpc_code(failure.code),
+            code: if failure.is_out_of_room() { GrpcCode::ResourceExhausted } else { grpc_code(failure.code) },
             reason: failure.code.name().to_ascii_uppercase(),
             message: failure.message,
             retryable: failure.code.is_retryable(),
@@ -47,8 +47,14 @@ impl From<Failure> for Problem {
 
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
-        let deadline = matches!(error, ClientError::DeadlineExceeded { .. });
-        let problem = Self::from(Failure::from(error));
+        ExplainedError::from(error).into()
+    }
+}
+
+impl From<ExplainedError> for Problem {
+    fn from(explained: ExplainedError) -> Self {
+        let deadline = matches!(explained.error, ClientError::DeadlineExceeded { .. });
+        let problem = Self::from(Failure::from(explained));
         if deadline {
             Self { code: GrpcCode::DeadlineExceeded, reason: DEADLINE_EXCEEDED.to_owned(), ..problem }
         } else {

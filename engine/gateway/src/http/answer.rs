@@ -53,12 +53,17 @@ impl Code {
 impl IntoResponse for Failure {
     fn into_response(self) -> Response<Body> {
         // There is no address to redirect to.
-        let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.code.status() };
+        let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.status() };
         self.mark(json_with(status, &self.body()))
     }
 }
 
 impl Failure {
+    /// The HTTP status for this failure.
+    pub(super) fn status(&self) -> StatusCode {
+        if self.is_out_of_room() { StatusCode::INSUFFICIENT_STORAGE } else { self.code.status() }
+    }
+
     /// Adds `Retry-After` or `WWW-Authenticate` to a response. The latter makes browsers prompt for a token.
     pub(super) fn mark(&self, mut response: Response<Body>) -> Response<Body> {
         if let Some(after) = self.retry_after {

@@ -123,7 +123,7 @@ async fn batch_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerR
     let none_done = results.iter().all(|result| result.get("error").is_some());
     let body = json!({ "results": results });
     let mut response = match most_significant(&failures).filter(|_| none_done) {
-        Some(failure) => failure.mark(json_with(failure.code.status(), &body)),
+        Some(failure) => failure.mark(json_with(failure.status(), &body)),
         None => json_with(status_of(&failures, none_done), &body),
     };
     if operations.iter().all(|operation| matches!(operation, Operation::Get { .. })) {

@@ -104,3 +104,23 @@ fn a_write_is_sent_to_another_node_only_by_what_is_known_now() {
         }
     });
 }
+
+#[test]
+fn a_write_without_room_is_refused_with_the_nodes_message() {
+    use axum::response::IntoResponse;
+    use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
+
+    run(async {
+        for message in [format!("{DISK_FULL} (node 1)"), format!("{OUT_OF_MEMORY}node 1 uses 9 of 9 MiB")] {
+            let fake = Fake::start().await;
+            fake.script().refusal = Some(message.clone());
+            let put = vec![Operation::Put { key: b"k".to_vec(), value: Vec::new() }];
+            let refused = fake.state(|_| {}).request(put, Consistency::Linearizable, 0, None).await.unwrap_err();
+            let failure = Failure::from(refused);
+            assert_eq!((failure.code, &failure.message), (Code::Unavailable, &message));
+            assert_eq!(failure.clone().into_response().status(), 507);
+            let status = crate::grpc::status::of(failure);
+            assert_eq!((status.code(), status.message()), (tonic::Code::ResourceExhausted, &message[..]));
+        }
+    });
+}

@@ -302,15 +302,14 @@ fn ask_each(addresses: &[String], request: &AdminRequest, deadline: Instant) -> 
 }
 
 fn change(deadline: Instant, ask: impl Fn() -> Result<Option<AdminReply>>) -> Result<Changed> {
-    let mut may_be_made = false;
+    let (mut may_be_made, mut refusal) = (false, None::<String>);
     loop {
-        let answer = ask().map_err(|error| match may_be_made {
-            true => MayBeMade(format!("{error:#}")).into(),
-            false => error,
-        })?;
+        let answer = ask().map_err(|error| given_up(error, refusal.as_deref(), may_be_made))?;
         may_be_made |= matches!(answer, None | Some(AdminReply::Refused { code: AdminRefusal::TimedOut, .. }));
         match answer {
-            Some(AdminReply::Refused { code, .. }) if code.is_retryable() && Instant::now() < deadline => {}
+            Some(AdminReply::Refused { code, message }) if code.is_retryable() && Instant::now() < deadline => {
+                refusal = Some(message);
+            }
             Some(refused @ AdminReply::Refused { .. }) => return Ok(Changed::Refused(refused)),
             Some(AdminReply::Topology { .. }) => return Ok(Changed::Accepted),
             Some(other) => bail!("answered with {other:?}"),
@@ -319,6 +318,16 @@ fn change(deadline: Instant, ask: impl Fn() -> Result<Option<AdminReply>>) -> Re
         }
         thread::sleep(PAUSE);
     }
+}
+
+/// The error that ends the attempts to make a change. `refusal` is the last answer that was retried.
+#[must_use]
+pub fn given_up(error: anyhow::Error, refusal: Option<&str>, may_be_made: bool) -> anyhow::Error {
+    let error = match refusal {
+        Some(refusal) => anyhow::anyhow!("{error:#}; the last answer was: {refusal}"),
+        None => error,
+    };
+    if may_be_made { MayBeMade(format!("{error:#}")).into() } else { error }
 }
 
 /// Polls the topology until a change is complete; returns `false` at the deadline. `tell` gets a line for each step.
@@ -333,21 +342,21 @@ pub fn wait_for(
 ) -> Result<bool> {
     let mut reported = String::new();
     loop {
-        match watch.look() {
-            Ok(view) => {
-                let topology = &view.topology;
+        let (line, is_complete) = match watch.look() {
+            Ok(TopologyView { topology, .. }) => {
                 let steps: Vec<String> = goals.iter().map(|goal| goal.progress(topology)).collect();
                 let line = format!("epoch {}: {}", topology.epoch(), steps.join("; "));
-                if line != reported {
-                    tell(&line);
-                    reported = line;
-                }
-                if goals.iter().all(|goal| goal.is_reached(topology)) {
-                    return Ok(true);
-                }
+                (line, goals.iter().all(|goal| goal.is_reached(topology)))
             }
             Err(error) if Instant::now() >= deadline => return Err(error),
-            Err(_) => {}
+            Err(error) => (format!("trying again: {error:#}"), false),
+        };
+        if line != reported {
+            tell(&line);
+            reported = line;
+        }
+        if is_complete {
+            return Ok(true);
         }
         if Instant::now() >= deadline {
             return Ok(false);
@@ -391,6 +400,23 @@ mod tests {
             assert_eq!(view.unused_id(), id);
             assert_eq!(view.endpoints(), ["10.0.0.1:7100", "10.0.0.2:7100", "10.0.0.3:7100"]);
         }
+    }
+
+    #[test]
+    fn a_refusal_that_was_retried_is_in_the_final_error() {
+        let refusal = AdminReply::Refused { code: AdminRefusal::Pending, message: String::from("it is busy") };
+        let first = std::cell::Cell::new(Some(refusal));
+        let ask = || first.take().map(Some).context("no leader");
+        let error = change(Instant::now() + Duration::from_secs(600), ask).unwrap_err();
+        assert_eq!(error.to_string(), "no leader; the last answer was: it is busy");
+    }
+
+    #[test]
+    fn a_wait_says_that_no_node_answers() {
+        let (mut watch, mut lines) = (TopologyPoller::new(&[]), Vec::new());
+        let deadline = Instant::now() + Duration::from_secs(1);
+        assert!(wait_for(&mut watch, &[Goal::Active(1)], deadline, |line| lines.push(line.to_owned())).is_err());
+        assert!(matches!(&lines[..], [line] if line.contains("no node answered")), "{lines:?}");
     }
 
     #[test]

@@ -294,12 +294,10 @@ fn ask(target: &ClusterArgs, request: &AdminRequest, deadline: Instant) -> Resul
 /// previous attempt may already have taken effect.
 fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>) -> Result<CommandOutcome> {
     let (deadline, mut is_first, mut may_be_made) = (Instant::now() + target.timeout(), true, false);
+    let mut refusal = None::<String>;
     let epoch = loop {
-        let seen = ask(target, &AdminRequest::Access, deadline).map_err(|error| match may_be_made {
-            true => MayBeMade(format!("{error:#}")).into(),
-            false => error,
-        });
-        let before = match seen? {
+        let seen = ask(target, &AdminRequest::Access, deadline);
+        let before = match seen.map_err(|error| admin::given_up(error, refusal.as_deref(), may_be_made))? {
             AdminReply::Access { text } => Document::decode(text.as_bytes())?,
             other => return Ok(refused(&other, target.json)),
         };
@@ -312,7 +310,8 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
         next.check()?;
         match ask(target, &AdminRequest::SetAccess { text: next.encode() }, deadline)? {
             AdminReply::Access { .. } => break next.epoch,
-            AdminReply::Refused { code, .. } if code.is_retryable() && Instant::now() < deadline => {
+            AdminReply::Refused { code, message } if code.is_retryable() && Instant::now() < deadline => {
+                refusal = Some(message);
                 may_be_made |= code == AdminRefusal::TimedOut;
                 thread::sleep(PAUSE);
             }

@@ -58,7 +58,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
     let new = &addresses[0];
     let id = view.shared.iter().find(|(key, _)| key == "cluster_id").map_or("", |(_, id)| id);
     let node_of_cluster = format!("node {node} of cluster {id}");
-    if let Some(other) = who_answers(new).filter(|other| *other != node_of_cluster) {
+    if let Some(other) = who_answers(new).ok().filter(|other| *other != node_of_cluster) {
         bail!("{other} answers at {new}: give the new address of {node_of_cluster}");
     }
     let everywhere = [given, view.endpoints(), vec![addresses[0].clone()]].concat();
@@ -71,7 +71,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
             return Ok(refused(&reply, target.json));
         }
     }
-    let answers = who_answers(new).is_some_and(|found| found == node_of_cluster)
+    let answers = who_answers(new).is_ok_and(|found| found == node_of_cluster)
         || !waiting.no_wait && {
             eprintln!("the cluster now expects node {node} at {new}: start it there, with this address in `peers`");
             wait(new, &node_of_cluster, Duration::from_secs(waiting.timeout))
@@ -89,17 +89,23 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
 }
 
 /// Identifies the node at an address: `node 3 of cluster 0001...`.
-fn who_answers(address: &str) -> Option<String> {
-    let (_, welcome) = admin::connect(address).ok()?;
+fn who_answers(address: &str) -> Result<String> {
+    let (_, welcome) = admin::connect(address)?;
     let cluster: String = welcome.cluster.iter().map(|byte| format!("{byte:02x}")).collect();
-    Some(format!("node {} of cluster {cluster}", welcome.node))
+    Ok(format!("node {} of cluster {cluster}", welcome.node))
 }
 
 fn wait(address: &str, wanted: &str, patience: Duration) -> bool {
-    let deadline = Instant::now() + patience;
+    let (deadline, mut reported) = (Instant::now() + patience, String::new());
     while Instant::now() < deadline {
-        if who_answers(address).is_some_and(|found| found == wanted) {
-            return true;
+        let problem = match who_answers(address) {
+            Ok(found) if found == wanted => return true,
+            Ok(other) => format!("{other} answers there"),
+            Err(error) => format!("{error:#}"),
+        };
+        if problem != reported {
+            eprintln!("ringraft: waiting for {address}: {problem}");
+            reported = problem;
         }
         thread::sleep(PAUSE);
     }

@@ -65,7 +65,8 @@ pub(crate) fn run(arguments: &Get) -> Result<CommandOutcome> {
 fn with_version(arguments: &Get, max_staleness_ms: u32) -> Result<CommandOutcome> {
     let answer = client::with_client(&arguments.target, async |client| {
         let key = arguments.key.clone();
-        client.get_versioned(key, arguments.consistency, max_staleness_ms).await.context("not done")
+        let answer = client.get_versioned(key, arguments.consistency, max_staleness_ms).await;
+        client.explained(answer).await.context("not done")
     })?;
     let found = answer.value;
     let mut object = json!({ "key": arguments.key, "found": found.is_some() });

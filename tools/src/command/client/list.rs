@@ -73,7 +73,8 @@ pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
     let (items, more) = client::with_client(&arguments.target, async |client| {
         let (mut items, mut query) = (Vec::new(), arguments.query());
         loop {
-            let page = client.range_with(&query, arguments.consistency, 0).await.context("not listed")?;
+            let page = client.range_with(&query, arguments.consistency, 0).await;
+            let page = client.explained(page).await.context("not listed")?;
             items.extend(page.items);
             let left = arguments.limit as usize - items.len().min(arguments.limit as usize);
             let Some(next) = page.next else { return Ok((items, false)) };

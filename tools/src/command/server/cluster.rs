@@ -312,6 +312,7 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
     let wanted = factor.unwrap_or(1).min(file.nodes.len());
     let voters = |group: &GroupStatus| group.rest.get("voters").and_then(Value::as_array).map_or(0, Vec::len);
+    let mut reported = None;
     loop {
         let status = status::cluster(&file.addresses());
         let groups = status.shards.iter().flat_map(|shard| &shard.groups);
@@ -324,6 +325,11 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
             "{whole} of {} groups have {wanted} replicas; the others get them yet",
             file.groups
         );
+        let silent = status.unreachable.iter().map(|shard| format!("; {}: {}", shard.address, shard.error));
+        let line = format!("{whole} of {} groups have {wanted} replicas{}", file.groups, silent.collect::<String>());
+        if reported.as_ref() != Some(&line) {
+            eprintln!("ringraft: {}", reported.insert(line));
+        }
         thread::sleep(PAUSE);
     }
 }

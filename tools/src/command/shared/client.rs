@@ -146,7 +146,7 @@ pub(crate) async fn request(
     timeout: Duration,
 ) -> Result<OperationAnswer> {
     let answer = client.request_with(vec![operation], consistency, max_staleness_ms, Some(timeout)).await;
-    let answer = answer.map_err(|error| match error.is_outcome_unknown() {
+    let answer = client.explained(answer).await.map_err(|error| match error.error.is_outcome_unknown() {
         true => anyhow::Error::new(error),
         false => anyhow::Error::new(error).context("not done"),
     })?;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use ringraft_client::ClientError;
+use ringraft_client::{ClientError, ExplainedError};
 use ringraft_tools::admin::MayBeMade;
 
 /// The exit code of a command that ran.
@@ -55,10 +55,15 @@ impl From<CommandOutcome> for ExitCode {
     }
 }
 
+/// Whether a request that failed may have taken effect.
+pub(crate) fn is_outcome_unknown(error: &anyhow::Error) -> bool {
+    let explained = error.downcast_ref::<ExplainedError>().map(|explained| &explained.error);
+    explained.or(error.downcast_ref()).is_some_and(ClientError::is_outcome_unknown)
+}
+
 /// The exit code of a command that failed.
 pub(crate) fn exit_code(error: &anyhow::Error) -> u8 {
-    let is_unknown = |error: &ClientError| error.is_outcome_unknown();
-    match error.downcast_ref::<ClientError>().is_some_and(is_unknown) {
+    match is_outcome_unknown(error) {
         true => OUTCOME_UNKNOWN.0,
         false if error.is::<MayBeMade>() => OUTCOME_UNKNOWN.0,
         false if error.is::<Usage>() => Usage::EXIT_CODE,

@@ -19,7 +19,7 @@ pub(crate) async fn remove(
     let (mut removed, mut failed) = (0, 0);
     let mut query = RangeQuery { keys_only: true, ..range };
     loop {
-        let page = client.range(&query).await.context("cannot list the keys")?;
+        let page = client.explained(client.range(&query).await).await.context("cannot list the keys")?;
         let mut running = JoinSet::new();
         let keys = page.items.into_iter().map(|item| item.key).filter(|key| is_wanted(key));
         for key in keys {

@@ -9,8 +9,8 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow};
 use indicatif::{ProgressBar, ProgressStyle};
-use ringraft_client::ClientError;
 use ringraft_client::tokio::Client;
+use ringraft_client::{ClientError, ExplainedError};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use ringraft_tools::output;
 use serde_json::{Value, json};
@@ -51,7 +51,7 @@ impl BatchSummary {
 }
 
 /// One line and its answer.
-type AnsweredLine = (Item, Result<OperationResult, ClientError>);
+type AnsweredLine = (Item, Result<OperationResult, ExplainedError>);
 
 pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome> {
     let (source, bytes) = open(&batch.file)?;
@@ -144,7 +144,7 @@ async fn ask(client: Client, mut item: Item, work: BatchAction, timeout: std::ti
     };
     let answer = client.request_within(vec![operation], consistency, Some(timeout)).await;
     let empty = || ClientError::BadRequest { message: "the server answered without a result".to_owned() };
-    (item, answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty)))
+    (item, client.explained(answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty))).await)
 }
 
 /// The progress display and the running totals.
@@ -181,8 +181,8 @@ impl BatchProgress {
         Ok(())
     }
 
-    fn fail(&mut self, item: &Item, error: &ClientError) {
-        let unknown = error.is_outcome_unknown();
+    fn fail(&mut self, item: &Item, error: &ExplainedError) {
+        let unknown = error.error.is_outcome_unknown();
         *(if unknown { &mut self.summary.unknown } else { &mut self.summary.failed }) += 1;
         let reported = self.summary.unknown + self.summary.failed;
         if reported <= REPORTED_MAX {

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use ringraft_client::ClientError;
 use ringraft_client::tokio::Client;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
@@ -16,7 +15,9 @@ use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::admin::status as status_command;
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
-use crate::command::shared::outcome::{CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS};
+use crate::command::shared::outcome::{
+    CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS, is_outcome_unknown,
+};
 
 /// Longest wait until a change of nodes is complete.
 const CHANGE_PATIENCE: Duration = Duration::from_secs(600);
@@ -60,8 +61,7 @@ impl<'a> ShellSession<'a> {
         } else {
             eprintln!("ringraft: {error:#}");
         }
-        let unknown = error.downcast_ref::<ClientError>().is_some_and(ClientError::is_outcome_unknown);
-        if unknown { OUTCOME_UNKNOWN } else { FAILURE }
+        if is_outcome_unknown(error) { OUTCOME_UNKNOWN } else { FAILURE }
     }
 
     fn execute(&self, parsed: ShellCommand, sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {

@@ -31,6 +31,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// Maximum concurrent watches per gateway. Each has a socket to every shard that leads groups.
 const WATCHES_MAX: usize = 256;
+/// A watch ends when no node has served one of its groups for this long. It outlasts several elections.
+const WATCH_PATIENCE: Duration = Duration::from_secs(5);
 /// Upper bound on a request's encoded size without its operations.
 const REQUEST_BYTES: usize = 1 << 10;
 /// Upper bound on an operation's encoded size without its keys and values.
@@ -360,10 +362,10 @@ impl GatewayState {
         }
     }
 
-    /// Begins a watch; see [`Client::watch`].
+    /// Begins a watch. It ends if this node is cut off, so that its client moves; see [`Client::watch_within`].
     pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
         self.check_watch(&prefix)?;
-        let watch = self.inner.client.watch(prefix, from).await;
+        let watch = self.inner.client.watch_within(prefix, from, WATCH_PATIENCE).await;
         Ok(self.inner.client.explained(watch).await?)
     }
 

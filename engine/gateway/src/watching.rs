@@ -1,7 +1,7 @@
 //! Watches: forwards the events of a client-library watch as a stream for HTTP or gRPC.
 //!
 //! Invariants: the number of watches per gateway is bounded; events for a slow reader wait in bounded queues and then
-//! at the nodes; a watch ends when its reader leaves or loses permission, or when the gateway stops.
+//! at the nodes; a watch ends when its reader leaves or loses permission, when no node serves it, or when the gateway stops.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

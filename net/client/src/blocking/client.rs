@@ -74,7 +74,20 @@ impl BlockingClient {
     /// # Errors
     /// [`ClientError`].
     pub fn watch(&self, prefix: impl Into<Vec<u8>>, from: WatchFrom) -> Result<BlockingWatch, ClientError> {
-        let stream = self.driver.runtime.block_on(self.client.watch(prefix, from))?;
+        self.watch_within(prefix, from, Duration::MAX)
+    }
+
+    /// The blocking form of [`Client::watch_within`].
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub fn watch_within(
+        &self,
+        prefix: impl Into<Vec<u8>>,
+        from: WatchFrom,
+        patience: Duration,
+    ) -> Result<BlockingWatch, ClientError> {
+        let stream = self.driver.runtime.block_on(self.client.watch_within(prefix, from, patience))?;
         Ok(BlockingWatch { stream, driver: Arc::clone(&self.driver) })
     }
 

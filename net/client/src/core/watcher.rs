@@ -10,7 +10,8 @@
 //! 2. call [`Watcher::tick`], then [`Watcher::poll_action`] until it returns `None`;
 //! 3. wait until [`Watcher::next_deadline_us`], or until there is something for [`Watcher::receive`] or [`Watcher::closed`].
 //!
-//! Invariant: a group is watched on at most one link. Its events from other links are ignored.
+//! Invariants: a group is watched on at most one link, and its events from other links are ignored. A watch with a
+//! patience ends when every node was asked for a group in vain, for that long.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -66,6 +67,8 @@ struct WatchedGroup {
     retry_at_us: u64,
     /// Failures since the last changes arrived.
     attempts: u32,
+    /// When the first of these failures happened.
+    failing_since_us: Option<u64>,
     /// The node to ask, as an offset from the leader in the list of nodes.
     skip: usize,
 }
@@ -78,12 +81,32 @@ impl WatchedGroup {
     /// Moves on to the next node. Returns whether every node has been tried.
     fn fail(&mut self, nodes: usize, now_us: u64) -> bool {
         (self.link, self.skip) = (None, self.skip + 1);
+        self.failing_since_us.get_or_insert(now_us);
         // The first round over the nodes has no pauses.
         let round = self.attempts / nodes.max(1) as u32;
         let pause_us = if round == 0 { 0 } else { ceiling_us(BACKOFF_MIN_US, BACKOFF_MAX_US, round) };
         self.attempts = self.attempts.saturating_add(1);
         self.retry_at_us = now_us + pause_us;
         self.attempts as usize >= nodes
+    }
+
+    /// Fails if every node has been tried and the patience is used up. `problem` is the latest failure.
+    fn check_patience(
+        &self,
+        number: u32,
+        nodes: usize,
+        patience_us: u64,
+        now_us: u64,
+        problem: &str,
+    ) -> Result<(), ClientError> {
+        let failing_us = self.failing_since_us.map_or(0, |since_us| now_us - since_us);
+        if (self.attempts as usize) < nodes || failing_us < patience_us {
+            return Ok(());
+        }
+        let milliseconds = failing_us / 1_000;
+        Err(ClientError::unavailable(format!(
+            "no node has served the watch of group {number} for {milliseconds} ms; last: {problem}"
+        )))
     }
 }
 
@@ -107,6 +130,7 @@ pub struct Watcher {
     next_link: u64,
     /// The nodes that refused this client since the last event.
     refused_by: BTreeSet<u64>,
+    patience_us: u64,
     actions: VecDeque<WatchAction>,
 }
 
@@ -116,7 +140,7 @@ impl Watcher {
     pub fn new(info: ClusterInfo, prefix: Vec<u8>, from: &WatchFrom, now_us: u64) -> Self {
         let watched = |group| {
             let progress = WatchProgress::new(from.of_group(group));
-            WatchedGroup { progress, link: None, retry_at_us: now_us, attempts: 0, skip: 0 }
+            WatchedGroup { progress, link: None, retry_at_us: now_us, attempts: 0, failing_since_us: None, skip: 0 }
         };
         Self {
             groups: (0..info.groups).map(watched).collect(),
@@ -127,8 +151,15 @@ impl Watcher {
             links: BTreeMap::new(),
             next_link: 0,
             refused_by: BTreeSet::new(),
+            patience_us: u64::MAX,
             actions: VecDeque::new(),
         }
+    }
+
+    /// Lets the watch end with an error when no node has served one of its groups for this long.
+    #[must_use]
+    pub fn with_patience(self, patience_us: u64) -> Self {
+        Self { patience_us, ..self }
     }
 
     /// Returns what the driver must do next.
@@ -208,7 +239,7 @@ impl Watcher {
     /// Handles an event that arrived on a link.
     ///
     /// # Errors
-    /// The node rejects the watch, or its changes are malformed.
+    /// The node rejects the watch, its changes are malformed, or the patience is used up.
     pub fn receive(&mut self, link: WatchLinkId, event: WatchEvent, now_us: u64) -> Result<(), ClientError> {
         self.refused_by.clear();
         let (WatchEvent::Changes { group: number, .. } | WatchEvent::Ended { group: number, .. }) = event;
@@ -218,7 +249,7 @@ impl Watcher {
         let mut messages = Vec::new();
         match event {
             WatchEvent::Changes { next, items, .. } => {
-                group.attempts = 0;
+                (group.attempts, group.failing_since_us) = (0, None);
                 let taken = group.progress.changes(number, next, &items, &mut messages);
                 taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
             }
@@ -230,7 +261,10 @@ impl Watcher {
             WatchEvent::Ended { end: WatchEnd::BadRequest, message, .. } => {
                 return Err(ClientError::BadRequest { message });
             }
-            WatchEvent::Ended { .. } => self.info_is_old |= group.fail(self.info.nodes.len(), now_us),
+            WatchEvent::Ended { message, .. } => {
+                self.info_is_old |= group.fail(self.info.nodes.len(), now_us);
+                group.check_patience(number, self.info.nodes.len(), self.patience_us, now_us, &message)?;
+            }
         }
         if messages.is_empty() && group.progress.next() > 0 {
             self.actions.push_back(WatchAction::Advance { group: number, index: group.progress.next() });
@@ -250,13 +284,17 @@ impl Watcher {
     /// Handles the end of a link: its groups move to other nodes. `refusal` is set if the node refused this client.
     ///
     /// # Errors
-    /// Most nodes refuse this client. One refusal is not enough, because that node may not know a new user yet.
+    /// Most nodes refuse this client. One refusal is not enough, because that node may not know a new user yet. Or the
+    /// patience is used up.
     pub fn closed(&mut self, link: WatchLinkId, refusal: Option<ClientError>, now_us: u64) -> Result<(), ClientError> {
         let node = self.links.extract_if(.., |_, open| open.id == link).next().map(|((node, _), _)| node);
         self.info_is_old = true;
         let nodes = self.info.nodes.len();
-        for group in self.groups.iter_mut().filter(|group| group.link == Some(link)) {
+        let problem =
+            node.map_or_else(|| String::from("a node has moved"), |node| format!("no connection to node {node}"));
+        for (number, group) in (0..).zip(&mut self.groups).filter(|(_, group)| group.link == Some(link)) {
             group.fail(nodes, now_us);
+            group.check_patience(number, nodes, self.patience_us, now_us, &problem)?;
         }
         let Some(refusal) = refusal else { return Ok(()) };
         self.refused_by.extend(node);

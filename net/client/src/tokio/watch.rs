@@ -65,7 +65,8 @@ impl WatchStream {
     /// Waits for the next message. Returns `None` after an error has ended the watch. Cancelling the wait loses no message.
     ///
     /// # Errors
-    /// The client was closed, the cluster refuses the watch, or a node sent malformed changes.
+    /// The client was closed, the cluster refuses the watch, a node sent malformed changes, or the patience of
+    /// [`Client::watch_within`] is used up.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
         loop {
             match self.items.recv().await? {
@@ -95,10 +96,24 @@ impl WatchStream {
 impl Client {
     /// Reports every change of the keys that begin with `prefix`, starting at `from`.
     /// It returns before the nodes have started the watch; see [`WatchFrom::Now`].
+    /// While no node serves the watch, it waits, however long that takes.
     ///
     /// # Errors
     /// [`ClientError`].
     pub async fn watch(&self, prefix: impl Into<Vec<u8>>, from: WatchFrom) -> Result<WatchStream, ClientError> {
+        self.watch_within(prefix, from, Duration::MAX).await
+    }
+
+    /// Like [`Client::watch`], but the watch ends with an error when no node has served one of its groups for `patience`.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn watch_within(
+        &self,
+        prefix: impl Into<Vec<u8>>,
+        from: WatchFrom,
+        patience: Duration,
+    ) -> Result<WatchStream, ClientError> {
         let prefix = prefix.into();
         if prefix.len() > KEY_BYTES_MAX {
             let message = format!("a prefix has {} bytes, at most {KEY_BYTES_MAX} are allowed", prefix.len());
@@ -113,7 +128,7 @@ impl Client {
             client: self.clone(),
             requests_max: info.groups as usize + 1,
             probe: WatchRequest { group: PROBED_GROUP, from: 0, prefix: prefix.clone() },
-            watcher: Watcher::new(info, prefix, &from, 0),
+            watcher: Watcher::new(info, prefix, &from, 0).with_patience(micros(patience)),
             links: BTreeMap::new(),
             event_sender,
             events,

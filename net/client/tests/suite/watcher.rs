@@ -133,3 +133,22 @@ fn an_idle_watch_refreshes_the_topology_every_ten_seconds() {
         assert!(matches!(tick(&mut watcher, now_us)[..], [RefreshTopology { .. }]));
     }
 }
+
+#[test]
+fn a_watch_ends_when_every_node_was_asked_in_vain_for_its_patience() {
+    let mut watcher = watcher(1).with_patience(5_000_000);
+    let fail = |watcher: &mut Watcher, now_us| {
+        let Some(&Send(link, _)) = tick(watcher, now_us).last() else { panic!("no request") };
+        watcher.closed(link, None, now_us)
+    };
+    assert_eq!(fail(&mut watcher, 0), Ok(()));
+    assert_eq!(fail(&mut watcher, 6_000_000), Ok(()), "one node was not asked yet");
+    let Some(&Send(link, _)) = tick(&mut watcher, 6_000_000).last() else { panic!("no request") };
+    watcher.receive(link, changes(5, &[]), 6_000_000).unwrap();
+    watcher.receive(link, ended(WatchEnd::Unavailable, 0), 7_000_000).unwrap();
+    for now_us in [8_000_000, 9_000_000, 11_000_000] {
+        assert_eq!(fail(&mut watcher, now_us), Ok(()), "it was served in between");
+    }
+    let error = fail(&mut watcher, 12_000_000).unwrap_err();
+    assert!(error.is_retryable() && error.to_string().contains("group 0 for 5000 ms; last: no connection"), "{error}");
+}

@@ -5,7 +5,8 @@ use std::net::TcpStream;
 
 use serde_json::{Value, json};
 
-use super::{call, connect, get, http, lead, three};
+use super::{PATIENCE, call, connect, get, http, lead, three};
+use crate::harness::ringraft_within;
 
 const JSON: (&str, &str) = ("Accept", "application/json");
 
@@ -115,4 +116,17 @@ fn changes_are_reported_as_events_and_none_is_missed_across_connections() {
     assert_eq!(events.next().1, "compacted", "it is of another cluster");
     assert_eq!(get(&first, "/watch?from=7").status, 400);
     assert_eq!(get(&first, "/watch?from=9:1").status, 400);
+}
+
+#[test]
+fn a_watch_on_a_node_that_is_cut_off_ends() {
+    let mut cluster = three();
+    let mut events = Events::open(&http(&cluster, 1), "/watch", "");
+    assert_eq!(events.next().1, "started");
+    [2, 3].into_iter().for_each(|id| cluster.kill(id).expect("it runs"));
+    let (code, said) = ringraft_within(PATIENCE, &["watch", "", "--timeout-ms=1000", "--addr", &cluster.address(1)]);
+    assert!(code == Some(1) && said.contains("no node has served the watch"), "{code:?} {said}");
+    let (_, name, data) = events.next();
+    assert_eq!((&name[..], &data["code"], &data["retryable"]), ("failed", &json!("unavailable"), &json!(true)));
+    while events.line() != "0" {} // the last chunk of the body
 }

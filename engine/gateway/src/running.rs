@@ -26,6 +26,8 @@ use crate::{gate, grpc, http};
 
 /// Maximum wait for requests in flight at shutdown.
 const DRAIN: Duration = Duration::from_secs(3);
+/// Maximum wait for blocking work at shutdown, such as a query to a name server that does not answer.
+const LEFT_BEHIND_AFTER: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds until they are accepted.
 const BACKLOG: u32 = 4_096;
 
@@ -120,7 +122,10 @@ pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
     let serve = move || match Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(run(settings, sources, stopped, &bound)),
+        Ok(runtime) => {
+            runtime.block_on(run(settings, sources, stopped, &bound));
+            runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
+        }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
     };
     let thread = thread::Builder::new().name(String::from("gateway")).spawn(serve).map_err(StartError::Thread)?;

@@ -23,6 +23,7 @@ mod load;
 mod machines;
 mod measure;
 mod moved_node;
+mod names;
 mod operator;
 mod raw;
 mod recover;

@@ -1,14 +1,15 @@
 //! A blocking socket to a node, plain or with TLS. It carries bytes and knows no frames.
 //!
-//! Invariant: every wait for the socket has a time limit.
+//! Invariant: every wait for the socket or a name server has a time limit.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::net::TcpStream;
 use std::time::Duration;
 
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::tls::{Session, Tls};
 
+use super::lookup::resolve_within;
 use crate::ConnectionError;
 
 const READ_BYTES: usize = 64 << 10;
@@ -31,7 +32,7 @@ impl BlockingStream {
     /// Nobody listens there, or the TLS handshake fails.
     pub fn connect(address: &str, tls: &Tls, timeout: Duration) -> Result<Self, ConnectionError> {
         let resolved =
-            address.to_socket_addrs().map_err(|error| ConnectionError::Resolve(address.to_owned(), error))?;
+            resolve_within(address, timeout).map_err(|error| ConnectionError::Resolve(address.to_owned(), error))?;
         let mut socket = Err(ConnectionError::NoAddress(address.to_owned()));
         for next in resolved {
             socket = socket.or_else(|_| TcpStream::connect_timeout(&next, timeout).map_err(ConnectionError::Connect));

@@ -56,7 +56,7 @@ use ringraft_net::{
     slots,
     wire::{self, Consistency, OperationRef, RequestClass, RequestRef},
 };
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 
 /// Names a connection between the core and its driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -225,6 +225,11 @@ impl Core {
     /// Begins to look for the cluster before the first submission.
     pub fn start(&mut self, now_us: u64) {
         self.bootstrap(now_us);
+    }
+
+    /// Adds to the addresses at which the client looks for the cluster.
+    pub fn add_seeds(&mut self, seeds: &[SocketAddr]) {
+        self.options.endpoints.extend(seeds);
     }
 
     /// Whether the cluster's groups, shards and nodes are known.

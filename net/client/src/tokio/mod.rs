@@ -25,11 +25,11 @@ pub use self::ranges::VersionCompared;
 pub use self::shard::ShardConnection;
 pub use self::watch::WatchStream;
 
-use std::{fmt::Debug, io, time::Duration};
+use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, task::Poll, time::Duration};
 
 use ::tokio::net::{ToSocketAddrs, lookup_host};
 use ::tokio::sync::{mpsc, oneshot};
-use ::tokio::time::{Instant, timeout};
+use ::tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 
@@ -39,6 +39,8 @@ use crate::{ClientError, ClusterInfo, Core, ExplainedError, Options, OptionsErro
 
 /// Capacity of the channel from the handles to the driver.
 const QUEUE_MAX: usize = 1_024;
+/// No valid timeout is longer. A longer one could overflow the clock before the options are checked.
+const LONGEST_WAIT: Duration = Duration::from_secs(86_400);
 /// Bytes read from a socket at once.
 const READ_BYTES: usize = 64 << 10;
 
@@ -60,7 +62,7 @@ pub enum ConnectError {
     /// The options are invalid.
     #[error(transparent)]
     Options(#[from] OptionsError),
-    /// None of the addresses can be resolved. The error names the first one.
+    /// None of the addresses can be resolved. The error names the one that failed first.
     #[error("cannot resolve {0}")]
     Resolve(#[from] io::Error),
     /// The blocking client cannot start its background thread.
@@ -111,6 +113,7 @@ enum DriverCommand {
         error: ClientError,
         reply: oneshot::Sender<ExplainedError>,
     },
+    Seeds(Vec<SocketAddr>),
     Look {
         fresh: Duration,
     },
@@ -128,33 +131,43 @@ pub struct Client {
 impl Client {
     /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has sent the topology,
     /// for `request_timeout` at most. `options.endpoints` are tried too. A name without an address is skipped, because
-    /// some name services forget a node while it is down.
+    /// some name services forget a node while it is down. A name that resolves slowly does not hold up the others.
     ///
     /// # Errors
     /// [`ConnectError`].
     pub async fn connect<A: ToSocketAddrs + Debug>(hosts: &[A], mut options: Options) -> Result<Self, ConnectError> {
+        let within = options.request_timeout;
+        let deadline = Instant::now() + within.min(LONGEST_WAIT);
+        let mut lookups: Vec<_> = hosts.iter().map(|host| Box::pin(lookup(host))).collect();
         let mut failure = None;
-        for host in hosts {
-            match lookup_host(host).await {
-                Ok(addresses) => options.endpoints.extend(addresses),
-                Err(error) => failure = failure.or(Some(unresolved(host, &error))),
+        while options.endpoints.is_empty() && !lookups.is_empty() {
+            let late =
+                |_| ConnectError::NoAnswer { within, problem: Some(format!("no name server resolves {hosts:?}")) };
+            match timeout_at(deadline, first_of(&mut lookups)).await.map_err(late)? {
+                Ok(addresses) => options.endpoints = addresses,
+                Err(error) => failure = failure.or(Some(error)),
             }
         }
         if let Some(error) = failure.filter(|_| options.endpoints.is_empty()) {
             return Err(error.into());
         }
-        let within = options.request_timeout;
         let client = Self::start(options)?;
-        let (reply, answer) = oneshot::channel();
+        let (reply, mut answer) = oneshot::channel();
         client.send(DriverCommand::Ready { reply }).await.map_err(ConnectError::Refused)?;
-        match timeout(within, answer).await {
-            Ok(Ok(Ok(()))) => Ok(client),
-            Ok(Ok(Err(refusal))) => Err(ConnectError::Refused(refusal)),
-            Ok(Err(_)) | Err(_) => {
-                let problem = client.info().await.ok().and_then(|info| info.problem);
-                Err(ConnectError::NoAnswer { within, problem })
+        loop {
+            ::tokio::select! {
+                biased;
+                found = first_of(&mut lookups) => {
+                    client.send(DriverCommand::Seeds(found.unwrap_or_default())).await.map_err(ConnectError::Refused)?;
+                }
+                ready = &mut answer => match ready {
+                    Ok(ready) => return ready.map(|()| client).map_err(ConnectError::Refused),
+                    Err(_) => break,
+                },
+                () = sleep_until(deadline) => break,
             }
         }
+        Err(ConnectError::NoAnswer { within, problem: client.info().await.ok().and_then(|info| info.problem) })
     }
 
     /// Starts the driver on the current runtime without waiting for the cluster.
@@ -301,4 +314,22 @@ impl Client {
     async fn send(&self, command: DriverCommand) -> Result<(), ClientError> {
         self.commands.send(command).await.map_err(|_| ClientError::Closed { outcome_unknown: false })
     }
+}
+
+/// Waits for the first of these futures that is ready, and removes it. It never returns if there is none.
+async fn first_of<F: Future + Unpin>(futures: &mut Vec<F>) -> F::Output {
+    poll_fn(|context| {
+        for place in 0..futures.len() {
+            if let Poll::Ready(output) = std::pin::Pin::new(&mut futures[place]).poll(context) {
+                futures.remove(place);
+                return Poll::Ready(output);
+            }
+        }
+        Poll::Pending
+    })
+    .await
+}
+
+async fn lookup(host: impl ToSocketAddrs + Debug) -> io::Result<Vec<SocketAddr>> {
+    lookup_host(&host).await.map(Vec::from_iter).map_err(|error| unresolved(&host, &error))
 }

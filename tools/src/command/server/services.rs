@@ -7,9 +7,11 @@ use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
@@ -21,6 +23,8 @@ use ringraft_tools::perf::{self, Process, RecordMode};
 const BODY_FACTOR: usize = 2;
 /// The maximum time to receive a body. A shorter timeout for the head lowers it too.
 const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
+/// How long the start waits for the names of other nodes. The gateway learns all nodes from its own one anyway.
+const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 
 /// Starts the configured services. Returns `None` if there are none.
 pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Result<Option<Running>> {
@@ -112,14 +116,16 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
     })
 }
 
-/// The listen address of this node, and the addresses of those other nodes whose names resolve now.
+/// The listen address of this node, and the addresses of those other nodes whose names resolve at once.
 fn endpoints(config: &ValidNodeConfig) -> Result<Vec<SocketAddr>> {
     let own = config.listen_address(0);
     let resolved = own.to_socket_addrs().with_context(|| format!("cannot resolve {own}"))?.next();
     let mut endpoints = vec![resolved.with_context(|| format!("{own} resolves to no address"))?];
-    for (node, addresses) in config.addresses() {
-        let first = addresses.first().filter(|_| node != config.node());
-        endpoints.extend(first.and_then(|address| address.to_socket_addrs().ok()).into_iter().flatten());
-    }
+    let others = config.addresses().into_iter().filter(|(node, _)| *node != config.node());
+    let others = others.filter_map(|(_, addresses)| addresses.into_iter().next());
+    thread::scope(|scope| {
+        let lookups: Vec<_> = others.map(|name| scope.spawn(move || resolve_within(&name, LOOKUP_PATIENCE))).collect();
+        endpoints.extend(lookups.into_iter().filter_map(|lookup| lookup.join().ok()?.ok()).flatten());
+    });
     Ok(endpoints)
 }

@@ -120,9 +120,27 @@ pub(crate) fn run(
     })
 }
 
-/// A single-threaded tokio runtime.
-pub(crate) fn runtime() -> Result<Runtime> {
-    Builder::new_current_thread().enable_all().build().context("cannot start a runtime")
+/// A single-threaded tokio runtime. Unlike tokio's own, it does not wait for a silent name server when it is dropped.
+pub(crate) struct ClientRuntime(Option<Runtime>);
+
+impl ClientRuntime {
+    /// Runs a future to completion.
+    pub(crate) fn block_on<F: Future>(&self, work: F) -> F::Output {
+        self.0.as_ref().expect("it is there until the drop").block_on(work)
+    }
+}
+
+impl Drop for ClientRuntime {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// Starts a runtime.
+pub(crate) fn runtime() -> Result<ClientRuntime> {
+    Ok(ClientRuntime(Some(Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?)))
 }
 
 /// Connects a client to the cluster.

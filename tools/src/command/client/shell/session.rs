@@ -8,7 +8,6 @@ use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::{output, status};
 use serde_json::{Value, json};
-use tokio::runtime::Runtime;
 
 use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
@@ -25,7 +24,7 @@ const CHANGE_PATIENCE: Duration = Duration::from_secs(600);
 /// A shell's connection to its cluster.
 pub(super) struct ShellSession<'a> {
     target: &'a ClusterArgs,
-    runtime: Runtime,
+    runtime: client::ClientRuntime,
     client: Client,
 }
 

@@ -8,6 +8,7 @@
 //! handshake ── who talks to whom                  link ──── outgoing queue and backoff of a peer
 //! buffer ─── bytes of a connection                socket, glommio ── options, connections
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
+//! pending ── connections in their handshake
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -24,6 +25,7 @@ pub mod handshake;
 pub mod keys;
 pub mod limits;
 pub mod link;
+pub mod pending;
 pub mod redis;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;

@@ -43,6 +43,9 @@ const OFTEN_US: u64 = 5_000;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const UNGREETED_PER_ADDRESS_MAX: usize = 64;
 
+/// The most unfinished handshakes that are closed at a time to make room.
+const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
+
 /// An incoming connection.
 #[derive(Debug)]
 pub struct Guest<L> {
@@ -54,6 +57,8 @@ pub struct Guest<L> {
     speaks_redis: bool,
     proof: Proof,
     unfinished: UnfinishedShare,
+    /// Its number among the connections in their handshake, from the first call of `greet` on.
+    pending: Option<u64>,
 }
 
 /// The authentication state of the other side.
@@ -148,6 +153,20 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.guests.places.taken() < places
     }
 
+    /// Closes some connections that hold a place without finishing their handshake. Call it when there is no place.
+    /// Returns whether it has closed any.
+    pub fn make_room(&mut self, now_us: u64) -> bool {
+        for closed in 0..DISPLACED_MAX {
+            let Some(overdue) = self.guests.pending.take_overdue(now_us) else { return closed > 0 };
+            let max = self.shard.clients().connections_max();
+            let reason =
+                format!("it has not finished its handshake, and all places are taken (connections_max = {max})");
+            self.tell_closed(overdue.from, reason);
+            self.command(HostCommand::Close(overdue.link));
+        }
+        true
+    }
+
     /// Registers a new connection from `from` to the local address `to`.
     pub fn accepted(&mut self, link: L, from: IpAddr, to: IpAddr) -> Guest<L> {
         let from = from.to_canonical();
@@ -160,12 +179,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             speaks_redis: false,
             proof: Proof::NotAsked,
             unfinished: UnfinishedShare::default(),
+            pending: None,
         }
     }
 
     /// How long a connection must wait before its TLS handshake; `None` means close it. The cluster's own machines do
     /// not wait.
     pub fn handshake_pause(&mut self, guest: &Guest<L>, now_us: u64) -> Option<Duration> {
+        guest.pending.into_iter().for_each(|number| self.guests.pending.begin(number));
         if self.is_of_cluster(guest) { Some(Duration::ZERO) } else { self.guests.turns.take(guest.from, now_us) }
     }
 
@@ -179,6 +200,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         answer: &mut Vec<u8>,
     ) -> Greeting {
         answer.clear();
+        let number =
+            *guest.pending.get_or_insert_with(|| self.guests.pending.add(guest.link.clone(), guest.from, now_us));
+        if !received.filled().is_empty() {
+            self.guests.pending.begin(number);
+        }
         guest.speaks_redis = redis::begins(received.filled());
         if let Some((code, message)) = self.refusal_of_anybody(guest) {
             return self.refuse(guest, code, message, answer);
@@ -324,11 +350,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
         self.shard.clients().came_from(id, guest.from);
         guest.role = RemoteRole::Client { id, habit: Habit::default() };
+        self.end_handshake(guest);
     }
 
     fn open_link(&mut self, guest: &mut Guest<L>, node: NodeId, now_us: u64) {
         let (number, silent) = self.guests.links.accept(node.0, guest.link.clone(), guest.from, now_us);
         guest.role = RemoteRole::Peer { node, number, reported: false };
+        self.end_handshake(guest);
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
             self.command(HostCommand::Close(link));
@@ -406,7 +434,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub fn left(&mut self, mut guest: Guest<L>) {
         self.guests.unfinished.note(&mut guest.unfinished, 0, &guest.link, guest.from);
         match guest.role {
-            RemoteRole::Unknown => {}
+            RemoteRole::Unknown => self.end_handshake(&guest),
             RemoteRole::Peer { node, number, .. } => self.guests.links.end(node.0, number),
             RemoteRole::Client { id, .. } => {
                 self.shard.clients().close(id);
@@ -414,6 +442,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             }
         }
         self.guests.places.leave(guest.from);
+    }
+
+    fn end_handshake(&mut self, guest: &Guest<L>) {
+        guest.pending.into_iter().for_each(|number| self.guests.pending.remove(number));
     }
 
     fn tell_refused(&mut self, from: IpAddr, reason: String) {

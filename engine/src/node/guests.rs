@@ -6,6 +6,7 @@
 //! |---|---|---|
 //! | address | `connections_per_address_max` client connections | refused |
 //! | address outside the cluster | 256 TLS handshakes at once, then one per millisecond | delayed, for up to a second |
+//! | shard | `connections_max` clients, the peers, and 32 handshakes | the oldest silent connections are closed |
 //! | member | two incoming links | the one that was silent longest is closed |
 //! | shard | 256 MiB of incomplete frames | the connection with the longest is closed |
 //! | shard | ten log lines of each kind in ten seconds | only counted |
@@ -17,6 +18,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ringraft_net::pending::PendingConnections;
 use ringraft_net::socket::source;
 
 /// Extra slots for connections in their handshake, in addition to those for clients and peers.
@@ -26,6 +28,7 @@ pub const HANDSHAKES_MAX: usize = 32;
 #[derive(Debug)]
 pub(super) struct Guests<L> {
     pub(super) places: ConnectionsByAddress,
+    pub(super) pending: PendingConnections<L>,
     pub(super) turns: Turns,
     pub(super) links: AcceptedLinks<L>,
     pub(super) unfinished: Unfinished<L>,
@@ -37,7 +40,15 @@ impl<L> Default for Guests<L> {
     fn default() -> Self {
         let (refused, closed) = (LineLimit::default(), LineLimit::default());
         let (places, turns) = (ConnectionsByAddress::default(), Turns::default());
-        Self { places, turns, links: AcceptedLinks::default(), unfinished: Unfinished::default(), refused, closed }
+        Self {
+            places,
+            pending: PendingConnections::default(),
+            turns,
+            links: AcceptedLinks::default(),
+            unfinished: Unfinished::default(),
+            refused,
+            closed,
+        }
     }
 }
 

@@ -25,6 +25,8 @@ use crate::node::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);
 /// Polling interval while waiting for room for another connection.
 const FULL_PAUSE: Duration = Duration::from_millis(10);
+/// Time for connections that were closed to give up their places.
+const CLOSING_PAUSE: Duration = Duration::from_millis(1);
 /// Pause after a failed `accept`.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a refused client gets to finish sending.
@@ -35,11 +37,14 @@ const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
 const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
-/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog.
+/// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until silent
+/// ones have made room.
 pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpListener) {
     loop {
         if !host.server.borrow_mut().has_place() {
-            sleep(FULL_PAUSE).await;
+            let has_closed = host.server.borrow_mut().make_room(now_us());
+            host.obey();
+            sleep(if has_closed { CLOSING_PAUSE } else { FULL_PAUSE }).await;
             continue;
         }
         let stream = match sockets::accept(&listener, &SocketOptions::default()).await {

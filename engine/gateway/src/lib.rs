@@ -31,6 +31,7 @@ mod listen;
 mod once;
 mod operator;
 mod origin;
+mod places;
 mod request_head;
 mod running;
 mod settings;

@@ -1,20 +1,19 @@
 //! Accepts connections and serves HTTP/1.1 or HTTP/2, depending on their first bytes.
 //!
 //! Invariants:
-//! - At most `connections_max` connections are open, at most half of them from one address. Further connections wait in
-//!   the kernel.
+//! - A connection is served only while it has a place (`places`). One per listener waits for a place here, further ones
+//!   in the kernel.
 //! - A connection is closed if a request head or the HTTP/2 preface does not arrive in time, even if it sent nothing.
 //! - Each connection costs one task.
 //! - On shutdown nothing more is accepted, and each connection closes after its current request.
 //! - A client that stops reading its responses is disconnected (`answers`).
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::os::fd::AsFd;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -29,7 +28,7 @@ use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained, proven};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::server::TlsStream;
@@ -39,6 +38,7 @@ use crate::answers::ClientOutbox;
 use crate::callers::ClientIdentity;
 use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
+use crate::places::{ConnectionPlace, ConnectionPlaces, PlaceTicket};
 use crate::settings::Settings;
 use crate::state::ClientNames;
 use crate::unverified::UnverifiedClient;
@@ -71,55 +71,17 @@ const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
-    permits: Arc<Semaphore>,
-    places: Arc<ConnectionCounts>,
+    places: Arc<ConnectionPlaces>,
     settings: Arc<Settings>,
     stopped: watch::Receiver<bool>,
     graceful: Arc<GracefulShutdown>,
     accepting: JoinSet<()>,
 }
 
-/// Counts open connections by source address.
-#[derive(Debug, Default)]
-struct ConnectionCounts(Mutex<BTreeMap<IpAddr, usize>>);
-
-impl ConnectionCounts {
-    /// Counts one more connection. Returns `None` if this address already has `max`.
-    fn take(self: &Arc<Self>, from: IpAddr, max: usize) -> Option<ConnectionPermit> {
-        let from = socket::source(from);
-        let mut taken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let count = taken.entry(from).or_insert(0);
-        if *count >= max {
-            return None;
-        }
-        *count += 1;
-        Some(ConnectionPermit { places: Arc::clone(self), from })
-    }
-}
-
-/// A guard that counts one connection against its source address.
-struct ConnectionPermit {
-    places: Arc<ConnectionCounts>,
-    from: IpAddr,
-}
-
-impl Drop for ConnectionPermit {
-    fn drop(&mut self) {
-        let mut taken = self.places.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(count) = taken.get_mut(&self.from) {
-            *count -= 1;
-            if *count == 0 {
-                taken.remove(&self.from);
-            }
-        }
-    }
-}
-
 impl Listeners {
     pub(crate) fn new(settings: &Settings, stopped: watch::Receiver<bool>) -> Self {
         Self {
-            permits: Arc::new(Semaphore::new(settings.connections_max)),
-            places: Arc::default(),
+            places: Arc::new(ConnectionPlaces::new(settings.connections_max)),
             settings: Arc::new(settings.clone()),
             stopped,
             graceful: Arc::new(GracefulShutdown::new()),
@@ -140,7 +102,6 @@ impl Listeners {
     fn serve_with(&mut self, listener: TcpListener, routes: Entrance, tls: Tls, for_watchers: bool) {
         let acceptor = Acceptor {
             for_watchers,
-            permits: Arc::clone(&self.permits),
             places: Arc::clone(&self.places),
             settings: Arc::clone(&self.settings),
             graceful: Arc::clone(&self.graceful),
@@ -172,8 +133,7 @@ impl Listeners {
 struct Acceptor {
     /// This listener needs no authentication, because it exposes no stored data.
     for_watchers: bool,
-    permits: Arc<Semaphore>,
-    places: Arc<ConnectionCounts>,
+    places: Arc<ConnectionPlaces>,
     settings: Arc<Settings>,
     graceful: Arc<GracefulShutdown>,
     stopped: watch::Receiver<bool>,
@@ -184,7 +144,6 @@ struct Acceptor {
 impl Acceptor {
     async fn accept(&self, listener: &TcpListener) {
         loop {
-            let Ok(permit) = Arc::clone(&self.permits).acquire_owned().await else { return };
             let (stream, from) = match listener.accept().await {
                 Ok((stream, from)) => (stream, from.ip().to_canonical()),
                 Err(error) => {
@@ -193,24 +152,24 @@ impl Acceptor {
                     continue;
                 }
             };
-            let Some(place) = self.places.take(from, self.settings.connections_max.div_ceil(2)) else {
-                debug!(%from, "closed a connection: half of http_connections_max are from this address");
-                continue;
-            };
+            let Some(mut place) = self.places.take(from).await else { continue };
             let (routes, watcher) = (self.routes.clone(), self.graceful.watcher());
             let (settings, tls) = (Arc::clone(&self.settings), self.tls.clone());
             let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);
             tokio::spawn(async move {
+                let ticket = place.ticket();
                 let begin = tokio::select! {
-                    begin = timeout(settings.head_timeout, begin(stream, &tls, &settings)) => begin,
+                    begin = timeout(settings.head_timeout, begin(stream, &tls, &settings, &ticket)) => begin,
+                    () = place.is_displaced() => return,
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
+                let admission = Admission { routes, watcher, place };
                 let served = match begin {
                     Ok(Ok(Begun::Plain(stream, is_http2))) => {
                         let _plain = tls.count_plain();
                         let names = ClientNames { from: Some(from), ..ClientNames::default() };
                         let client = if for_watchers { ClientIdentity::Watching } else { ClientIdentity::Named(names) };
-                        connection(stream, client, is_http2, routes, watcher, &settings).await
+                        connection(stream, client, is_http2, admission, &settings).await
                     }
                     Ok(Ok(Begun::Secured(stream, is_http2))) => {
                         let client = match proven(stream.get_ref().1) {
@@ -219,7 +178,7 @@ impl Acceptor {
                             }
                             None => ClientIdentity::Unnamed(UnverifiedClient::new(from)),
                         };
-                        connection(*stream, client, is_http2, routes, watcher, &settings).await
+                        connection(*stream, client, is_http2, admission, &settings).await
                     }
                     Ok(Err(error)) => Err(error),
                     Err(_) => return,
@@ -227,7 +186,6 @@ impl Acceptor {
                 if let Err(error) = served {
                     debug!(%error, "a connection ended");
                 }
-                drop((permit, place));
             });
         }
     }
@@ -242,17 +200,17 @@ enum Begun {
 }
 
 /// Detects a connection's protocol. If TLS is required, plain HTTP/1.1 clients get an error that says so.
-async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings) -> Result<Begun, AnyError> {
+async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings, ticket: &PlaceTicket) -> Result<Begun, AnyError> {
     // Also let the kernel drop a client that stops reading, whatever kind of data is pending.
     let options =
         SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };
     socket::configure(&stream.as_fd(), &options)?;
     let mut first = [0];
-    let is_off = tls.mode() == Mode::Off;
-    if !is_off && stream.peek(&mut first).await? == 0 {
+    if stream.peek(&mut first).await? == 0 {
         return Err("it ended at once".into()); // a probe that only connects
     }
-    if is_off || first[0] != FIRST_BYTE {
+    ticket.begin();
+    if tls.mode() == Mode::Off || first[0] != FIRST_BYTE {
         if tls.mode() == Mode::Require {
             stream.write_all(TLS_REQUIRED).await?;
             return Err("a client did not begin with TLS".into());
@@ -300,14 +258,21 @@ impl HttpSocket for TlsStream<TcpStream> {
     }
 }
 
+/// What a listener gives to a connection that it serves.
+struct Admission {
+    routes: Entrance,
+    watcher: Watcher,
+    place: ConnectionPlace,
+}
+
 async fn connection<S: HttpSocket>(
     stream: S,
     client: ClientIdentity,
     is_http2: bool,
-    routes: Entrance,
-    watcher: Watcher,
+    admission: Admission,
     settings: &Settings,
 ) -> Result<(), AnyError> {
+    let Admission { routes, watcher, mut place } = admission;
     let at_loopback = AtLoopback::of(stream.local_address()?);
     let stream = TokioIo::new(stream);
     let connection = Arc::new(ClientOutbox::new(settings));
@@ -321,9 +286,11 @@ async fn connection<S: HttpSocket>(
             None => std::future::pending().await,
         }
     };
-    let service = OfConnection { routes, client, connection: Arc::clone(&connection), at_loopback, secured };
+    let ticket = Cell::new(Some(place.ticket()));
+    let service = OfConnection { routes, ticket, client, connection: Arc::clone(&connection), at_loopback, secured };
     tokio::select! {
         served = serve(stream, is_http2, service, watcher, settings.head_timeout) => served,
+        () = place.is_displaced() => Err("it has sent no request, and its place is needed".into()),
         () = is_idle => Err("its client has shown neither a certificate nor a token".into()),
         () = connection.is_stalled(settings.write_timeout) => {
             Err(format!("its client took nothing of an answer for {:?}", settings.write_timeout).into())
@@ -334,6 +301,8 @@ async fn connection<S: HttpSocket>(
 /// A service that attaches connection details to each request before routing it.
 struct OfConnection {
     routes: RefCell<Entrance>,
+    /// The first request takes it.
+    ticket: Cell<Option<PlaceTicket>>,
     client: ClientIdentity,
     connection: Arc<ClientOutbox>,
     at_loopback: Option<AtLoopback>,
@@ -346,6 +315,9 @@ impl Service<Request<Incoming>> for OfConnection {
     type Future = Answering;
 
     fn call(&self, mut request: Request<Incoming>) -> Self::Future {
+        if let Some(ticket) = self.ticket.take() {
+            ticket.settle();
+        }
         request.extensions_mut().insert(Arc::clone(&self.connection));
         let client = self.client.with(request.headers());
         request.extensions_mut().insert(client);

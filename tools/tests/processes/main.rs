@@ -30,6 +30,7 @@ mod recover;
 mod scripts;
 mod secured;
 mod service;
+mod silent_connections;
 mod stale_leader;
 mod starts;
 mod storage_faults;

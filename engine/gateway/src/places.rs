@@ -1,0 +1,160 @@
+//! The places of a gateway's connections, and who gets one when all are taken.
+//!
+//! Invariants:
+//! - At most `connections_max` connections are served, at most half of them from one address.
+//! - A connection that has sent no request gives its place up to a new one. One that has sent a request keeps it.
+//! - The log names a limit that is reached, at most once in ten seconds for each cause.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use ringraft_net::pending::{PendingConnection, PendingConnections};
+use ringraft_net::socket;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::task::yield_now;
+use tokio::time::timeout;
+use tracing::warn;
+
+/// The interval at which a waiting connection looks for one that must make room.
+const FULL_PAUSE: Duration = Duration::from_millis(5);
+const LINE_PAUSE_US: u64 = 10_000_000;
+
+const DISPLACED: &str = "connections that have sent no request are closed, because new ones need their places";
+const FULL: &str = "new connections wait, because all places are taken: close some, or raise http_connections_max";
+const OF_ONE_ADDRESS: &str = "connections are closed, because half of http_connections_max are from their address";
+
+/// The places of all listeners of a gateway.
+pub(crate) struct ConnectionPlaces {
+    max: usize,
+    permits: Arc<Semaphore>,
+    started: Instant,
+    holders: Mutex<PlaceHolders>,
+}
+
+#[derive(Default)]
+struct PlaceHolders {
+    /// The number of connections of each source address.
+    counts: BTreeMap<IpAddr, usize>,
+    pending: PendingConnections<mpsc::Sender<()>>,
+    /// When each line was last logged.
+    logged_us: BTreeMap<&'static str, u64>,
+}
+
+/// The place of one connection. Dropping it frees the place.
+pub(crate) struct ConnectionPlace {
+    ticket: PlaceTicket,
+    from: IpAddr,
+    _permit: OwnedSemaphorePermit,
+    displaced: mpsc::Receiver<()>,
+}
+
+/// Reports the progress of a connection's handshake.
+#[derive(Clone)]
+pub(crate) struct PlaceTicket {
+    places: Arc<ConnectionPlaces>,
+    number: u64,
+}
+
+impl ConnectionPlaces {
+    pub(crate) fn new(max: usize) -> Self {
+        Self { max, permits: Arc::new(Semaphore::new(max)), started: Instant::now(), holders: Mutex::default() }
+    }
+
+    fn holders(&self) -> MutexGuard<'_, PlaceHolders> {
+        self.holders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn now_us(&self) -> u64 {
+        self.started.elapsed().as_micros() as u64
+    }
+
+    /// Waits for a place. Returns `None` if the address has used up its share.
+    pub(crate) async fn take(self: &Arc<Self>, from: IpAddr) -> Option<ConnectionPlace> {
+        loop {
+            if self.holders().counts.get(&socket::source(from)).is_some_and(|count| *count >= self.max.div_ceil(2)) {
+                let Some(own) = self.holders().pending.take_of(from, self.now_us()) else {
+                    self.log(OF_ONE_ADDRESS, from);
+                    return None;
+                };
+                self.displace(own).await;
+            } else if let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() {
+                let (link, displaced) = mpsc::channel(1);
+                let mut holders = self.holders();
+                *holders.counts.entry(socket::source(from)).or_insert(0) += 1;
+                let ticket =
+                    PlaceTicket { places: Arc::clone(self), number: holders.pending.add(link, from, self.now_us()) };
+                return Some(ConnectionPlace { ticket, from, _permit: permit, displaced });
+            } else {
+                self.make_room(from).await;
+            }
+        }
+    }
+
+    /// Closes an overdue connection, or waits a moment for a free place.
+    async fn make_room(&self, from: IpAddr) {
+        let overdue = self.holders().pending.take_overdue(self.now_us());
+        if let Some(overdue) = overdue {
+            return self.displace(overdue).await;
+        }
+        if self.holders().pending.is_empty() {
+            self.log(FULL, from);
+        }
+        let _ = timeout(FULL_PAUSE, self.permits.acquire()).await;
+    }
+
+    /// Ends a connection, and waits until its place is free.
+    async fn displace(&self, connection: PendingConnection<mpsc::Sender<()>>) {
+        self.log(DISPLACED, connection.from);
+        let _ = connection.link.try_send(()); // it may have ended
+        connection.link.closed().await;
+        yield_now().await; // the runtime polls the sockets, so the others show whether they have sent something
+    }
+
+    fn log(&self, line: &'static str, from: IpAddr) {
+        let (mut holders, now_us) = (self.holders(), self.now_us());
+        if holders.logged_us.get(line).is_none_or(|logged_us| logged_us + LINE_PAUSE_US <= now_us) {
+            holders.logged_us.insert(line, now_us);
+            warn!(%from, http_connections_max = self.max, "{line}");
+        }
+    }
+}
+
+impl ConnectionPlace {
+    pub(crate) fn ticket(&self) -> PlaceTicket {
+        self.ticket.clone()
+    }
+
+    /// Returns when the connection must give up its place.
+    pub(crate) async fn is_displaced(&mut self) {
+        if self.displaced.recv().await.is_none() {
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+impl Drop for ConnectionPlace {
+    fn drop(&mut self) {
+        let (mut holders, from) = (self.ticket.places.holders(), socket::source(self.from));
+        holders.pending.remove(self.ticket.number);
+        if let Some(count) = holders.counts.get_mut(&from) {
+            *count -= 1;
+            if *count == 0 {
+                holders.counts.remove(&from);
+            }
+        }
+    }
+}
+
+impl PlaceTicket {
+    /// Records that the first bytes have arrived.
+    pub(crate) fn begin(&self) {
+        self.places.holders().pending.begin(self.number);
+    }
+
+    /// Records that a request has arrived: the connection keeps its place.
+    pub(crate) fn settle(self) {
+        self.places.holders().pending.remove(self.number);
+    }
+}

@@ -11,6 +11,7 @@
 //! ```
 //!
 //! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once.
+//! Removing the new one while it is joining takes the replacement back: the old one is active again, with its groups.
 
 use ringraft_raft::NodeId;
 
@@ -109,7 +110,8 @@ impl Topology {
         self.changed(next)
     }
 
-    /// Marks a node as leaving. It stays a member until its groups have moved.
+    /// Marks a node as leaving. It stays a member until its groups have moved. If it is still joining in place of
+    /// another node, that node stays.
     ///
     /// # Errors
     /// There is no such node, or no node would remain.
@@ -118,12 +120,34 @@ impl Topology {
             return Ok(None);
         }
         let place = self.known_place(id)?;
-        if self.placeable().all(|node| node.id == id) {
-            return Err(ChangeError::LastNode { id: id.0 });
-        }
         let mut next = self.clone();
         next.nodes[place].state = NodeState::Leaving;
+        if let Some(former) = self.replaced_by(&self.nodes[place]) {
+            next.nodes[former].state = NodeState::Active;
+            next.hand_over(id, self.nodes[former].id);
+        }
+        if next.placeable().next().is_none() {
+            return Err(ChangeError::LastNode { id: id.0 });
+        }
         self.changed(next)
+    }
+
+    /// The place of the node whose seat a joining node takes over, while that node is still there. If the seat was
+    /// handed on several times, it is the one with the lowest id.
+    fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
+        let is_former = |node: &NodeRecord| node.seat == new.seat && node.state == NodeState::Leaving;
+        self.nodes.iter().position(is_former).filter(|_| new.state == NodeState::Joining)
+    }
+
+    /// Gives the placements of one node to another.
+    fn hand_over(&mut self, from: NodeId, to: NodeId) {
+        for replicas in
+            self.placements.iter_mut().filter(|replicas| replicas.contains(&from) && !replicas.contains(&to))
+        {
+            replicas.retain(|replica| *replica != from);
+            replicas.push(to);
+            replicas.sort_unstable();
+        }
     }
 
     /// Replaces `old` with a new node, which takes over all its placements. `old` is marked as leaving.
@@ -149,11 +173,7 @@ impl Topology {
         let seat = former.seat;
         let seat = if self.placeable().any(|node| node.seat == seat && node.id != old) { id.0 } else { seat };
         next.insert(id, seat, addresses, instance)?;
-        for replicas in next.placements.iter_mut().filter(|replicas| replicas.contains(&old)) {
-            replicas.retain(|replica| *replica != old);
-            replicas.push(id);
-            replicas.sort_unstable();
-        }
+        next.hand_over(old, id);
         self.changed(next)
     }
 

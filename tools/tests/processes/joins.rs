@@ -115,3 +115,13 @@ fn a_node_joins_a_cluster_that_is_just_starting() {
     }
     expect(&joining.wait_with_output().expect("its output"), 0, "node 4 has joined");
 }
+
+#[test]
+fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
+    let mut cluster = TestCluster::start(&shape(3));
+    let (place, seed) = (folder(), cluster.address(1));
+    expect(&preparing(place.path(), &seed, &["--replace=3"]).output().expect("it runs"), 0, "node 4 has joined");
+    expect(&ringraft(&["node", "remove", "4", "--wait=60", "--addr", &seed]), 0, "node 3 stays in place of node 4");
+    wait_for_active(&seed, &[1, 2, 3]);
+    cluster.wait_for_equal_replicas(PATIENCE);
+}

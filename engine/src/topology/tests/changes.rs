@@ -168,3 +168,19 @@ fn who_replaces_one_that_was_leaving_gets_what_is_left_of_it() {
     let third = granted(&first, first.replace(NEW, NodeId(10), &at(10), 6));
     assert_eq!(third.node(NodeId(10)).map(|node| node.seat), Some(2), "a seat is handed on");
 }
+
+#[test]
+fn removing_a_replacement_that_is_joining_takes_the_replacement_back() {
+    for nodes in [&[3][..], &[1, 2, 3], &[1, 2, 3, 4, 5, 6, 7]] {
+        let before = cluster(nodes, 40, 3);
+        let replacing = granted(&before, before.replace(NodeId(3), NEW, &at(3), 5));
+        let back = granted(&replacing, replacing.remove(NEW));
+        assert_eq!((state(&back, 3), state(&back, 9)), (Some(NodeState::Active), Some(NodeState::Leaving)));
+        assert!((0..40).map(GroupId).all(|group| back.replicas(group) == before.replicas(group)));
+        assert_eq!(back.remove(NEW), Ok(None), "asked again");
+        if nodes.len() > 1 {
+            let both = granted(&back, back.remove(NodeId(3)));
+            assert_eq!((state(&both, 3), state(&both, 9)), (Some(NodeState::Leaving), Some(NodeState::Leaving)));
+        }
+    }
+}

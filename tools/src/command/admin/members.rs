@@ -43,7 +43,7 @@ Examples:
   ringraft node remove 3 --dir ./cluster --wait 3600
 
 Keep the node running: the cluster first moves its replicas to the other nodes. A node that is gone for good can be \
-removed too.
+removed too. If the node is still joining in place of another one, that one stays.
 
 Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
 command.";
@@ -231,6 +231,15 @@ fn document(topology: &Topology) -> Value {
     json!({ "epoch": topology.epoch(), "groups": topology.groups(), "nodes": nodes, "removed": removed })
 }
 
+/// Says so if the removal of a node has taken a replacement back. It may not end while the old node is down.
+fn tell_of_former(topology: &Topology, removed: u64) {
+    let seat = topology.nodes().iter().find(|node| node.id.0 == removed).map(|node| node.seat);
+    let is_former = |node: &&NodeRecord| Some(node.seat) == seat && node.state == NodeState::Active;
+    if let Some(former) = topology.nodes().iter().filter(is_former).map(|node| node.id.0).find(|id| *id != removed) {
+        eprintln!("ringraft: node {former} stays in place of node {removed}: let it run, or replace or remove it too");
+    }
+}
+
 /// Asks for a change, and waits until it is complete.
 fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
@@ -239,6 +248,11 @@ fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> R
         Changed::Accepted => {}
     }
     let mut watch = TopologyPoller::new(&endpoints);
+    if let AdminRequest::RemoveNode { node } = *request
+        && let Ok(view) = watch.look()
+    {
+        tell_of_former(&view.topology, node);
+    }
     let deadline = Instant::now() + Duration::from_secs(waiting.timeout);
     let complete =
         !waiting.no_wait && admin::wait_for(&mut watch, &Goal::of(request), deadline, |line| eprintln!("{line}"))?;

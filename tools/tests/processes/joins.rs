@@ -125,3 +125,19 @@ fn a_replacement_that_is_taken_back_leaves_the_old_node_in_the_cluster() {
     wait_for_active(&seed, &[1, 2, 3]);
     cluster.wait_for_equal_replicas(PATIENCE);
 }
+
+#[test]
+fn a_node_whose_port_is_in_use_is_not_admitted() {
+    let cluster = TestCluster::start(&shape(1));
+    let (place, seed) = (folder(), cluster.address(1));
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let taken = taken.local_addr().expect("its address").to_string();
+    let (data, free) = (place.path().join("data"), format!("127.0.0.1:{}", ports::free_run(1).expect("a port")));
+    let join = ["join", "--data-dir", data.to_str().expect("text"), "--seed", &seed, "--address"];
+    for rest in [&[&taken[..]][..], &[&free, "--", "--http-address", &taken]] {
+        expect(&ringraft(&[&join[..], rest].concat()), 73, &format!("cannot listen on {taken}"));
+        let nodes = text(&ringraft(&["node", "list", "--json", "--addr", &seed]));
+        assert_eq!(serde_json::from_str::<Value>(&nodes).expect("JSON")["nodes"].as_array().map(Vec::len), Some(1));
+    }
+    expect(&preparing(place.path(), &seed, &[]).output().expect("it runs"), 0, "node 2 has joined");
+}

@@ -1,7 +1,7 @@
 //! `ringraft join`: creates the data directory of a new node, adds the node to the cluster, and runs it.
 //!
 //! Invariants: shared settings come from the cluster and are never guessed. The node is added only after its data
-//! directory is durable, so every id has a directory. The configuration file is written last, so a node that has one
+//! directory is durable and its ports are found free, so every id has a directory and can run. The configuration file is written last, so a node that has one
 //! has joined.
 //!
 //! ```text
@@ -10,6 +10,8 @@
 //!                                          └──────── another node got the id ───────┘
 //! ```
 
+use std::io::ErrorKind;
+use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::thread;
@@ -19,6 +21,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::addresses;
 use ringraft_engine::config::{SETTINGS, ValidNodeConfig, complete_file};
+use ringraft_engine::exit;
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::NodeIdentity;
 use ringraft_engine::topology::{NodeRecord, Topology};
@@ -31,6 +34,7 @@ use super::node::{self, Configured};
 use super::prepared::NewFile;
 use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::shared::outcome::Usage;
+use crate::command::shared::own_addresses;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -50,6 +54,8 @@ again. Other exit codes are those of `ringraft node`.";
 
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
+/// How long a port may be in use: the kernel takes a while to release those of a killed node.
+const PORT_PATIENCE: Duration = Duration::from_secs(2);
 
 /// Joins a running cluster as a new node, and runs that node.
 #[derive(Debug, Args)]
@@ -100,14 +106,29 @@ struct AcceptedNode {
     flags: Vec<String>,
 }
 
+/// An address on which the node could not listen.
+#[derive(Debug, thiserror::Error)]
+#[error("the node cannot listen on {address}: {problem}")]
+struct CannotListen {
+    address: String,
+    problem: String,
+}
+
 pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     keep_files_private();
     let file = arguments.prepare.as_deref().map(NewFile::plan).transpose()?;
     standard_error::begin().context("cannot start a thread")?;
     let seeds = addresses(&arguments.seed).map_err(|problem| Usage::of(format_args!("--seed: {problem}")))?;
-    let AcceptedNode { node, identity, flags } = match join(arguments, &seeds)? {
-        Ok(member) => member,
-        Err(reply) => {
+    let AcceptedNode { node, identity, flags } = match join(arguments, &seeds) {
+        Ok(Ok(member)) => member,
+        Err(error) if error.is::<CannotListen>() => {
+            eprintln!(
+                "ringraft: {error}; the cluster was not asked. Free the address or give another, and run the command again"
+            );
+            return Ok(node::exit_code(exit::CANNOT_START));
+        }
+        Err(error) => return Err(error),
+        Ok(Err(reply)) => {
             let outcome = refused(&reply, false);
             eprintln!("ringraft: the node did not join; {} was created for it", arguments.data_dir.display());
             return Ok(outcome.into());
@@ -147,6 +168,7 @@ fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, Admin
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
         let identity = NodeIdentity::join(&node.config, &view.shared, &view.topology)?;
+        until(Instant::now() + PORT_PATIENCE, || check_addresses(&node.config, arguments.prepare.is_some()))?;
         let instance = identity.instance();
         let request = match arguments.replace {
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },
@@ -191,6 +213,23 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
         }
         thread::sleep(PAUSE.min(rest));
     }
+}
+
+/// Checks that the node can listen on all its addresses, before the cluster relies on it. A prepared node may get its
+/// address, or the right to a low port, only when it starts.
+fn check_addresses(config: &ValidNodeConfig, is_prepared: bool) -> Result<()> {
+    let further_shards = (1..config.shards).map(|shard| config.listen_address(shard));
+    let mut held = Vec::new(); // so that two settings with one port are found
+    for address in own_addresses::of(config).into_iter().map(|(_, address)| address).chain(further_shards) {
+        match TcpListener::bind(&address) {
+            Ok(listener) => held.push(listener),
+            Err(error) if is_prepared && error.kind() != ErrorKind::AddrInUse => {
+                eprintln!("ringraft: warning: nobody can listen on {address} here and now: {error}");
+            }
+            Err(error) => return Err(CannotListen { address, problem: error.to_string() }.into()),
+        }
+    }
+    Ok(())
 }
 
 /// Checks that the node's TLS settings let it connect to the others, before the cluster relies on it.

@@ -33,6 +33,8 @@ use crate::{local_certificates, namespace, process};
 /// How long a start waits for the kernel to release a killed node's resources.
 const FREE_PATIENCE: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The working directory of the process that uses this path.
+const WORKING_DIRECTORY: &str = "/proc/self/cwd";
 
 /// The lifetime of the node processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,6 +107,28 @@ impl LocalCluster {
         self.node_directory(id).join("data")
     }
 
+    /// The cluster's folder, as it is named to nodes. Their settings are text, so they get a folder whose name is not
+    /// UTF-8 as their working directory. If the nodes' data is under the name with replacement characters, it stays there.
+    fn folder_for_nodes(&self) -> PathBuf {
+        let text = PathBuf::from(&*self.directory.to_string_lossy());
+        let has_data = || self.ids().iter().any(|id| text.join(format!("node-{id}/data")).exists());
+        if text == self.directory || has_data() { text } else { PathBuf::from(WORKING_DIRECTORY) }
+    }
+
+    /// The data directory of one node, as it is named to that node.
+    fn data_argument(&self, id: u64) -> String {
+        format!("{}/node-{id}/data", self.folder_for_nodes().display())
+    }
+
+    /// A command that runs `ringraft` for a node of this cluster.
+    pub(crate) fn command(&self) -> Command {
+        let mut command = Command::new(&self.executable);
+        if self.folder_for_nodes() == Path::new(WORKING_DIRECTORY) {
+            command.current_dir(&self.directory);
+        }
+        command
+    }
+
     /// The log file of one node.
     #[must_use]
     pub fn log_path(&self, id: u64) -> PathBuf {
@@ -121,7 +145,7 @@ impl LocalCluster {
         let mut flag = |name: &str, value: String| arguments.extend([name.to_owned(), value]);
         flag("--id", id.to_string());
         flag("--cluster-id", self.file.cluster_id.clone());
-        flag("--data-dir", self.data_directory(id).to_string_lossy().into_owned());
+        flag("--data-dir", self.data_argument(id));
         flag("--peers", peers);
         flag("--groups", self.file.groups.to_string());
         flag("--shards", self.file.shards.to_string());
@@ -136,7 +160,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(local_certificates::arguments(&self.directory, id));
+            arguments.extend(local_certificates::arguments(&self.folder_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         let own = self.file.nodes.iter().filter(|node| node.id == id).flat_map(|node| &node.arguments);
@@ -202,9 +226,9 @@ impl LocalCluster {
         let mut flag = |name: &str, value: String| arguments.extend([name.to_owned(), value]);
         if self.file.secure {
             local_certificates::add_node(&self.directory, &entry.for_certificate())?;
-            flag("--credentials", local_certificates::credentials(&self.directory).to_string_lossy().into_owned());
+            flag("--credentials", local_certificates::credentials(&self.folder_for_nodes()).display().to_string());
         }
-        flag("--data-dir", self.data_directory(id).to_string_lossy().into_owned());
+        flag("--data-dir", self.data_argument(id));
         flag("--id", id.to_string());
         flag("--address", entry.addresses.first().cloned().unwrap_or_default());
         flag("--seed", seeds.join(","));
@@ -217,7 +241,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(local_certificates::arguments(&self.directory, id));
+            arguments.extend(local_certificates::arguments(&self.folder_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         self.spawn(id, &arguments)
@@ -260,7 +284,7 @@ impl LocalCluster {
         let log = OpenOptions::new().create(true).append(true).open(&path);
         let log = log.with_context(|| format!("cannot open {}", path.display()))?;
         let stdin = if self.lifetime == Lifetime::Tied { Stdio::piped() } else { Stdio::null() };
-        let mut command = Command::new(&self.executable);
+        let mut command = self.command();
         command.args(arguments).stdin(stdin).stdout(log.try_clone()?).stderr(log);
         command.env_remove("RINGRAFT_CREDENTIALS"); // they are for another cluster; a secured one has its own
         // With a separate process group, ^C reaches only this process, which then stops its nodes gracefully.
@@ -289,7 +313,8 @@ impl LocalCluster {
             return child.try_wait().is_ok_and(|ended| ended.is_none()).then(|| child.id());
         }
         let pid = self.file.nodes.iter().find(|node| node.id == id)?.pid?;
-        process::is_node(pid, &self.data_directory(id)).then_some(pid)
+        let names = [self.data_directory(id), PathBuf::from(self.data_argument(id))];
+        names.iter().any(|data| process::is_node(pid, data)).then_some(pid)
     }
 
     /// How a node that this process started has ended, if it has.

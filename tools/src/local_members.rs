@@ -6,7 +6,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -69,7 +69,8 @@ impl LocalCluster {
     pub fn restore(&mut self, backups: &[PathBuf]) -> Result<()> {
         let was_there = self.node_directory(1).exists();
         let arguments = self.arguments(1).into_iter().skip(1).filter(|argument| argument != "--stop-on-stdin-end");
-        let mut restore = Command::new(&self.executable);
+        let backups = backups.iter().map(std::path::absolute).collect::<Result<Vec<_>, _>>()?;
+        let mut restore = self.command();
         restore.arg("restore").args(backups).args(arguments).stdout(Stdio::null());
         let status = restore.status().context("cannot start ringraft restore")?;
         if status.success() {

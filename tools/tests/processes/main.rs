@@ -20,6 +20,7 @@ mod insiders;
 mod joins;
 mod library;
 mod load;
+mod local_cluster;
 mod machines;
 mod measure;
 mod moved_node;

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 
 use crate::admin::{self, Changed, Goal, TopologyPoller};
 use crate::local_cluster::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape};
-use crate::ports;
+use crate::ports::{self, Http};
 
 /// How long a process may take to end once its node is removed.
 const END_PATIENCE: Duration = Duration::from_secs(10);
@@ -35,12 +35,14 @@ fn check_replaced(topology: &Topology, replaced: Option<u64>) -> Result<()> {
 
 impl LocalCluster {
     /// Creates a cluster to restore a backup into. It is marked incomplete until [`LocalCluster::finish_restore`].
+    /// It has only the first node of `shape`, but the ports of all must be free.
     ///
     /// # Errors
     /// As [`LocalCluster::create`].
     pub fn create_for_restore(directory: &Path, executable: &Path, lifetime: Lifetime, shape: &Shape) -> Result<Self> {
         fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
-        let file = ClusterFile { initialised: true, restoring: true, ..ClusterFile::plan(shape)? };
+        let mut file = ClusterFile { initialised: true, restoring: true, ..ClusterFile::plan(shape)? };
+        file.nodes.truncate(1);
         Self::make(directory, executable, lifetime, file)
     }
 
@@ -92,15 +94,32 @@ impl LocalCluster {
     /// # Errors
     /// When the cluster refuses the node, or the change is not complete in time.
     pub fn add_node(&mut self, replaced: Option<u64>, patience: Duration, tell: impl FnMut(&str)) -> Result<u64> {
+        let has_http = self.file().nodes.iter().any(|node| node.http.is_some());
+        self.add_node_at(None, if has_http { Http::Free } else { Http::Off }, replaced, patience, tell)
+    }
+
+    /// Like [`LocalCluster::add_node`], with ports as in a [`Shape`].
+    ///
+    /// # Errors
+    /// Also when the ports are in use.
+    pub fn add_node_at(
+        &mut self,
+        base_port: Option<u16>,
+        http: Http,
+        replaced: Option<u64>,
+        patience: Duration,
+        tell: impl FnMut(&str),
+    ) -> Result<u64> {
         let mut watch = TopologyPoller::new(&self.file().endpoints());
         let view = watch.look()?;
         check_replaced(&view.topology, replaced)?;
         let (id, shards) = (self.unused_id(view.unused_id()), self.file().shards);
-        let first = ports::free_run(shards)?;
+        let first = match base_port {
+            Some(base) => ports::of_node(base, id, shards)?,
+            None => ports::free_run(shards)?,
+        };
         let addresses = (0..shards).map(|shard| format!("127.0.0.1:{}", first + shard)).collect();
-        let has_http = self.file().nodes.iter().any(|node| node.http.is_some());
-        let http = if has_http { Some(format!("127.0.0.1:{}", ports::free_run(1)?)) } else { None };
-        let arguments = Vec::new();
+        let (http, arguments) = (http.address(id, "127.0.0.1")?, Vec::new());
         self.insert(NodeEntry { id, pid: None, addresses, http, namespace: None, joined: true, arguments })?;
         if let Err(error) = self.start_joining(id, replaced) {
             self.forget(id)?;
@@ -207,7 +226,6 @@ mod tests {
     use ringraft_raft::NodeId;
 
     use super::*;
-    use crate::local_cluster::Http;
 
     fn three() -> Topology {
         let nodes = (1..=3).map(|id| (NodeId(id), vec![format!("10.0.0.{id}:7100")]));

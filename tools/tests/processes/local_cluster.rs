@@ -8,8 +8,10 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use ringraft_tools::local_cluster::ClusterFile;
+use ringraft_tools::ports;
 
-use crate::harness::{binary, folder, place, text};
+use crate::backup::does;
+use crate::harness::{TestCluster, binary, folder, place, shape, text};
 
 const SMALL: &str = "-- --segment-bytes=32MiB --segment-pool=1";
 
@@ -59,4 +61,18 @@ fn a_cluster_lives_in_a_folder_whose_name_is_not_utf8() {
     assert_eq!(fs::read_dir(parent.path()).expect("a folder").count(), 1, "nothing is beside it");
     cluster.start("");
     assert_eq!(cluster.does("get", "k").trim_end(), "v");
+}
+
+#[test]
+fn all_nodes_of_a_restored_cluster_get_the_given_ports() {
+    let (old, parent) = (TestCluster::start(&shape(1)), folder());
+    let (backup, directory) = (parent.path().join("backup").display().to_string(), parent.path().join("new"));
+    does(&["backup", "--to", &backup, "--addr", &old.address(1)]);
+    let (cluster, port) = (ClusterIn(&directory), ports::free_run(4).expect("ports"));
+    cluster.start(&format!("--nodes=2 --restore={backup} --port={port} --http-port={}", port + 2));
+    let file = ClusterFile::read(&directory).expect("a cluster");
+    let used: Vec<_> =
+        file.addresses().into_iter().chain(file.nodes.into_iter().filter_map(|node| node.http)).collect();
+    assert_eq!(used, (port..port + 4).map(|port| format!("127.0.0.1:{port}")).collect::<Vec<_>>());
+    assert!(used.iter().all(|address| TcpStream::connect(address).is_ok()));
 }

@@ -236,6 +236,7 @@ fn groups(arguments: &Start) -> u32 {
 }
 
 fn start(arguments: Start) -> Result<CommandOutcome> {
+    let http = arguments.http_port.map_or(Http::Free, Http::From);
     let mut cluster = if arguments.dir.join("cluster.json").exists() {
         let mut cluster = open(&arguments.dir)?;
         if !cluster.file().restoring {
@@ -254,13 +255,12 @@ fn start(arguments: Start) -> Result<CommandOutcome> {
     } else {
         let nodes = arguments.nodes.unwrap_or(3);
         check_addresses(nodes, &arguments.node_arguments)?;
-        let nodes = if arguments.restore.is_empty() { nodes } else { 1 }; // the others join
         let shape = Shape {
             nodes,
             groups: groups(&arguments),
             shards: arguments.shards.unwrap_or(1),
             base_port: arguments.port,
-            http: arguments.http_port.map_or(Http::Free, Http::From),
+            http,
             hosts: Vec::new(),
             node_arguments: arguments.node_arguments,
             secure: arguments.secure,
@@ -279,7 +279,7 @@ fn start(arguments: Start) -> Result<CommandOutcome> {
     let mut status = cluster.wait_until_serving(patience)?;
     if !arguments.restore.is_empty() {
         while (cluster.file().nodes.len() as u64) < arguments.nodes.unwrap_or(3) {
-            cluster.add_node(None, JOIN_PATIENCE, |line| eprintln!("ringraft: {line}"))?;
+            cluster.add_node_at(arguments.port, http, None, JOIN_PATIENCE, |line| eprintln!("ringraft: {line}"))?;
         }
         wait_for_replicas(&cluster)?;
         cluster.finish_restore()?;

@@ -14,7 +14,7 @@ use super::{HostError, NodeContext};
 use crate::config::ValidNodeConfig;
 use crate::durable;
 
-const NAME: &str = "access.json";
+pub(super) const NAME: &str = "access.json";
 
 /// Reads the stored access rights; `None` if the file does not exist.
 ///

@@ -7,9 +7,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use ringraft_access::{ADMIN, Document};
 
-use crate::authority::Authority;
-use crate::credentials;
+use crate::authority::{self, Authority};
+use crate::credentials::{self, Credentials};
 
 const FOLDER: &str = "tls";
 /// Certificates are valid for as long as their authority.
@@ -54,6 +55,22 @@ fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
     hosts.sort_unstable();
     hosts.dedup();
     authority.node(node.id, &hosts, DAYS).map(drop)
+}
+
+/// Lets the commands on this machine operate a cluster whose users come from a backup. If the user `admin` lacks the role
+/// admin there, they act as a user who has it, or else as the first node. Returns that name.
+pub(crate) fn follow_users(cluster: &Path, document: &Document) -> Result<Option<String>> {
+    let admins = || document.users.iter().filter(|(_, user)| user.roles.contains(ADMIN)).map(|(name, _)| name);
+    if !document.enforced || admins().any(|name| name == "admin") {
+        return Ok(None);
+    }
+    let authority = Authority::open(&cluster.join(FOLDER))?.renewing(true);
+    let owner = admins().find(|name| authority.user(name, DAYS).is_ok()).map_or("node-1", String::as_str);
+    let path = credentials(cluster);
+    let mut own: Credentials = serde_json::from_str(&fs::read_to_string(&path)?)?;
+    (own.certificate, own.key) = (Some(format!("{owner}.pem").into()), Some(format!("{owner}.key").into()));
+    authority::write(&path, &serde_json::to_string_pretty(&own)?, true)?;
+    Ok(Some(owner.to_owned()))
 }
 
 /// The file for `--credentials`.

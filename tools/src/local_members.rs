@@ -10,12 +10,14 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_access::Document;
 use ringraft_engine::exit;
 use ringraft_engine::topology::Topology;
 use ringraft_net::wire::AdminRequest;
 use rustix::process::Signal;
 
 use crate::admin::{self, Changed, Goal, TopologyPoller};
+use crate::local_certificates;
 use crate::local_cluster::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape};
 use crate::ports::{self, Http};
 
@@ -86,6 +88,21 @@ impl LocalCluster {
         fs::remove_file(self.directory.join("cluster.json")).context("cannot remove cluster.json")?;
         let _ = fs::remove_dir(&self.directory); // unless there is something else in it
         bail!("there is no new cluster")
+    }
+
+    /// Makes the credentials in the folder fit the users that were restored. Returns their new owner, if it changes.
+    ///
+    /// # Errors
+    /// When the users cannot be read, or the credentials cannot be written.
+    pub fn follow_restored_users(&self) -> Result<Option<String>> {
+        let path = self.data_directory(1).join("access.json");
+        if !self.file().secure || !path.exists() {
+            return Ok(None);
+        }
+        let text = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+        let owner = local_certificates::follow_users(&self.directory, &Document::decode(&text)?)?;
+        local_certificates::take(&self.directory, self.file().addresses(), &self.file().cluster_id)?;
+        Ok(owner)
     }
 
     /// Starts a new node, which joins or replaces `replaced`. Returns its id once it is active and any replaced node is

@@ -7,7 +7,8 @@
 //! Invariants:
 //! - Keys keep their versions, and new versions are higher than any in the backup. So a version that a client still
 //!   holds never matches a different value.
-//! - Sessions and the cluster's own keys are not restored.
+//! - Of the cluster's own keys, only the users and roles are restored. Enforced ones need `tls = require`, without which
+//!   no node can tell who a user is. Sessions are not restored.
 //! - Memory use does not grow with the backup.
 //! - No node starts from an interrupted restore.
 
@@ -16,13 +17,15 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ringraft_access::Access;
 use ringraft_net::slots;
+use ringraft_net::tls::Mode;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk};
 use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
 
-use super::environment;
 use super::timers::sleep;
+use super::{environment, users};
 use crate::config::ValidNodeConfig;
 use crate::durable;
 use crate::exit;
@@ -31,7 +34,8 @@ use crate::identity::{IdentityError, NodeIdentity, RESTORING, finish_creation, i
 use crate::snapshot::{
     BLOCK_BYTES, BackupError, BackupGroup, BackupHead, BackupReader, ChunkBytes, ChunkWriter, FileHead,
 };
-use crate::state_machine::{KeyRecord, KeysDigest, RESERVED};
+use crate::state_machine::{ACCESS_KEY, KeyRecord, KeysDigest, RESERVED};
+use crate::topology::CONTROL_GROUP;
 
 const READ_BYTES: usize = 1 << 20;
 /// Total memory for the unfinished chunks of all new groups.
@@ -48,6 +52,17 @@ pub struct Restored {
     pub backup: BackupHead,
     /// Live keys.
     pub keys: u64,
+}
+
+/// What became of the users and roles of a backup.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RestoredUsers {
+    /// The backup has none.
+    Absent,
+    /// The new cluster has this document.
+    Kept(Vec<u8>),
+    /// They were enforced, and the new node does not require TLS. Its keys are not protected.
+    Dropped,
 }
 
 /// Why a backup was not restored. There is no new node then.
@@ -183,8 +198,20 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
 pub fn restore(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
-    mut tell: impl FnMut(u64, u64),
+    tell: impl FnMut(u64, u64),
 ) -> Result<Restored, RestoreError> {
+    restore_with_users(config, backups, tell).map(|(restored, _)| restored)
+}
+
+/// Like [`restore`], and says what became of the users and roles.
+///
+/// # Errors
+/// [`RestoreError`]
+pub fn restore_with_users(
+    config: &ValidNodeConfig,
+    backups: &[PathBuf],
+    mut tell: impl FnMut(u64, u64),
+) -> Result<(Restored, RestoredUsers), RestoreError> {
     if config.peers.0.len() != 1 {
         return Err(RestoreError::Peers);
     }
@@ -219,7 +246,7 @@ fn copy_alone(
     folders: [&Path; 2],
     backups: &[PathBuf],
     tell: &mut impl FnMut(u64, u64),
-) -> Result<Restored, RestoreError> {
+) -> Result<(Restored, RestoredUsers), RestoreError> {
     let [wal_dir, data_dir] = folders;
     if data_dir.join(RESTORING).exists() {
         // `wal_dir` may have changed since the interrupted attempt, and may hold another node's log.
@@ -246,7 +273,7 @@ fn copy(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
     tell: &mut impl FnMut(u64, u64),
-) -> Result<Restored, RestoreError> {
+) -> Result<(Restored, RestoredUsers), RestoreError> {
     for path in backups {
         if !fs::metadata(path).map_err(io_error(path))?.is_file() {
             return Err(RestoreError::NoFile { path: path.clone() });
@@ -263,11 +290,15 @@ fn copy(
         let own = marks.iter().filter(|(group, _)| slots::shard_of_group(*group, config.shards) == shard);
         write_log(shard, config, own.copied().collect())?;
     }
+    if let RestoredUsers::Kept(text) = &plan.users {
+        // With this file, the node refuses to start with a TLS setting that cannot enforce the rights.
+        durable::replace(&config.data_dir, users::NAME, text).map_err(io_error(&config.data_dir))?;
+    }
     finish_creation(&config.data_dir)?;
     drop(identity);
     let removed = fs::remove_file(config.data_dir.join(RESTORING));
     removed.and_then(|()| File::open(&config.data_dir)?.sync_all()).map_err(io_error(&config.data_dir))?;
-    Ok(Restored { backup: head, keys: plan.groups.iter().map(|group| group.keys).sum() })
+    Ok((Restored { backup: head, keys: plan.keys }, plan.users))
 }
 
 /// The entries of a directory, except `lost+found`.
@@ -293,7 +324,7 @@ fn clear(folder: &Path) -> Result<(), RestoreError> {
     Ok(())
 }
 
-/// Reads the backups; `each` gets the keys that users have written.
+/// Reads the backups; `each` gets the keys that users have written, and the document of users and roles.
 fn read(
     backups: &[PathBuf],
     tell: &mut impl FnMut(u64, u64),
@@ -350,7 +381,7 @@ fn read_one(
         }
         let mut taken = Ok(());
         let pushed = reader.push(&buffer[..count], |_, key| {
-            if taken.is_ok() && !key.key.starts_with(RESERVED) {
+            if taken.is_ok() && (!key.key.starts_with(RESERVED) || key.key == ACCESS_KEY) {
                 taken = each(key);
             }
         });
@@ -361,9 +392,21 @@ fn read_one(
     }
 }
 
+/// The new group of a key. `None` for rights that the new node could not enforce.
+fn group_for(key: &KeyRecord<'_>, config: &ValidNodeConfig) -> Option<usize> {
+    if key.key != ACCESS_KEY {
+        return Some(slots::group_of_key(key.key, config.groups) as usize);
+    }
+    let is_kept = config.tls == Mode::Require || !Access::read(key.value, config.cluster_id.0).is_enforced();
+    is_kept.then_some(CONTROL_GROUP.0 as usize)
+}
+
 /// The expected content of the new groups.
 struct RestorePlan {
     groups: Vec<KeysDigest>,
+    /// The number of keys that users have written.
+    keys: u64,
+    users: RestoredUsers,
     /// The last entry of every new snapshot. All logs start after it.
     last: EntryId,
 }
@@ -375,7 +418,17 @@ impl RestorePlan {
         tell: &mut impl FnMut(u64, u64),
     ) -> Result<(Self, BackupHead), RestoreError> {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
+        let (mut keys, mut users) = (0, RestoredUsers::Absent);
         let (head, last) = read(backups, tell, |key| {
+            let Some(group) = group_for(&key, config) else {
+                users = RestoredUsers::Dropped;
+                return Ok(());
+            };
+            if key.key == ACCESS_KEY {
+                users = RestoredUsers::Kept(key.value.to_vec());
+            } else {
+                keys += 1;
+            }
             for (what, bytes, max) in
                 [("key", key.key.len(), config.key_bytes_max), ("value", key.value.len(), config.value_bytes_max)]
             {
@@ -383,10 +436,10 @@ impl RestorePlan {
                     return Err(RestoreError::TooLong { what, bytes });
                 }
             }
-            groups[slots::group_of_key(key.key, config.groups) as usize].add(&key);
+            groups[group].add(&key);
             Ok(())
         })?;
-        Ok((Self { groups, last }, head))
+        Ok((Self { groups, keys, users, last }, head))
     }
 
     /// Writes the snapshot of each group. Returns the marks to append to the logs.
@@ -398,7 +451,7 @@ impl RestorePlan {
     ) -> Result<Vec<(u32, SnapshotMark)>, RestoreError> {
         let mut copies = self.begin(config)?;
         let (_, last) = read(backups, tell, |key| {
-            let copy = &mut copies[slots::group_of_key(key.key, config.groups) as usize];
+            let Some(copy) = group_for(&key, config).map(|group| &mut copies[group]) else { return Ok(()) };
             copy.digest.add(&key);
             copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));
             if copy.chunks.is_empty() { Ok(()) } else { copy.write() }

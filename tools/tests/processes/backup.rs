@@ -14,6 +14,7 @@ use ringraft_tools::local_cluster::Shape;
 
 use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::local_cluster::ClusterIn;
 use crate::users::Secured;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -168,7 +169,9 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
     let two = "--peers=1=127.0.0.1:7100,2=127.0.0.1:7101";
     let (code, said) = fails(&[&["restore", &whole], &node[..], &[two]].concat());
     assert!(code == 64 && said.contains("must name this node only"), "{code} {said}");
-    assert!(does(&[&["restore", &whole], &node[..], &[alone]].concat()).starts_with("1 keys"));
+    let open = ringraft(&[&["restore", &whole], &node[..], &[alone]].concat());
+    assert!(open.status.success() && text(&open).starts_with("1 keys"), "{open:?}");
+    assert!(String::from_utf8_lossy(&open.stderr).contains("NOT PROTECTED"), "{open:?}");
     let (code, said) = fails(&[&["restore", &whole], &node[..], &[alone]].concat());
     assert!(code == 64 && said.contains("is not empty"), "{code} {said}");
 }
@@ -203,4 +206,37 @@ fn only_what_an_attempt_has_made_goes_with_it() {
     fs::write(&made, "1").expect("it can be written");
     let refused = with(&["restore", "/none"], &wal);
     assert!(String::from_utf8_lossy(&refused.stderr).contains("No such file") && !made.exists(), "{refused:?}");
+}
+
+#[test]
+fn users_and_their_rights_are_restored() {
+    let (_place, parent) = (crate::harness::place(), folder());
+    let [old, new] = ["old", "new"].map(|name| parent.path().join(name));
+    let backup = parent.path().join("backup").display().to_string();
+    let credentials = |cluster: &Path, name: &str| {
+        let tls = cluster.join("tls").display().to_string();
+        does(&["tls", "user", "--dir", &tls, name]);
+        format!("--credentials={tls}/{name}.json")
+    };
+    let cluster = ClusterIn(&old);
+    cluster.start("--nodes=1 --secure");
+    let ada = credentials(&old, "ada");
+    cluster.does("put", "shop/a 1");
+    cluster.does("access role", "reader --read shop/");
+    cluster.does("access user", "shop --role reader");
+    cluster.does("access user", "ada --role admin");
+    cluster.does("access on", &ada);
+    cluster.does("backup", &format!("--to {backup} {ada}"));
+    let users = cluster.does("access show", &format!("--json {ada}"));
+    drop(cluster);
+
+    let cluster = ClusterIn(&new);
+    let said = cluster.start(&format!("--nodes=2 --groups=3 --secure --restore={backup}"));
+    assert!(said.contains("2 user(s) and 1 role(s)") && said.contains("the certificate of ada"), "{said}");
+    assert_eq!(cluster.does("access show", "--json"), users);
+    let (shop, directory) = (credentials(&new, "shop"), new.display().to_string());
+    assert_eq!(cluster.does("get", &format!("shop/a {shop}")).trim_end(), "1");
+    let (code, said) = fails(&["delete", "shop/a", "--dir", &directory, &shop]);
+    assert!(code == 1 && said.contains("user shop may not"), "{code} {said}");
+    cluster.does("access user", "bob --role reader");
 }

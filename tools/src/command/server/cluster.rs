@@ -213,7 +213,7 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
     keep_files_private();
     match arguments {
         ClusterCommand::Prepare(arguments) => prepare::run(&arguments),
-        ClusterCommand::Start(arguments) => start(arguments),
+        ClusterCommand::Start(arguments) => start(&arguments),
         ClusterCommand::Status(arguments) => {
             let addresses = ClusterFile::read(&arguments.dir)?.addresses();
             status_command::print(&status::cluster(&addresses), arguments.json)
@@ -235,12 +235,12 @@ fn groups(arguments: &Start) -> u32 {
     arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
 }
 
-fn start(arguments: Start) -> Result<CommandOutcome> {
-    let http = arguments.http_port.map_or(Http::Free, Http::From);
-    let mut cluster = if arguments.dir.join("cluster.json").exists() {
+/// Opens the cluster in the folder, or creates it. With a backup, its first node has the data afterwards.
+fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
+    Ok(if arguments.dir.join("cluster.json").exists() {
         let mut cluster = open(&arguments.dir)?;
         if !cluster.file().restoring {
-            check_same(&arguments, cluster.file())?;
+            check_same(arguments, cluster.file())?;
         } else if arguments.restore.is_empty() {
             bail!(
                 "{} is not complete, because the restore was interrupted: run the command with --restore again, and it continues",
@@ -257,12 +257,12 @@ fn start(arguments: Start) -> Result<CommandOutcome> {
         check_addresses(nodes, &arguments.node_arguments)?;
         let shape = Shape {
             nodes,
-            groups: groups(&arguments),
+            groups: groups(arguments),
             shards: arguments.shards.unwrap_or(1),
             base_port: arguments.port,
             http,
             hosts: Vec::new(),
-            node_arguments: arguments.node_arguments,
+            node_arguments: arguments.node_arguments.clone(),
             secure: arguments.secure,
         };
         if arguments.restore.is_empty() {
@@ -273,7 +273,19 @@ fn start(arguments: Start) -> Result<CommandOutcome> {
             cluster.restore(&arguments.restore)?;
             cluster
         }
-    };
+    })
+}
+
+fn start(arguments: &Start) -> Result<CommandOutcome> {
+    let http = arguments.http_port.map_or(Http::Free, Http::From);
+    let mut cluster = open_or_create(arguments, http)?;
+    if cluster.file().restoring
+        && let Some(owner) = cluster.follow_restored_users()?
+    {
+        eprintln!(
+            "ringraft: no restored user `admin` has the role admin, so tls/admin.json has the certificate of {owner}"
+        );
+    }
     cluster.start()?;
     let patience = Duration::from_secs(arguments.patience_seconds);
     let mut status = cluster.wait_until_serving(patience)?;

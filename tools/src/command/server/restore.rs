@@ -5,8 +5,9 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringraft_access::Document;
 use ringraft_engine::config::{NodeArgs, NodeConfig, NodeConfigError, ValidNodeConfig};
-use ringraft_engine::host::restore;
+use ringraft_engine::host::restore::{self, RestoredUsers};
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
@@ -20,7 +21,13 @@ Examples:
   ringraft join --data-dir /var/lib/ringraft/data --address 10.0.0.2:7100 --seed 10.0.0.1:7100
 
 Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Keys keep their versions, and \
-new versions are higher. Users, roles and sessions are not restored.";
+new versions are higher. Sessions are not restored. Users and roles are; if their rights were on, that needs tls = require.";
+
+const DROPPED: &str = "\
+WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited rights. This node does not require TLS, so it \
+cannot tell who a user is: the users and roles were left out, and whoever can connect may read, change and delete everything. \
+To keep the protection, delete the restored data, and restore the backup again with tls = require, or with `ringraft cluster \
+start --secure`.";
 
 /// The interval between progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
@@ -59,14 +66,15 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     };
     let (folder, groups) = (config.data_dir.clone(), config.groups);
     let mut reported_at = Instant::now();
-    let restored = restore::restore(&config, &arguments.backups, |bytes, all| {
+    let restored = restore::restore_with_users(&config, &arguments.backups, |bytes, all| {
         if reported_at.elapsed() >= REPORT_EVERY {
             reported_at = Instant::now();
             eprintln!("ringraft: {} of {} MiB", bytes >> 20, all >> 20);
         }
     });
     match restored {
-        Ok(restored) => {
+        Ok((restored, users)) => {
+            tell_of(&users);
             let keys = restored.keys;
             println!("{keys} keys in {groups} groups are in {}: start the node without --init", folder.display());
             ExitCode::SUCCESS
@@ -75,5 +83,23 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
             eprintln!("ringraft: not restored: {error}");
             exit_code(error.exit_code())
         }
+    }
+}
+
+/// Says what became of the users and roles.
+fn tell_of(users: &RestoredUsers) {
+    match users {
+        RestoredUsers::Absent => {}
+        RestoredUsers::Dropped => eprintln!("ringraft: {DROPPED}"),
+        RestoredUsers::Kept(text) => match Document::decode(text) {
+            Ok(Document { users, roles, enforced, .. }) => eprintln!(
+                "ringraft: {} user(s) and {} role(s) are restored, and rights are {}. Tokens count as before. Certificates \
+                 must be for the new cluster: `ringraft tls user NAME` makes one",
+                users.len(),
+                roles.len(),
+                if enforced { "on" } else { "off" }
+            ),
+            Err(error) => eprintln!("ringraft: warning: no client can connect to the new cluster, because {error}"),
+        },
     }
 }

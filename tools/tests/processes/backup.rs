@@ -10,10 +10,11 @@ use std::thread;
 use std::time::Duration;
 
 use ringraft_net::slots::group_of_key;
-use ringraft_tools::local_cluster::Shape;
+use ringraft_tools::local_cluster::{Http, Shape};
 
 use crate::client::Session;
 use crate::harness::{TestCluster, binary, eventually, folder, ringraft, shape, text};
+use crate::http;
 use crate::local_cluster::ClusterIn;
 use crate::users::Secured;
 
@@ -239,4 +240,19 @@ fn users_and_their_rights_are_restored() {
     let (code, said) = fails(&["delete", "shop/a", "--dir", &directory, &shop]);
     assert!(code == 1 && said.contains("user shop may not"), "{code} {said}");
     cluster.does("access user", "bob --role reader");
+}
+
+#[test]
+fn the_clusters_own_keys_are_counted_in_no_group() {
+    const GROUPS: u32 = 3;
+    let (place, cluster) = (folder(), TestCluster::start(&Shape { groups: GROUPS, http: Http::Free, ..shape(1) }));
+    let key = (0..).map(key).find(|key| group_of_key(key.as_bytes(), GROUPS) == 2).expect("there is one");
+    for name in ["a", "b", "c"] {
+        let headers = [("Content-Type", "text/plain"), ("Idempotency-Key", name)];
+        http::call(&http::http(&cluster, 1), &format!("PUT /kv/{key}"), &headers, b"v").ok();
+    }
+    let file = place.path().join("backup").display().to_string();
+    does(&["backup", "--to", &file, "--addr", &cluster.address(1)]);
+    let found: serde_json::Value = serde_json::from_str(&does(&["backup", "verify", "--json", &file])).expect("JSON");
+    assert_eq!([0, 1, 2].map(|group| found["groups"][group]["keys"].as_u64()), [Some(0), Some(0), Some(1)]);
 }

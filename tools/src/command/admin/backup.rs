@@ -3,7 +3,7 @@
 //! Invariants: a backup contains all writes acknowledged before it started, with each group as of one log entry. The
 //! file gets its final name only when it is complete, verified and durable. Memory use does not grow with the cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -99,21 +99,29 @@ pub(crate) fn run(arguments: &Backup) -> Result<CommandOutcome> {
     }
 }
 
-/// Reads and checks a whole backup. The key counts exclude the cluster's own keys, which are not restored.
+/// Reads and checks the backup in a file, or on standard input.
 fn verify(path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
-    let mut file: Box<dyn Read> = match path == Path::new("-") {
-        true => Box::new(io::stdin().lock()),
-        false => Box::new(File::open(path).with_context(|| format!("cannot read {}", path.display()))?),
-    };
-    let (mut reader, mut buffer, mut own) = (BackupReader::default(), vec![0; READ_BYTES], 0);
+    if path == Path::new("-") {
+        return verify_from(io::stdin().lock(), path);
+    }
+    verify_from(File::open(path).with_context(|| format!("cannot read {}", path.display()))?, path)
+}
+
+/// Reads and checks a whole backup. The key counts exclude the cluster's own keys, which any group may have.
+fn verify_from(mut file: impl Read, path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
+    let (mut reader, mut buffer, mut own) = (BackupReader::default(), vec![0; READ_BYTES], BTreeMap::new());
     loop {
         let count = file.read(&mut buffer).with_context(|| format!("cannot read {}", path.display()))?;
         if count == 0 {
             let (head, mut groups) = reader.finish().with_context(|| path.display().to_string())?;
-            groups.iter_mut().take(1).for_each(|first| first.keys -= own); // group 0 has them
+            own.into_iter().for_each(|(group, keys): (u32, u64)| groups[group as usize].keys -= keys);
             return Ok((head, groups));
         }
-        let count_own = |_, key: KeyRecord<'_>| own += u64::from(key.key.starts_with(RESERVED));
+        let count_own = |group, key: KeyRecord<'_>| {
+            if key.key.starts_with(RESERVED) {
+                *own.entry(group).or_default() += 1;
+            }
+        };
         reader.push(&buffer[..count], count_own).with_context(|| path.display().to_string())?;
     }
 }

@@ -4,6 +4,7 @@
 
 mod attacks;
 mod backup;
+mod backup_faults;
 mod bad_peers;
 mod catch_up;
 mod client;

@@ -2,11 +2,13 @@
 //!
 //! Invariants: a backup contains all writes acknowledged before it started, with each group as of one log entry. The
 //! file gets its final name only when it is complete, verified and durable. Memory use does not grow with the cluster.
+//! The target needs only to write, read and rename a file; locks, links and flushes are used where it has them. Every
+//! wait for a node is reported, and has an end.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::{self, File, OpenOptions, TryLockError};
+use std::io::{self, ErrorKind, IsTerminal, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -14,6 +16,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_access::rfc3339;
+use ringraft_client::ConnectionError;
 use ringraft_client::blocking::ShardConnection;
 use ringraft_client::tokio::Client;
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupGroup, BackupHead, BackupReader};
@@ -47,6 +50,8 @@ Exit code 1: the backup is damaged or not complete.";
 /// Give up on a node that answers nothing for this long. A replica that takes a large snapshot replies late, but its
 /// node still answers other requests.
 const SILENCE: Duration = Duration::from_secs(10);
+/// How long the nodes together may take for the snapshot of one group.
+const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(1_800);
 /// How long to wait for a lagging replica before trying another.
 const LAG_PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
@@ -197,18 +202,25 @@ async fn copy_group(
     let key = (0_u32..).map(|number| number.to_string().into_bytes());
     let key = key.into_iter().find(|key| slots::group_of_key(key, topology.groups) == group).unwrap_or_default();
     let answer = client.request_with(vec![Operation::Get { key }], Consistency::Linearizable, 0, None).await;
-    let needed = answer.with_context(|| format!("group {group} does not answer"))?.position.index;
+    let needed =
+        client.explained(answer).await.with_context(|| format!("group {group} does not answer"))?.position.index;
     let leader = topology.leaders.get(group as usize).copied().flatten();
     let shard = usize::from(slots::shard_of_group(group, topology.shards));
     let mut nodes: Vec<_> = topology.nodes.iter().collect();
     nodes.sort_by_key(|node| (failed.contains(&node.node), Some(node.node) == leader)); // followers have more time
     let (bytes_before, reader_before) = (out.bytes, out.reader.clone());
-    let mut problems = Vec::new();
+    let (mut problems, deadline) = (Vec::new(), Instant::now() + SNAPSHOT_PATIENCE);
     for node in nodes.iter().cycle().take(ATTEMPTS.max(nodes.len())) {
         let Some(address) = node.addresses.get(shard) else { continue };
-        match copy_from(address, group, needed, out) {
+        let taken = await_snapshot(address, group, needed, deadline);
+        let problem = match taken.and_then(|(connection, index)| copy_from(connection, group, index, out)) {
             Ok(()) => return Ok(()),
-            Err(error) => problems.push(format!("{address}: {error:#}")),
+            Err(error) if error.is::<BackupTargetError>() => return Err(error),
+            Err(error) => format!("{address}: {error:#}"),
+        };
+        if !problems.contains(&problem) {
+            eprintln!("ringraft: group {group} is not copied from {problem}");
+            problems.push(problem);
         }
         failed.insert(node.node);
         out.go_back(bytes_before, &reader_before).with_context(|| problems.join("; "))?;
@@ -216,32 +228,38 @@ async fn copy_group(
     bail!("no node gives all of group {group}: {}", problems.join("; "))
 }
 
-fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> Result<()> {
+/// Waits until a node has a snapshot that covers the entry `needed`. Returns the connection and the snapshot's index.
+fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> Result<(ShardConnection, u64)> {
     let connect = || -> Result<ShardConnection> {
         let (mut connection, _) = admin::connect(address)?;
         connection.set_timeout(SILENCE)?;
         Ok(connection)
     };
-    let (mut connection, deadline) = (connect()?, Instant::now() + LAG_PATIENCE);
-    let index = loop {
-        let asked = Instant::now();
+    let (mut connection, begun) = (connect()?, Instant::now());
+    loop {
         let answer = match connection.administrate(&AdminRequest::ReadSnapshot { group, index: 0, offset: needed }) {
-            Err(_) if asked.elapsed() >= SILENCE => {
+            Err(ConnectionError::TimedOut) => {
+                let waited = begun.elapsed().as_secs();
+                ensure!(Instant::now() < deadline, "it has taken no snapshot within {waited} s: read its log");
+                eprintln!("ringraft: group {group}: waiting for the snapshot of {address}, {waited} s so far");
                 connection = connect()?; // a handshake shows that the node is still alive
                 continue;
             }
             answer => answer?,
         };
         match answer {
-            AdminReply::SnapshotTaken { index, .. } => break index,
-            AdminReply::Refused { code: AdminRefusal::Pending, .. } if Instant::now() < deadline => {
+            AdminReply::SnapshotTaken { index, .. } => return Ok((connection, index)),
+            AdminReply::Refused { code: AdminRefusal::Pending, .. } if begun.elapsed() < LAG_PATIENCE => {
                 thread::sleep(PAUSE);
             }
             AdminReply::Refused { message, .. } => bail!("{message}"),
             AdminReply::NotLeader { .. } => bail!("it has no replica of the group"),
             other => bail!("it answered with {other:?}"),
         }
-    };
+    }
+}
+
+fn copy_from(mut connection: ShardConnection, group: u32, index: u64, out: &mut BackupOutput) -> Result<()> {
     let (mut offset, mut all) = (0, 1);
     while offset < all {
         match connection.administrate(&AdminRequest::ReadSnapshot { group, index, offset })? {
@@ -255,6 +273,31 @@ fn copy_from(address: &str, group: u32, needed: u64, out: &mut BackupOutput) -> 
             _ => bail!("it answered something else than was asked"),
         }
     }
+    Ok(())
+}
+
+/// The target of a backup has failed. Another node would not help.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot write {}: {error}", path.display())]
+struct BackupTargetError {
+    path: PathBuf,
+    error: io::Error,
+}
+
+fn of_target(path: &Path) -> impl FnOnce(io::Error) -> BackupTargetError {
+    |error| BackupTargetError { path: path.to_owned(), error }
+}
+
+/// Accepts the failure of a flush if the file system has no such operation.
+fn if_supported(flushed: io::Result<()>) -> io::Result<()> {
+    match flushed {
+        Err(error) if matches!(error.kind(), ErrorKind::Unsupported | ErrorKind::InvalidInput) => Ok(()),
+        flushed => flushed,
+    }
+}
+
+fn check_absent(path: &Path) -> Result<()> {
+    ensure!(path.symlink_metadata().is_err(), "{} exists already: choose another name", path.display());
     Ok(())
 }
 
@@ -280,11 +323,20 @@ impl BackupOutput {
             );
             return Ok(Self { file: None, path, part, reader, bytes: 0, reported_at });
         }
-        ensure!(!path.exists(), "{} exists already: choose another name", path.display());
-        let file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&part);
-        let file = file.with_context(|| format!("cannot write {}", part.display()))?;
-        file.try_lock().with_context(|| format!("another backup is being written to {}", part.display()))?;
-        file.set_len(0).with_context(|| format!("cannot write {}", part.display()))?;
+        check_absent(&path)?;
+        let file = OpenOptions::new().create(true).truncate(false).read(true).write(true).mode(0o600).open(&part);
+        let file = file.map_err(of_target(&part))?;
+        // Any other error means that the file system has no locks.
+        let is_busy = matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+        ensure!(!is_busy, "another backup is being written to {}", part.display());
+        check_absent(&path)?; // the open file may be the one that another backup has just finished
+        let found = file.metadata().map_err(of_target(&part))?;
+        if found.len() > 0 {
+            file.set_len(0).map_err(of_target(&part))?;
+        }
+        if found.permissions().mode() & 0o044 != 0 {
+            eprintln!("ringraft: warning: the file system lets other users read {}", path.display());
+        }
         Ok(Self { file: Some(file), path, part, reader, bytes: 0, reported_at })
     }
 
@@ -293,8 +345,9 @@ impl BackupOutput {
         match &mut self.file {
             Some(file) => {
                 let is_due = self.bytes / SYNC_BYTES != (self.bytes + bytes.len() as u64) / SYNC_BYTES;
-                let written = file.write_all(bytes).and_then(|()| if is_due { file.sync_data() } else { Ok(()) });
-                written.with_context(|| format!("cannot write {}", self.part.display()))?;
+                let written =
+                    file.write_all(bytes).and_then(|()| if is_due { if_supported(file.sync_data()) } else { Ok(()) });
+                written.map_err(of_target(&self.part))?;
             }
             None => output::checked(io::stdout().write_all(bytes)),
         }
@@ -310,8 +363,7 @@ impl BackupOutput {
         }
         let lost = "a node failed, and what was written to standard output cannot be taken back";
         let file = self.file.as_mut().context(lost)?;
-        file.set_len(bytes)?;
-        file.seek(SeekFrom::Start(bytes))?;
+        file.set_len(bytes).and_then(|()| file.seek(SeekFrom::Start(bytes))).map_err(of_target(&self.part))?;
         self.bytes = bytes;
         Ok(())
     }
@@ -328,22 +380,31 @@ impl BackupOutput {
         let end = self.reader.end();
         self.write(&end)?;
         std::mem::take(&mut self.reader).finish()?;
-        let Some(file) = &self.file else {
+        let Some(file) = &mut self.file else {
             output::checked(io::stdout().flush());
             return Ok(None);
         };
-        file.sync_all().with_context(|| format!("cannot write {}", self.part.display()))?;
-        let found = verify(&self.part)?;
-        // Unlike a rename, a link never replaces an existing file.
-        fs::hard_link(&self.part, &self.path).with_context(|| format!("cannot make {}", self.path.display()))?;
+        if_supported(file.sync_all()).and_then(|()| file.rewind()).map_err(of_target(&self.part))?;
+        let found = verify_from(file, &self.part)?; // on CIFS, the lock keeps every other descriptor from reading
+        // Unlike a rename, a link never replaces an existing file. But many file systems have no links.
+        if fs::hard_link(&self.part, &self.path).is_ok() {
+            let _ = fs::remove_file(&self.part);
+        } else {
+            check_absent(&self.path)?;
+            fs::rename(&self.part, &self.path).map_err(of_target(&self.path))?;
+        }
+        self.file = None;
         let folder = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        File::open(folder).and_then(|folder| folder.sync_all()).with_context(|| folder.display().to_string())?;
+        // A folder that takes files may be closed to readers.
+        if let Ok(opened) = File::open(folder) {
+            if_supported(opened.sync_all()).map_err(of_target(folder))?;
+        }
         Ok(Some(found))
     }
 }
 
 impl Drop for BackupOutput {
-    /// Removes the part file. A complete backup is already linked under its final name.
+    /// Removes the part file of a backup that is not complete.
     fn drop(&mut self) {
         if self.file.is_some() {
             let _ = fs::remove_file(&self.part);

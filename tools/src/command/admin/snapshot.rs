@@ -3,7 +3,9 @@
 //! Invariant: exit code 0 means that every replica that was asked has a durable snapshot of the printed entry.
 
 use std::collections::BTreeMap;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
+use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
@@ -24,6 +26,9 @@ Examples:
 The time limit holds for each group. A node that does not answer is not asked for the remaining groups.
 
 Exit code 1: some replicas took no snapshot; the others did.";
+
+/// The interval between lines about a node that has not answered yet.
+const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 /// Takes a snapshot of one or all groups on every replica; prints the last log entry that each covers.
 #[derive(Debug, Args)]
@@ -106,6 +111,12 @@ fn snapshots_of(
         }
         let address = topology.node(id).and_then(|node| node.addresses.get(shard));
         let address = address.ok_or_else(|| anyhow!("the node has no address"))?;
+        let (_asking, answered) = mpsc::channel::<()>();
+        thread::spawn(move || {
+            while answered.recv_timeout(REPORT_EVERY) == Err(RecvTimeoutError::Timeout) {
+                eprintln!("ringraft: group {group}: waiting for the snapshot of node {id}");
+            }
+        });
         admin::ask_node(address, &AdminRequest::Snapshot { group }, target.timeout())
     };
     thread::scope(|scope| {

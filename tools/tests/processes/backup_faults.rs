@@ -1,0 +1,104 @@
+//! Backups to file systems that lack operations or fail, and from nodes that refuse.
+//!
+//! `strace` plays the file system: it makes the system calls of the command fail as they do there.
+
+use std::fs;
+use std::io::{self, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::process::Command;
+use std::thread;
+
+use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::handshake::{Acceptor, Identity};
+use ringraft_net::limits::Limits;
+use ringraft_net::wire::{AdminRefusal, AdminReply, NodeInfo, OperationResult, Outcome, Position, Reply, Topology};
+
+use crate::backup::{does, fails};
+use crate::harness::{TestCluster, binary, folder, shape};
+
+/// Makes a backup into `target` while these calls fail there. Returns whether it succeeded, and its messages.
+fn backup_with(faults: &[&str], target: &Path, address: &str) -> (bool, String) {
+    let mut command = Command::new("strace");
+    command.args(["-f", "-o", "/dev/null"]).args(faults.iter().map(|fault| format!("--inject={fault}")));
+    for path in [target.join("backup"), target.join("backup.part"), target.to_owned()] {
+        command.arg("-P").arg(path);
+    }
+    command.arg(binary()).args(["backup", "--addr", address, "--to"]).arg(target.join("backup"));
+    let output = command.output().expect("it runs");
+    (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
+}
+
+#[test]
+fn a_target_needs_few_operations_and_its_errors_name_it() {
+    if !Command::new("strace").args(["-o", "/dev/null", "true"]).status().is_ok_and(|status| status.success()) {
+        return eprintln!("skipped: strace does not run");
+    }
+    let cluster = TestCluster::start(&shape(1));
+    let address = cluster.address(1);
+    does(&["put", "k", "v", "--addr", &address]);
+    let names = |target: &Path| -> Vec<_> {
+        fs::read_dir(target).expect("a folder").map(|entry| entry.expect("a name").file_name()).collect()
+    };
+    for lacks in [
+        &["linkat:error=EPERM"][..],
+        &["linkat,flock,fsync,fdatasync,ftruncate:error=EOPNOTSUPP"],
+        &["linkat:error=ENOSYS", "flock:error=ENOLCK", "fsync:error=EINVAL"],
+    ] {
+        let target = folder();
+        let (is_done, said) = backup_with(lacks, target.path(), &address);
+        assert!(is_done && names(target.path()) == ["backup"], "{lacks:?}: {said}");
+        assert!(does(&["backup", "verify", &format!("{}/backup", target.path().display())]).starts_with("1 keys"));
+    }
+    for (fault, cause) in [
+        ("write:error=ENOSPC:when=2+", "No space left"),
+        ("openat:error=EROFS", "Read-only"),
+        ("fsync:error=EIO", "Input/output error"),
+    ] {
+        let target = folder();
+        let (is_done, said) = backup_with(&[fault], target.path(), &address);
+        let expected = format!("cannot write {}/backup.part: {cause}", target.path().display());
+        assert!(!is_done && said.contains(&expected) && !said.contains(&address), "{fault}: {said}");
+        assert!(names(target.path()).is_empty(), "{fault}");
+    }
+}
+
+/// Plays a node that answers reads, and gives `refusal` to every admin request.
+fn refuse(mut stream: TcpStream, refusal: &AdminReply) -> io::Result<()> {
+    let nodes = vec![NodeInfo { node: 1, addresses: vec![stream.local_addr()?.to_string()] }];
+    let topology = Topology { epoch: 1, groups: 1, shards: 1, nodes, leaders: vec![Some(1)] };
+    let identity = Identity { cluster: [7; 16], node: 1, members: vec![1], ..Identity::default() };
+    let mut bytes = [0; 4_096];
+    // Each frame is short, and waits for the answer to the one before it.
+    while let count @ 1.. = stream.read(&mut bytes)? {
+        let mut out = Vec::new();
+        let frame = frame::parse(&bytes[..count], &Limits::CLIENT).expect("a frame").expect("all of it");
+        match frame.kind {
+            FrameKind::Admin => _ = refusal.append_frame(&mut out, frame.correlation),
+            FrameKind::Request => {
+                let outcome = Outcome::Done(vec![OperationResult::Value(None)]);
+                Reply { position: Position::default(), outcome, term: 1 }.append_frame(&mut out, frame.correlation);
+            }
+            _ => _ = Acceptor::new(&identity).receive(&bytes[..count], || topology.clone(), &mut out),
+        }
+        stream.write_all(&out)?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
+    for code in [AdminRefusal::Failed, AdminRefusal::Pending] {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("its address").to_string();
+        thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                thread::spawn(move || refuse(stream, &AdminReply::Refused { code, message: String::from("no room") }));
+            }
+        });
+        let target = folder();
+        let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
+        let lines = [format!("group 0 is not copied from {address}: no room"), format!("group 0: {address}: no room")];
+        assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{code:?}: {said}");
+    }
+}

@@ -10,7 +10,8 @@ keep=${2:-14}
 
 # Only one run at a time: the cleanup below would remove another run's unfinished backup.
 exec 9>"$folder/.lock"
-flock --nonblock 9 || { echo "backup.sh: another backup is being written to $folder" >&2; exit 1; }
+# Any other failure means that the file system has no locks.
+flock --nonblock --conflict-exit-code 100 9 || (($? != 100)) || { echo "backup.sh: another backup is being written to $folder" >&2; exit 1; }
 rm -f -- "$folder"/ringraft-*.backup.part
 "${RINGRAFT:-ringraft}" backup --to "$folder/ringraft-$(date --utc +%Y%m%dT%H%M%S.%NZ).backup"
 

@@ -140,7 +140,7 @@ mod tests {
         assert_eq!(call(&mut trial, "GET {a}none"), "$-1\r\n");
         assert_eq!(call(&mut trial, "DEL {a}gone"), ":1\r\n");
         assert_eq!(call(&mut trial, "SET {a}new x PX 1000"), "+OK\r\n");
-        for refused in ["GET b", "FLUSHALL", "EVAL x 0", "GET", "HGET a f"] {
+        for refused in ["GET b", "FLUSHALL", "FLUSHKEYS", "EVAL x 0", "GET", "HGET a f"] {
             assert!(call(&mut trial, refused).starts_with('-'), "{refused}");
         }
         let operations = trial.finish().unwrap();

@@ -246,8 +246,17 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
 /// clients. It is hidden from Redis clients and scripts, and does nothing by itself.
 static ONCE: Command = write("once", 5, ONE, Verb::Once).since(6);
 
+/// `FLUSHKEYS` is `FLUSHALL`, but keeps the answers of `ONCE`. It is hidden from Redis clients and scripts.
+pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).since(7);
+
+/// Like [`find`], for a command that a replica executes.
+#[must_use]
+pub fn find_logged(name: &[u8]) -> Option<&'static Command> {
+    find(name).or_else(|| (name == b"FLUSHKEYS").then_some(&FLUSH_KEYS))
+}
+
 fn find_any(name: &[u8]) -> Option<&'static Command> {
-    find(name).or_else(|| (name == b"ONCE").then_some(&ONCE))
+    find_logged(name).or_else(|| (name == b"ONCE").then_some(&ONCE))
 }
 
 /// Parses `text` into a command and its words. `None` unless it is a complete key command with a valid arity.

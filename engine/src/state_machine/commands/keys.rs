@@ -1,5 +1,6 @@
 //! Commands about all keys of a group.
 
+use ringraft_net::redis::commands::{Command, FLUSH_KEYS};
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::store::POSITION_BITS;
@@ -100,12 +101,22 @@ pub(super) fn any(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) 
 }
 
 /// `FLUSHALL [ASYNC | SYNC]`: the keys are gone at once either way, and their memory is freed a little later.
-pub(super) fn clear(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+/// `FLUSHKEYS` keeps the answers of idempotent requests.
+pub(super) fn clear(
+    keys: &mut Keyspace<'_>,
+    command: &Command,
+    words: &Words<'_>,
+    out: &mut Vec<u8>,
+) -> Result<(), Failed> {
     let is_known = |option: &[u8]| [&b"ASYNC"[..], b"SYNC"].iter().any(|known| option.eq_ignore_ascii_case(known));
     if words.len() > 2 || !words.from(1).all(is_known) {
         return Err(Failed::syntax());
     }
-    keys.store.clear();
+    if command.name == FLUSH_KEYS.name {
+        keys.store.clear_except(super::once::FOLDER);
+    } else {
+        keys.store.clear();
+    }
     if let Some(recent) = keys.recent {
         recent.forget(keys.version >> 16);
     }

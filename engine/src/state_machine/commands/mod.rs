@@ -205,7 +205,7 @@ fn with_command(text: &[u8], carry_out: impl FnOnce(&Command, &Words<'_>) -> Res
     let mut arguments = Arguments::default();
     let is_whole = arguments.read(text, text.len()) == Ok(Read::Whole(text.len()));
     let words = arguments.words(text);
-    let command = words.get(0).and_then(commands::find).filter(|command| is_whole && command.takes(words.len()));
+    let command = words.get(0).and_then(commands::find_logged).filter(|command| is_whole && command.takes(words.len()));
     carry_out(command.ok_or_else(|| Failed::new("ERR unknown command"))?, &words)
 }
 
@@ -273,7 +273,7 @@ fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, ou
         Verb::Expire | Verb::PExpire | Verb::ExpireAt | Verb::PExpireAt => expiry::expire(keys, command, words, out),
         Verb::Persist => expiry::persist(keys, key, out),
         Verb::Rename | Verb::RenameNx | Verb::Copy => strings::copy(keys, command.verb, words, out),
-        Verb::FlushAll => keys::clear(keys, words, out),
+        Verb::FlushAll => keys::clear(keys, command, words, out),
         verb => {
             if command.blocks() {
                 commands::wait_s(command, words).map_err(Failed::new)?;

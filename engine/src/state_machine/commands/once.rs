@@ -22,7 +22,7 @@ const KEPT_BYTES_MAX: usize = 64 << 10;
 const BEGINNING: &[u8] = b"*5\r\n$4\r\nONCE\r\n";
 
 /// The key prefix under which answers are stored.
-const FOLDER: &[u8] = b"\0ringraft/once/";
+pub(super) const FOLDER: &[u8] = b"\0ringraft/once/";
 
 /// A parsed `ONCE` command.
 pub(in super::super) struct Once<'a> {
@@ -135,6 +135,20 @@ mod tests {
         group.run("SET a 1");
         assert_eq!(send(&mut group, "n", &["INCR a"]).0, [reply(":2\r\n")]);
         assert_ne!(send(&mut group, "n", &["INCR a"]).1, Value::Null);
+    }
+
+    #[test]
+    fn flushkeys_keeps_the_answers_for_their_time_and_flushall_does_not() {
+        let mut group = Group::new();
+        assert_eq!(send(&mut group, "n", &["INCR a"]).1, Value::Null);
+        group.run("SET b 1 PX 500");
+        group.run("FLUSHKEYS ASYNC");
+        assert_ne!(send(&mut group, "n", &["INCR a"]).1, Value::Null);
+        assert_eq!(group.run("DBSIZE"), Value::Integer(0));
+        group.pass(1_000);
+        assert_eq!(send(&mut group, "n", &["INCR a"]).1, Value::Null, "its time has passed");
+        group.run("FLUSHALL");
+        assert_eq!(send(&mut group, "n", &["INCR a"]).1, Value::Null, "logs of protocol 6 keep their meaning");
     }
 
     #[test]

@@ -60,7 +60,7 @@ impl Group {
     pub(super) fn run(&mut self, line: &str) -> Value {
         let text = text(line);
         let about_group =
-            commands::find(line.split(' ').next().unwrap().as_bytes()).is_some_and(Command::is_about_group);
+            commands::find_logged(line.split(' ').next().unwrap().as_bytes()).is_some_and(Command::is_about_group);
         let Outcome::Done(results) = self.apply(vec![Operation::Command { group: about_group.then_some(0), text }])
         else {
             panic!("{line}")

@@ -19,6 +19,7 @@ use std::time::{Duration, Instant, SystemTime};
 use serde::Deserialize;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::JoinHandle;
+use tracing::info;
 
 use crate::operator::{Operator, StatusLinks};
 
@@ -292,7 +293,10 @@ impl Views {
     }
 
     async fn ask(&self, kept: &mut Option<StatusLinks>, at: Instant) -> Option<Arc<ClusterView>> {
-        let (links, texts) = self.operator.own_status(kept.take()).await.ok()?;
+        let status = self.operator.own_status(kept.take()).await;
+        // The node's log leaves out lines that repeat.
+        let (links, texts) =
+            status.inspect_err(|failure| info!(%failure, "the gateway gets no status of its node")).ok()?;
         let groups = links.groups();
         *kept = Some(links);
         let mut shards = Vec::with_capacity(texts.len());

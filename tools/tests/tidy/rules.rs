@@ -236,7 +236,12 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
     ];
     let is_doer = |file: &SourceFile| {
         ["glommio.rs", "tokio.rs", "tls.rs"].iter().any(|name| file.is_named(name))
-            || file.is_under(&["wal/src/glommio/", "net/src/tls/", "net/client/src/tokio/"])
+            || file.is_under(&[
+                "wal/src/glommio/",
+                "net/src/tls/",
+                "net/client/src/tokio/",
+                "net/client/src/blocking/lookup.rs",
+            ])
     };
     let impure = ["Instant", "SystemTime", "RandomState", "Mutex", "RwLock", "Condvar", "mpsc"];
     let mut broken = Vec::new();

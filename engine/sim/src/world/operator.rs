@@ -286,8 +286,13 @@ impl World {
         match reply {
             AdminReply::Topology { text, .. } => {
                 let topology = Topology::decode(text.as_bytes());
-                topology.map_err(|error| Violation::new("operators are answered", error.to_string()))?;
+                let topology = topology.map_err(|error| Violation::new("operators are answered", error.to_string()))?;
                 self.granted(job);
+                // Removing a replacement that is joining brings the old node back. It is not meant to stay.
+                let mut staying =
+                    topology.nodes().iter().filter(|node| node.is_placeable()).map(|node| node.id.0 as usize - 1);
+                self.operator.job =
+                    staying.find(|node| !self.operator.members.contains(node)).map(|old| Job::Remove { old });
                 Ok(())
             }
             AdminReply::NotLeader { .. } | AdminReply::Moved { .. } => Ok(()),

@@ -221,18 +221,24 @@ impl<D: Disk> Wal<D> {
             }
             self.close_open();
         }
-        self.open_batch(wanted, disk)
+        self.open_batch(wanted, false, disk)
     }
 
-    /// Opens the next batch. If the active segment has no room, seals it and starts a new one.
-    fn open_batch(&mut self, wanted: Wanted, disk: &mut D) -> Result<(), WalError> {
+    /// Seals the active segment early, and begins the next with a mark.
+    pub(crate) fn leave_segment(&mut self, disk: &mut D) -> Result<Appended, WalError> {
+        self.open_batch(Wanted { bytes: HEADER_BYTES, hard_states: 0, purpose: Purpose::HardState }, true, disk)?;
+        self.append_mark(disk)
+    }
+
+    /// Opens the next batch. If the active segment has no room, or it `rolls`, seals it and starts a new one.
+    fn open_batch(&mut self, wanted: Wanted, rolls: bool, disk: &mut D) -> Result<(), WalError> {
         let block = self.config.block_bytes;
         let needed = |states: usize, others_bytes: usize| {
             let states = hard_state_bytes(states + wanted.hard_states, states + wanted.hard_states, block);
             self.config.blocks(HEADER_BYTES + wanted.bytes + states + others_bytes)
         };
         let mut blocks = needed(0, 0);
-        if blocks + self.kept_blocks(wanted.purpose) > self.segments.blocks_left() {
+        if rolls || blocks + self.kept_blocks(wanted.purpose) > self.segments.blocks_left() {
             let (states, others_bytes) = self.carried();
             blocks = needed(states, others_bytes);
             if blocks + 1 > self.config.segment_blocks() {

@@ -26,7 +26,7 @@ impl Tickets {
     }
 }
 
-/// A segment file: `0000.segment` is 0. Numbers are contiguous; files are recycled, never removed.
+/// A segment file: `0000.segment` is 0. Numbers are contiguous; files are recycled, and only the last is removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileNumber(pub u32);
 
@@ -92,10 +92,13 @@ pub enum DiskOperation<B> {
     },
     /// Make a segment file: create it (or empty what an earlier attempt left), write zeros to its full size, flush it and
     /// its directory, and note the new number of files in `wal.meta`.
+    ///
+    /// A size of 0 removes the last file instead: write zeros to its first block, note the new number of files, and delete
+    /// it. A WAL asks for that only after [`Wal::limit_files`](crate::Wal::limit_files).
     CreateSegment {
         /// Comes back with the completion.
         ticket: Ticket,
-        /// Its number: the number of files so far.
+        /// Its number: the number of files before it.
         file: FileNumber,
         /// Its size.
         bytes: u64,

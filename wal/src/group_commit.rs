@@ -121,6 +121,14 @@ impl<D: Disk> Wal<D> {
             }
             return self.check_poison().map(|()| None);
         }
+        if self.segments.removing.take_if(|removing| *removing == ticket).is_some() {
+            match result {
+                Ok(_) => {}
+                Err(DiskError::NoSpace | DiskError::NoDescriptors) => self.segments.removal_refused(),
+                Err(error) => self.poison(error),
+            }
+            return self.check_poison().map(|()| None);
+        }
         if self.reader.knows(ticket) {
             let buffer = match result {
                 Ok(Done::Read(buffer)) => Ok(buffer),
@@ -204,10 +212,12 @@ impl<D: Disk> Wal<D> {
         disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room });
     }
 
-    /// Handles one tick: retries segment creation a few ticks after the disk was full, and marks an idle log.
+    /// Handles one tick: retries segment creation a few ticks after the disk was full, removes a file that is not
+    /// needed, and marks an idle log.
     pub fn tick(&mut self, disk: &mut D) {
         self.segments.tick();
         self.make_segments(disk);
+        self.shrink(disk);
         self.mark_when_idle(disk);
     }
 

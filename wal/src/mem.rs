@@ -146,6 +146,10 @@ impl MemDisk {
                 };
                 Ok(Done::Removed)
             }
+            DiskOperation::CreateSegment { file, bytes: 0, .. } => {
+                self.files.remove(&file);
+                Ok(Done::Removed)
+            }
             DiskOperation::CreateSegment { file, bytes, .. } => {
                 if self.files_max.is_some_and(|files_max| file.0 >= files_max) {
                     Err(DiskError::NoSpace)

@@ -7,8 +7,10 @@
 //! restart.
 //! Live entries are never moved. A slow group keeps the oldest segment in use until the host takes a snapshot of the
 //! group.
+//! Only the last file can be removed, because `wal.meta` holds just their number. So a log with too many files writes to
+//! those with low numbers.
 
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskOperation};
 use crate::error::WalError;
 use crate::index::GroupIndex;
 use crate::wal::Wal;
@@ -35,6 +37,38 @@ impl<D: Disk> Wal<D> {
         assert!(before_index <= known.first, "entries below {before_index} remain after a reclaim");
         known.check();
         Ok(self.segments.release_dead())
+    }
+
+    /// Lets the log follow its volume: it makes no file beyond `max`, and removes free files beyond `kept`. It keeps as
+    /// many as a new log has.
+    pub fn limit_files(&mut self, kept: u32, max: u32) {
+        let least = self.config.segments_ready + 1;
+        self.segments.files_kept = kept.max(least);
+        self.segments.files_max = max.max(least).min(self.config.segments_max);
+    }
+
+    /// Bytes that the log can take before a segment is reclaimed, also in files that it may still make.
+    #[must_use]
+    pub fn spare_bytes(&self) -> u64 {
+        self.segments.spare_bytes(&self.config)
+    }
+
+    /// Removes the last file if it is not needed, or leaves it if it is the active one.
+    pub(crate) fn shrink(&mut self, disk: &mut D) {
+        // Until the first flush the log on the disk may end with a seal that names any free file.
+        if self.poison.is_some() || self.stats.flushes == 0 || self.reader.under_way() > 0 {
+            return;
+        }
+        if let Some(file) = self.segments.take_surplus(&self.config) {
+            let ticket = self.tickets.take();
+            self.segments.removing = Some(ticket);
+            disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: 0, room: 0 });
+        } else if self.open.is_none()
+            && self.segments.writes_to_surplus(&self.config)
+            && self.leave_segment(disk).is_ok()
+        {
+            self.segments.release_dead();
+        }
     }
 
     /// The groups with entries in the oldest segment, in order, each with the index after its last entry there.

@@ -59,6 +59,12 @@ pub(crate) struct Segments {
     no_space: bool,
     /// Ticks until the next attempt after that.
     retry_ticks: u32,
+    /// The last file is being removed. It is not counted any more.
+    pub(crate) removing: Option<Ticket>,
+    /// Files beyond this number are removed when they are free.
+    pub(crate) files_kept: u32,
+    /// No file is made beyond this number.
+    pub(crate) files_max: u32,
 }
 
 /// Pause between two attempts to create a file on a full disk: each attempt briefly uses up the remaining space.
@@ -77,6 +83,9 @@ impl Segments {
             creating: None,
             no_space: false,
             retry_ticks: 0,
+            removing: None,
+            files_kept: u32::MAX,
+            files_max: config.segments_max,
         };
         segments.check();
         segments
@@ -114,6 +123,13 @@ impl Segments {
         let free = self.free.iter().filter(|(_, reusable)| *reusable == Reusable::Now).count() as u64;
         (self.blocks_left() * config.block_bytes as u64 + free * config.segment_bytes)
             .saturating_sub(config.segment_bytes / 4)
+    }
+
+    /// Bytes that the log can take before a segment is reclaimed, also in files that it may still make.
+    pub(crate) fn spare_bytes(&self, config: &ValidConfig) -> u64 {
+        let new = if self.no_space { 0 } else { self.files_max.saturating_sub(self.file_count) };
+        self.blocks_left() * config.block_bytes as u64
+            + (self.free.len() as u64 + u64::from(new)) * config.segment_bytes
     }
 
     /// The id of the oldest segment that is still needed.
@@ -211,8 +227,42 @@ impl Segments {
         let candidates = self.free.iter().enumerate();
         let (place, file, submit_after) = candidates
             .filter_map(|(place, (file, reusable))| Some((place, *file, waits(reusable)?)))
-            .min_by_key(|(place, _, submit_after)| (*submit_after, *place))?;
+            .min_by_key(|(place, file, submit_after)| (*submit_after, self.surplus(*file), *place))?;
         Some((place, NextSegment { file, id: self.next_id, submit_after }))
+    }
+
+    /// How far a file is beyond those that are kept.
+    fn surplus(&self, file: FileNumber) -> u32 {
+        (file.0 + 1).saturating_sub(self.files_kept)
+    }
+
+    /// Whether the last file could be removed if the log did not write to it.
+    pub(crate) fn writes_to_surplus(&self, config: &ValidConfig) -> bool {
+        let is_last = self.cursor.is_some_and(|cursor| cursor.file.0 + 1 == self.file_count);
+        is_last && self.has_surplus(config) && self.free.iter().any(|(_, reusable)| *reusable == Reusable::Now)
+    }
+
+    fn has_surplus(&self, config: &ValidConfig) -> bool {
+        let is_idle = self.creating.is_none() && self.removing.is_none() && self.retry_ticks == 0;
+        is_idle && self.file_count > self.files_kept && self.free.len() > config.segments_ready as usize
+    }
+
+    /// Stops counting the last file and returns it, if it is free and not needed.
+    pub(crate) fn take_surplus(&mut self, config: &ValidConfig) -> Option<FileNumber> {
+        let last = FileNumber(self.file_count.checked_sub(1)?);
+        let place = self.free.iter().position(|free| *free == (last, Reusable::Now));
+        self.free.remove(place.filter(|_| self.has_surplus(config))?);
+        self.file_count -= 1;
+        self.check();
+        Some(last)
+    }
+
+    /// The last file stays, because the disk has no space to count one less.
+    pub(crate) fn removal_refused(&mut self) {
+        self.free.push_back((FileNumber(self.file_count), Reusable::Now));
+        self.file_count += 1;
+        self.retry_ticks = RETRY_TICKS;
+        self.check();
     }
 
     /// Makes the picked segment the active one.
@@ -234,10 +284,13 @@ impl Segments {
 
     /// Whether another file should be made now.
     pub(crate) fn wants_file(&self, config: &ValidConfig) -> bool {
+        // A log that cannot go on after a torn end needs a file, whatever its share of the volume is.
+        let is_stuck = self.cursor.is_none() && !self.can_roll();
         self.creating.is_none()
+            && self.removing.is_none()
             && self.retry_ticks == 0
             && self.lacks_files(config)
-            && self.file_count < config.segments_max
+            && self.file_count < if is_stuck { config.segments_max } else { self.files_max }
     }
 
     pub(crate) fn file_created(&mut self, file: FileNumber) {
@@ -258,6 +311,7 @@ impl Segments {
     /// One tick of the host's time.
     pub(crate) fn tick(&mut self) {
         self.retry_ticks = self.retry_ticks.saturating_sub(1);
+        self.no_space &= self.file_count < self.files_max || self.cursor.is_none();
     }
 
     /// Whether a file is needed and the disk has no space for it.

@@ -15,7 +15,7 @@ use ::glommio::io::{Directory, DmaFile, OpenOptions};
 
 use super::files::{Buffer, create_anew, disk_error, glommio_error, lock_when_written, short};
 use super::snapshots::SnapshotFolder;
-use super::zeros::Filling;
+use super::zeros::{Filling, zeros_of};
 use crate::config::ValidConfig;
 use crate::disk::{DiskError, Done, FileNumber};
 use crate::folder::{OpenError, io_error};
@@ -115,6 +115,21 @@ impl Folder {
         assert!(self.files.borrow().len() == file.0 as usize, "{file} does not follow the files there are");
         self.write_meta(file.0 + 1).await.map_err(|error| disk_error("write wal.meta for", file, error))?;
         self.files.borrow_mut().push(Rc::new(opened));
+        Ok(())
+    }
+
+    /// Removes the last segment file. Its first batch goes first: recovery refuses an uncounted file that begins with one.
+    pub(crate) async fn remove_segment(&self, file: FileNumber) -> Result<(), DiskError> {
+        assert!(self.files.borrow().len() == file.0 as usize + 1, "{file} is not the last file");
+        let block_bytes = self.config.block_bytes;
+        self.write(file, 0, Rc::new(Buffer::Write(Rc::new(zeros_of(block_bytes as u64)))), block_bytes).await?;
+        self.write_meta(file.0).await.map_err(|error| disk_error("write wal.meta without", file, error))?;
+        // The file is not counted any more, so an error leaves only a file that the next one of its number replaces.
+        fs::remove_file(self.segment_path(file)).ok();
+        let removed = self.files.borrow_mut().pop();
+        if let Some(removed) = removed {
+            removed.close_rc().await.ok();
+        }
         Ok(())
     }
 

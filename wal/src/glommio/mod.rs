@@ -194,6 +194,9 @@ impl Disk for GlommioDisk {
                     folder.write(file, offset, buffer, length).await
                 }
                 DiskOperation::Read { file, offset, length, .. } => folder.read_blocks(file, offset, length).await,
+                DiskOperation::CreateSegment { file, bytes: 0, .. } => {
+                    folder.remove_segment(file).await.map(|()| Done::Removed)
+                }
                 DiskOperation::CreateSegment { file, .. } => {
                     folder.create_segment(file, filling, &|_| {}).await.map(|()| Done::Created)
                 }

@@ -42,6 +42,8 @@ pub(crate) struct SnapshotFolder {
     handle: Rc<Directory>,
     /// An unused part file whose space the next snapshot reuses.
     spare: Cell<Option<SnapshotName>>,
+    /// The size of the latest snapshot. A file of more than twice that size is not worth its space as a spare.
+    finished_bytes: Cell<u64>,
 }
 
 /// Closes the file whether or not the operation succeeded. Returns the first error.
@@ -53,7 +55,7 @@ async fn close<T>(file: DmaFile, outcome: GlommioResult<T>) -> GlommioResult<T> 
 
 impl SnapshotFolder {
     pub(crate) fn new(path: PathBuf, handle: Rc<Directory>) -> Self {
-        Self { path, handle, spare: Cell::new(None) }
+        Self { path, handle, spare: Cell::new(None), finished_bytes: Cell::new(u64::MAX) }
     }
 
     fn path_of(&self, file: FileName) -> PathBuf {
@@ -122,6 +124,7 @@ impl SnapshotFolder {
         if size != bytes {
             return Err(short("finish", part, size, bytes));
         }
+        self.finished_bytes.set(bytes);
         let renamed = fs::rename(self.path_of(part), self.path_of(finished));
         renamed.map_err(|error| disk_error("rename", part, error.into()))?;
         self.handle.sync().await.map_err(|error| disk_error("flush the folder of", finished, error))
@@ -165,11 +168,12 @@ impl SnapshotFolder {
         let (path, part) = (self.path_of(name), self.path_of(FileName::Part(snapshot)));
         // The same snapshot may be being written again. The rename below would replace its part file.
         let has_other_part = path != part && part.try_exists()?;
-        if fs::metadata(&path)?.len() < SPARE_BYTES_MIN || has_other_part {
+        let bytes = fs::metadata(&path)?.len();
+        if bytes < SPARE_BYTES_MIN || has_other_part {
             return Ok(fs::remove_file(path)?);
         }
         fs::rename(path, &part)?;
-        if self.spare.get().is_none() {
+        if self.spare.get().is_none() && bytes / 2 <= self.finished_bytes.get() {
             self.spare.set(Some(snapshot));
             return Ok(());
         }

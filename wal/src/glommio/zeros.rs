@@ -78,7 +78,7 @@ impl Filling {
     }
 }
 
-fn zeros_of(bytes: u64) -> DmaBuffer {
+pub(crate) fn zeros_of(bytes: u64) -> DmaBuffer {
     let mut zeros = allocate_dma_buffer_global(bytes as usize);
     zeros.as_bytes_mut().fill(0);
     zeros

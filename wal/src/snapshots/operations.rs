@@ -9,6 +9,7 @@ use super::files::FileOperation;
 use super::{PIECE_BYTES_MAX, SnapshotName};
 use crate::disk::{Disk, DiskOperation, Ticket};
 use crate::error::SnapshotError;
+use crate::record::SnapshotMark;
 use crate::rules;
 use crate::wal::Wal;
 
@@ -92,10 +93,17 @@ impl<D: Disk> Wal<D> {
         Ok(ticket)
     }
 
-    /// Whether a mark names the snapshot, or would name it again if a crash lost the newest mark.
+    /// The marks of a group that its log continues, oldest first. The file of any other mark is of no use.
+    #[must_use]
+    pub fn continued_marks(&self, group: u32) -> &[SnapshotMark] {
+        let Some(known) = self.groups.get(&group) else { return &[] };
+        &known.marks[known.marks.partition_point(|mark| mark.index + 1 < known.first)..]
+    }
+
+    /// Whether such a mark names the snapshot, or would name it again if a crash lost the newest mark.
     fn needs_snapshot(&self, snapshot: SnapshotName) -> bool {
         let group = snapshot.group;
-        rules::snapshot_is_needed(snapshot.index, self.snapshot_marks(group), self.marks_are_durable(group))
+        rules::snapshot_is_needed(snapshot.index, self.continued_marks(group), self.marks_are_durable(group))
     }
 
     /// Whether a crash would leave the group's [`Wal::snapshot_marks`] as they are now.

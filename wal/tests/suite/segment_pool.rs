@@ -323,3 +323,54 @@ fn a_torn_log_with_only_released_files_continues_when_there_is_space_for_another
         assert_eq!(log.restarted().wal.entry_range(1).unwrap().1, last + 40);
     }
 }
+
+/// A log of five files whose entries are all covered, and that should keep only the fewest.
+fn with_surplus() -> Log {
+    let (mut log, _) = three_segments();
+    log.mark(1, 80, false);
+    log.flush();
+    log.reclaim(1, 81);
+    log.wal.limit_files(0, 0);
+    log
+}
+
+#[test]
+fn a_log_makes_no_file_beyond_its_share_of_the_volume() {
+    let mut log = Log::new(config());
+    log.wal.limit_files(4, 4);
+    let spare_bytes = log.wal.spare_bytes();
+    log.fill_up();
+    assert_eq!((log.wal.stats().files, log.wal.stats().disk_full), (4, false));
+    assert!(spare_bytes > 3 * 16_384 && log.wal.spare_bytes() < 8_192, "{spare_bytes}, {}", log.wal.spare_bytes());
+}
+
+#[test]
+fn surplus_files_are_removed_and_a_crash_at_any_step_loses_nothing() {
+    let mut log = with_surplus();
+    let before = log.wal.stats().files;
+    for index in 81..=90 {
+        log.ticks(1);
+        log.submit();
+        while !log.disk.pending().is_empty() {
+            assert_eq!(
+                log.restarted().try_entry(1, 1, index + 1, 0),
+                Err(WalError::Gap { group: 1, index: index + 1, next: index })
+            );
+            log.finish(0);
+        }
+        log.flushed_entry(1, 1, index, 100);
+    }
+    assert_eq!((before, log.wal.stats().files), (5, log.config.segments_ready + 1));
+    assert_eq!(log.restarted().wal.stats().files, log.config.segments_ready + 1);
+}
+
+#[test]
+fn a_file_stays_if_the_disk_cannot_count_one_less() {
+    let mut log = with_surplus();
+    log.ticks(1);
+    assert_eq!(log.pending_files(), [4]);
+    assert!(log.fail(0, DiskError::NoSpace).is_ok());
+    assert_eq!(log.wal.stats().files, 5);
+    log.flushed_entries(1, 81, 180, 100);
+    assert!(log.restarted().wal.entry_place(1, 180).is_some());
+}

@@ -380,6 +380,12 @@ impl RaftCore {
         self.log.bytes_between(self.commit_index, self.log.last().index)
     }
 
+    /// Bytes of the records after `index`.
+    #[must_use]
+    pub fn bytes_after(&self, index: Index) -> u64 {
+        self.log.bytes_between(index, self.log.last().index)
+    }
+
     /// On a leader, every other member: (node, match index, next index, state). Empty elsewhere.
     pub fn progress(&self) -> impl Iterator<Item = (NodeId, Index, Index, ProgressState)> + '_ {
         let peers: &[Progress] = match &self.role {

@@ -27,6 +27,7 @@ impl RaftCore {
         {
             progress.unreachable(self.now);
         }
+        self.shorten_transfer(peer);
         self.check();
     }
 

@@ -15,7 +15,8 @@
 //!
 //! A node that stops or has no room ignores `TimeoutNow`. Writes wait during a transfer, so the leader must learn that
 //! soon. It sends a heartbeat behind `TimeoutNow`: an answer in the same term shows that the target has not campaigned.
-//! A broken link shows nothing: the target may be campaigning, and new entries would cost it the election.
+//! A broken link shows less: the target may be campaigning, and new entries would cost it the election. So the leader
+//! then waits two more heartbeats.
 //!
 //! Deliberately absent: the choice of the target.
 
@@ -99,6 +100,14 @@ impl RaftCore {
         leader
             .transfer
             .take_if(|transfer| transfer.to == from && transfer.sent_before.is_some_and(|first| first <= round));
+    }
+
+    /// Shortens a transfer to `peer`, which cannot be reached, to two heartbeats.
+    pub(crate) fn shorten_transfer(&mut self, peer: NodeId) {
+        let RoleState::Leader(leader) = &mut self.role else { return };
+        if let Some(transfer) = leader.transfer.as_mut().filter(|transfer| transfer.to == peer) {
+            transfer.ticks_left = transfer.ticks_left.min(2 * self.config.heartbeat_ticks);
+        }
     }
 
     /// Aborts a transfer that has timed out, so that proposals are accepted again (thesis 3.10).

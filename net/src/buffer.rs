@@ -79,6 +79,13 @@ impl ReceiveBuffer {
         self.fill(bytes.len());
     }
 
+    /// The memory that it holds, in bytes.
+    #[inline]
+    #[must_use]
+    pub fn capacity(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Forgets everything, keeps the memory.
     pub fn clear(&mut self) {
         self.start = 0;

@@ -143,11 +143,18 @@ impl ClusterStatus {
         self.shards.iter().filter_map(missing).collect()
     }
 
-    /// Nodes whose disk has no room for another file of the log.
+    /// Nodes whose disk has no room for more data.
     #[must_use]
     pub fn full_nodes(&self) -> BTreeSet<u64> {
         let is_full = |shard: &&ShardStatus| shard.rest.get("wal").is_some_and(|wal| wal["full"] == true);
         self.shards.iter().filter(is_full).map(|shard| shard.node).collect()
+    }
+
+    /// What the nodes warn of, each text once per node.
+    #[must_use]
+    pub fn warnings(&self) -> BTreeSet<(u64, &str)> {
+        let listed = self.shards.iter().filter_map(|shard| Some((shard.node, shard.rest.get("warnings")?.as_array()?)));
+        listed.flat_map(|(node, texts)| texts.iter().filter_map(move |text| Some((node, text.as_str()?)))).collect()
     }
 
     /// The acknowledged entries that nodes have lost, as reported by them or their leaders: one sentence per node and

@@ -38,6 +38,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::codegen::Service;
 
+use crate::bodies::{Bodies, BodyShare};
 use crate::errors::{Code, Failure};
 use crate::grpc::status;
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
@@ -134,6 +135,7 @@ pub(crate) struct Lane {
     places: Option<Arc<Semaphore>>,
     room: Arc<Semaphore>,
     room_max: u32,
+    bodies: Arc<Bodies>,
     settings: Arc<Settings>,
 }
 
@@ -151,7 +153,13 @@ impl Lane {
     fn new(settings: &Settings, bytes_max: usize) -> Self {
         let room_max = units(bytes_max);
         let room = Arc::new(Semaphore::new(room_max as usize));
-        Self { places: None, room, room_max, settings: Arc::new(settings.clone()) }
+        Self {
+            places: None,
+            room,
+            room_max,
+            bodies: Bodies::new(settings.bodies_bytes_max),
+            settings: Arc::new(settings.clone()),
+        }
     }
 
     /// A lane that shares this byte budget but has its own concurrency limit.
@@ -252,10 +260,12 @@ impl<S: Routes> Service<Request> for Bounded<S> {
             return Box::pin(async move { Ok(serve(&lane, request, service).await) });
         };
         // This call never waits for budget and is never repeated, so its future is small.
+        let (request, share) = lane.bodies.count(request);
         let answer = self.service.call(request);
         Box::pin(async move {
             let (head, body) = answer.await.into_response().into_parts();
             let body = whole(body).await.and_then(|(bytes, trailers)| {
+                BodyShare::check(share.as_deref())?;
                 let room = lane.room_now(&connection, bytes.len()).ok_or_else(lost)?;
                 Ok(Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, Some(place), room) }))
             });
@@ -278,13 +288,15 @@ impl<S> Routes for S where
 async fn serve(lane: &Lane, request: Request, routes: impl Routes) -> Response {
     let is_grpc = is_grpc(request.headers());
     let streams = is_grpc && is_stream(request.uri().path());
+    let (request, share) = lane.bodies.count(request);
     let answer = async {
         let full = |_| Failure::new(Code::Overloaded, "this node serves as many requests as it may");
         let places = lane.places.clone();
         let place = places.map(Semaphore::try_acquire_owned).transpose().map_err(full)?;
         if streams { Ok(run(routes, request).await) } else { deliver(lane, request, routes, place).await }
     };
-    match answer.await {
+    let answer = answer.await;
+    match BodyShare::check(share.as_deref()).and(answer) {
         Ok(response) => response,
         Err(failure) if is_grpc => status::of(failure).into_http(),
         Err(failure) => failure.into_response(),

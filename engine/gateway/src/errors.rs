@@ -107,9 +107,9 @@ impl Failure {
         Self::new(Code::BadRequest, message)
     }
 
-    /// Whether a node refused a write for want of disk space or memory.
-    pub(crate) fn is_out_of_room(&self) -> bool {
-        self.code == Code::Unavailable && wire::is_out_of_room(&self.message)
+    /// Whether a node refused a write for want of memory.
+    pub(crate) fn is_out_of_memory(&self) -> bool {
+        self.code == Code::Unavailable && self.message.starts_with(wire::OUT_OF_MEMORY)
     }
 }
 

@@ -103,7 +103,8 @@ impl Fake {
         change(&mut settings);
         let endpoints = settings.endpoints.clone();
         let options = Options { endpoints, request_timeout: settings.request_timeout, ..Options::default() };
-        let client = Client::start(Options { in_flight_max: settings.requests_max, ..options }).unwrap();
+        let options = Options { in_flight_max: settings.requests_max, disk_full_patience: Duration::ZERO, ..options };
+        let client = Client::start(options).unwrap();
         GatewayState::new(settings, Sources::default(), client).for_client(Default::default()).unwrap()
     }
 

@@ -18,6 +18,7 @@
 //! Its only cluster state is a briefly cached view.
 
 mod answers;
+mod bodies;
 mod callers;
 mod commands;
 mod errors;

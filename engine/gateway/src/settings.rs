@@ -42,6 +42,8 @@ pub struct Settings {
     pub write_timeout: Duration,
     /// Maximum size of a request body.
     pub body_bytes_max: usize,
+    /// Maximum size of the bodies of all requests in progress; further long ones are refused with `429`.
+    pub bodies_bytes_max: usize,
     /// The shards' size limit for a request. They close a connection that exceeds it.
     pub request_bytes_max: usize,
     /// Longest time between the end of one request and the end of the next one's head, on one connection.
@@ -72,6 +74,7 @@ impl Default for Settings {
             answers_bytes_max: 64 << 20,
             write_timeout: Duration::from_secs(30),
             body_bytes_max: 4 << 20,
+            bodies_bytes_max: usize::MAX,
             request_bytes_max: CLIENT_FRAME_BYTES_MAX,
             head_timeout: Duration::from_secs(60),
             body_timeout: Duration::from_secs(10),

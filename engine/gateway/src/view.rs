@@ -13,7 +13,7 @@
 //! Correctness never depends on the view: a write sent to the wrong node is refused there.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
 use serde::Deserialize;
@@ -118,6 +118,8 @@ pub(crate) struct ShardView {
     pub(crate) nodes: Vec<NodeView>,
     pub(crate) disk_stalled: bool,
     #[serde(default)]
+    pub(crate) disk_slow: bool,
+    #[serde(default)]
     pub(crate) http_address: String,
     #[serde(default)]
     pub(crate) grpc_address: String,
@@ -140,6 +142,8 @@ pub struct ClusterView {
     pub nodes: BTreeMap<u64, NodeView>,
     /// Whether flushes of one of its shards have stopped.
     pub disk_stalled: bool,
+    /// Whether flushes of one of its shards are far slower than those of the other nodes.
+    pub disk_slow: bool,
 }
 
 impl ClusterView {
@@ -160,6 +164,7 @@ impl ClusterView {
                 view.nodes.extend(shard.nodes.into_iter().map(|node| (node.node, node)));
             }
             view.disk_stalled |= shard.disk_stalled;
+            view.disk_slow |= shard.disk_slow;
             view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica)));
             view.elsewhere.extend(shard.elsewhere.into_iter().map(|group| (group.group, group)));
         }
@@ -207,6 +212,13 @@ struct LastRefresh {
     failed: Option<Instant>,
 }
 
+/// When the node's clock was 0, after a measurement that took `took`. The `known` value stays, so that conversions are
+/// stable, unless the wall clock was set meanwhile.
+fn estimate(known: Option<SystemTime>, measured: SystemTime, took: Duration) -> SystemTime {
+    let apart = |known: &SystemTime| measured.duration_since(*known).unwrap_or_else(|before| before.duration());
+    known.filter(|known| apart(known) <= took + Duration::from_secs(1)).unwrap_or(measured)
+}
+
 /// Caches the latest view and fetches new ones.
 #[derive(Debug)]
 pub(crate) struct Views {
@@ -214,19 +226,19 @@ pub(crate) struct Views {
     node: u64,
     newest: RwLock<Option<CachedView>>,
     asking: Arc<Mutex<LastRefresh>>,
-    /// The wall-clock time at which the node's clock was 0. Estimated once, so that conversions are stable.
-    clock_began: OnceLock<SystemTime>,
+    /// The wall-clock time at which the node's clock was 0. See [`estimate`].
+    clock_began: RwLock<Option<SystemTime>>,
 }
 
 impl Views {
     pub(crate) fn new(operator: Operator, node: u64) -> Self {
         let (newest, asking) = (RwLock::new(None), Arc::new(Mutex::new(LastRefresh::default())));
-        Self { operator, node, newest, asking, clock_began: OnceLock::new() }
+        Self { operator, node, newest, asking, clock_began: RwLock::new(None) }
     }
 
     /// Converts a reading of the node's clock to wall-clock time; `None` until a shard has replied.
     pub(crate) fn time_of(&self, clock_us: u64) -> Option<SystemTime> {
-        self.clock_began.get()?.checked_add(Duration::from_micros(clock_us))
+        (*self.clock_began.read().unwrap_or_else(PoisonError::into_inner))?.checked_add(Duration::from_micros(clock_us))
     }
 
     fn newest(&self) -> Option<CachedView> {
@@ -303,7 +315,8 @@ impl Views {
         for text in texts {
             let view = serde_json::from_str::<ShardView>(&text).ok()?;
             if let Some(began) = SystemTime::now().checked_sub(Duration::from_micros(view.now_us)) {
-                self.clock_began.get_or_init(|| began);
+                let mut known = self.clock_began.write().unwrap_or_else(PoisonError::into_inner);
+                *known = Some(estimate(*known, began, at.elapsed()));
             }
             shards.push(view);
         }
@@ -312,5 +325,19 @@ impl Views {
         let taken = CachedView { view: Arc::clone(&view), at, took, good_for: AGE_MAX.max(took * AGE_FACTOR) };
         *self.newest.write().unwrap_or_else(PoisonError::into_inner) = Some(taken);
         Some(view)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_stable_until_the_clock_is_set() {
+        let [noon, jittered, next_day] =
+            [0, 300, 86_400_000].map(|ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms));
+        assert_eq!(estimate(Some(noon), jittered, Duration::ZERO), noon);
+        assert_eq!(estimate(Some(next_day), noon, Duration::ZERO), noon);
+        assert_eq!(estimate(Some(noon), next_day, Duration::ZERO), next_day);
     }
 }

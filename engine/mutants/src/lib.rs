@@ -107,6 +107,19 @@ mutants! {
     DueKeyShown, "due-key-shown", "a leader shows a key whose time has come until its log says so (redis #1768)";
     NamedDoneAgain, "named-done-again", "a write that comes again with its name takes effect again";
     QueueUnbounded, "queue-unbounded", "a shard takes requests beyond its bound";
+    NoBudget, "no-budget", "writes are taken until the kernel kills the nodes";
+    OnlyLeaderHasBudget, "only-leader-has-budget", "a leader takes writes that a smaller voter has no memory for";
+    DeletesNeedRoom, "deletes-need-room", "a node without room refuses deletes too, so nobody can make room";
+    FollowerTakesAnything, "follower-takes-anything", "a follower that returns catches up until it is killed";
+    SnapshotBesideState, "snapshot-beside-state", "a leader's snapshot is always loaded beside the old state";
+    MovedWithoutRoom, "moved-without-room", "a group is moved to a node that cannot hold it";
+    LogIgnoresVolume, "log-ignores-volume", "a log grows as its settings allow, until no snapshot fits on the disk";
+    LogWithoutReserve, "log-without-reserve", "writes fill the last bytes of a log, so that no delete and no new leader gets in";
+    OwnClockBelieved, "own-clock-believed", "a leader writes its clock into the log, whatever the other clocks say";
+    LogWaitsForClocks, "log-waits-for-clocks", "the time of a log that is ahead waits for the clocks, and no lock ends";
+    SlowLeaderStays, "slow-leader-stays", "a leader whose disk is far slower than the others goes on leading";
+    SlowWithoutComparison, "slow-without-comparison", "a leader hands over because its disk is slow, although all disks are";
+    UnfitNodePreferred, "unfit-node-preferred", "the balance of leaders gives groups back to a node that is slow";
 }
 
 const NONE: u32 = u32::MAX;

@@ -5,7 +5,7 @@
 //! draw the same faults.
 
 use crate::disk::{BlockDamage, ProcessEnding};
-use crate::plan::{Fault, RunPlan};
+use crate::plan::{BEGIN_US, Fault, RunPlan, Shortage};
 use crate::random::Random;
 
 /// An event in a node that triggers a crash.
@@ -264,6 +264,27 @@ pub(crate) enum Undo {
         period_us: u64,
         times: u32,
     },
+}
+
+/// The faults that go with the shortage of a plan, and their times.
+pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
+    let (for_us, ending) = (60_000_000, ProcessEnding::Killed);
+    let slow = |node| (BEGIN_US, FaultAction::SlowDisk { target: FaultTarget::Node(node), slow_us: 200_000, for_us });
+    let kill = |target, at_us, down_us| (at_us, FaultAction::Crash { target, ending, down_us });
+    match plan.resources.shortage {
+        Some(Shortage::Memory) if plan.nodes > plan.founders => {
+            vec![(8_000_000, FaultAction::Change(OperatorTask::Add))]
+        }
+        Some(Shortage::FilledDisks) => vec![(2_000_000, FaultAction::FullEverywhere { for_us })],
+        Some(Shortage::SlowDisk(node)) => vec![slow(node)],
+        Some(Shortage::SlowDisks) => (0..plan.nodes).map(slow).collect(),
+        Some(Shortage::WrongClock(..) | Shortage::WrongClocks) => {
+            vec![kill(FaultTarget::Leader(0), 13_000_000, 1_000_000)]
+        }
+        _ => Vec::from_iter(
+            plan.resources.away.map(|(node, at_us, down_us)| kill(FaultTarget::Node(node), at_us, down_us)),
+        ),
+    }
 }
 
 /// Draws one action of a class.

@@ -20,9 +20,11 @@ use crate::random::Random;
 
 mod fault;
 mod members;
+mod shortage;
 
 pub use fault::Fault;
 pub(crate) use members::MembershipChurn;
+pub(crate) use shortage::{BEGIN_US, CORRECTED_US, Resources, Shortage};
 
 /// The address clients and peers know a shard by.
 pub(crate) fn address(node: usize, shard: usize) -> String {
@@ -47,6 +49,7 @@ pub(crate) struct ClientLoad {
     pub(crate) hot_tags: u64,
     pub(crate) cold_tags: u64,
     pub(crate) hot_per_million: u32,
+    pub(crate) value_bytes_min: u64,
     pub(crate) value_bytes_max: u64,
     /// Weights of the kinds of fresh reads: linearizable, lease, follower.
     pub(crate) reads: [u32; 3],
@@ -78,7 +81,7 @@ impl Calendar {
     }
 
     /// A node's wall-clock time, in milliseconds since 1970.
-    pub(crate) fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
+    fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
         const START_MS: u64 = 1_700_000_000_000;
         const JUMP_MS: u64 = 10_000;
         let jump = if self.jumps { now_us / (3 * SECOND_US) } else { 0 };
@@ -140,6 +143,7 @@ pub(crate) struct RunPlan {
     pub(crate) large_round: LargeRound,
     pub(crate) load: ClientLoad,
     pub(crate) calendar: Calendar,
+    pub(crate) resources: Resources,
     /// How many requests per million are followed by a command.
     pub(crate) commands_per_million: u32,
     /// Clients have certificates, and one of them has rights that change.
@@ -217,6 +221,7 @@ impl RunPlan {
         if plan.nodes >= 3 && Random::stream(seed, "answers").chance(200_000) {
             plan.set_weight(Fault::LateAnswers, 12);
         }
+        shortage::draw(&mut plan);
         plan
     }
 
@@ -269,6 +274,7 @@ impl RunPlan {
                 hot_tags: 2,
                 cold_tags: 50,
                 hot_per_million: 600_000,
+                value_bytes_min: 8,
                 value_bytes_max: 200,
                 reads: [1, 1, 1],
                 bounds_ms: [0, 300],
@@ -276,6 +282,7 @@ impl RunPlan {
                 request_timeout_us: 3 * SECOND_US,
             },
             calendar: Calendar::calm(seed),
+            resources: Resources::default(),
             commands_per_million: 0,
             users: false,
             faults: vec![0; Fault::ALL.len()],
@@ -385,6 +392,7 @@ fn draw_load(random: &mut Random) -> ClientLoad {
         hot_tags: random.between(1, 4),
         cold_tags: random.magnitude(4, 200),
         hot_per_million: *random.pick(&[200_000, 700_000, 950_000]),
+        value_bytes_min: 8,
         value_bytes_max: random.magnitude(30, 1_500),
         mix: [
             random.between(0, 6) as u32,

@@ -18,9 +18,9 @@ use crate::checkers::{Checked, Violation, commands, disk_logs};
 use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::linearizability;
-use crate::nemesis::FaultAction;
+use crate::nemesis::{self, FaultAction};
 use crate::node::{Lost, Process};
-use crate::plan::RunPlan;
+use crate::plan::{CORRECTED_US, RunPlan, Shortage};
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::World;
@@ -108,7 +108,7 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
         world.interrupt_first_starts();
         world.events.at(world.plan.faults_from_us, Event::Nemesis);
     }
-    for (at_us, action) in script {
+    for (at_us, action) in script.iter().chain(&nemesis::script_of_shortage(&world.plan)) {
         world.events.at(*at_us, Event::Act(*action));
     }
 }
@@ -283,7 +283,10 @@ fn compare(world: &mut World) -> Checked {
     log_replay::compare(&world.history, &logs)?;
     let calendar = &world.plan.calendar;
     let apart_ms = calendar.apart_ms + world.plan.tick_us / 1_000;
-    commands::check(&world.commands.calls, &logs, Some(apart_ms).filter(|_| !calendar.jumps))?;
+    // Nobody can tell that all clocks are wrong.
+    let are_wrong = world.plan.resources.shortage == Some(Shortage::WrongClocks);
+    let since_us = if are_wrong { CORRECTED_US } else { 0 };
+    commands::check(&world.commands.calls, &logs, Some(apart_ms).filter(|_| !calendar.jumps), since_us)?;
     compare_reads(world, &logs)?;
     staleness::check(&world.history, &world.bounded, world.plan.slowest_clock_percent())?;
     check_linearizability(world, &logs)

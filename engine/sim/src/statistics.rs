@@ -59,6 +59,8 @@ counters! {
     unknown;
     /// Calls the client's own bounds refused.
     refused_by_client;
+    /// Calls that ended because memory or a disk was full.
+    refused_for_room;
     /// Components of keys whose linearizability could not be decided within the checker's bound.
     undecided;
     /// Reads that leaders answered by their leases.

@@ -83,17 +83,21 @@ impl NodeArgs {
     /// # Errors
     /// The errors of those two functions.
     pub fn load(&self) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
-        self.load_within(u64::MAX)
+        let resolved = self.resolve()?;
+        Ok((resolved.config.validate()?, resolved.warnings))
     }
 
-    /// Like `load`, but lowers the connection limits so that `open_files` leaves enough descriptors for the log.
+    /// Like `load`, but lowers the connection limits so that `open_files` leaves enough descriptors for the log, and the
+    /// limits of caches and queues so that they fit into the memory budget.
     ///
     /// # Errors
     /// See [`NodeArgs::load`].
     pub fn load_within(&self, open_files: u64) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         let mut resolved = self.resolve()?;
+        resolved.config.keep_within_memory(resolved.config.memory_budget_bytes());
         let lowered = resolved.config.keep_within(open_files);
         resolved.warnings.extend(lowered);
+        resolved.warnings.extend(resolved.config.budget_warning());
         Ok((resolved.config.validate()?, resolved.warnings))
     }
 }

@@ -14,6 +14,7 @@ mod documents;
 mod file;
 mod groups;
 mod load;
+mod memory;
 mod resolved;
 mod valid;
 mod values;
@@ -81,6 +82,9 @@ settings! {
         batch_bytes_max: u64 = 1_048_576, 131_072..=8_388_608, "bytes", "RINGRAFT_BATCH_BYTES_MAX", own;
         /// How many bytes of log records may wait for a flush, per shard.
         backlog_bytes_max: u64 = 33_554_432, 16_777_216..=1_073_741_824, "bytes", "RINGRAFT_BACKLOG_BYTES_MAX", own;
+        /// Memory budget of the node. Near it, writes that add bytes are refused. 0: four fifths of the limit of its cgroup,
+        /// or of the machine's memory. A small budget lowers the limits of caches and queues.
+        memory_bytes_max: u64 = 0, 0..=1_125_899_906_842_624, "bytes", "RINGRAFT_MEMORY_BYTES_MAX", own + reload;
         /// Memory for recent log records, per shard. Followers and the state machine are fed from it.
         cache_bytes_max: u64 = 33_554_432, 1_048_576..=68_719_476_736, "bytes", "RINGRAFT_CACHE_BYTES_MAX", own;
         /// Requests are packed into one log entry up to this size. A larger request gets an entry of its own.

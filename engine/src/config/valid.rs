@@ -11,6 +11,7 @@ use ringraft_net::tls::{self, Files, Keys, Mode};
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::memory::BUDGET_BYTES_MIN;
 use super::{NodeConfig, NodeConfigError, SETTINGS, Switch};
 use crate::address::Address;
 use crate::limits::Limits;
@@ -200,6 +201,12 @@ impl NodeConfig {
             format!(
                 "inflight_bytes_max = {} is below append_bytes_max = {}: raise the first or lower the second",
                 self.inflight_bytes_max, self.append_bytes_max
+            )
+        })?;
+        relation(!(1..BUDGET_BYTES_MIN).contains(&self.memory_bytes_max), || {
+            format!(
+                "memory_bytes_max = {} is too small for a node: give it at least 32MiB, or 0",
+                self.memory_bytes_max
             )
         })?;
         relation(self.io_ring_depth.is_power_of_two(), || {

@@ -8,19 +8,21 @@
 //! - An entry is read in place, from the WAL's cache or from verified bytes off the disk.
 //! - The reply to a write carries the position of the request in the log and the term of that entry.
 
-use ringraft_net::wire::{OperationRef, OutcomeRef, Position};
+use ringraft_net::wire::{self, OperationRef, OutcomeRef, Position};
 use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
 use ringraft_wal::{Disk, EntryBytes, ReadTicket, record};
 
 use super::digests::Digests;
+use super::log_time::LogTime;
 use super::rules;
 use super::writes::{Waited, Waiters};
 use crate::metrics::record::Rejection;
+use crate::payload;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Now, Replies};
 use crate::ports::storage::Storage;
-use crate::state_machine::StateMachine;
+use crate::state_machine::{Growth, StateMachine};
 
 /// The shard turns to other work after it has applied this many bytes.
 const APPLY_SLICE_BYTES: usize = 256 << 10;
@@ -49,8 +51,7 @@ pub(crate) struct AppliedState {
     serving: bool,
     /// The bytes of recent changes that the state machine keeps for watches.
     recent_bytes: usize,
-    /// The log time when it last changed, and the monotonic clock at that moment.
-    log_time: Now,
+    log_time: LogTime,
     /// The requesters of the entry that is being applied. The vector is reused.
     requesters: Vec<Requester>,
 }
@@ -67,7 +68,7 @@ impl AppliedState {
             caught_up_at: None,
             serving: false,
             recent_bytes,
-            log_time: Now::default(),
+            log_time: LogTime::default(),
             requesters: Vec::new(),
         }
     }
@@ -102,12 +103,12 @@ impl AppliedState {
 
     /// Whether this replica has applied everything that was committed before it started.
     pub(crate) fn is_serving(&self) -> bool {
-        self.serving
+        self.serving && !self.machine.is_hollow()
     }
 
     /// Whether this replica has applied everything that was committed before it started or last began to lead.
     pub(super) fn has_caught_up(&self) -> bool {
-        self.caught_up_at.is_some_and(|index| self.last_applied() >= index)
+        self.caught_up_at.is_some_and(|index| self.last_applied() >= index) && !self.machine.is_hollow()
     }
 
     /// Learns from a leader's commit index how far this replica must apply before it serves.
@@ -129,23 +130,19 @@ impl AppliedState {
     }
 
     /// The local time, which a leader writes into the log. It is in milliseconds since 1970, or 0 without a wall clock.
-    ///
-    /// Normally it is the wall clock. If the log time is ahead of that, time runs on from the log time, a little slower,
-    /// until the wall clock catches up. So a clock that was wrong for a moment cannot make a lock last forever.
     pub(crate) fn clock_ms(&self, now: Now) -> u64 {
-        let passed_ms = now.clock_us.saturating_sub(self.log_time.clock_us) / 1_000;
-        match now.unix_ms {
-            0 => 0,
-            unix_ms => unix_ms.max(self.log_time.unix_ms + passed_ms * 7 / 8),
-        }
+        self.log_time.now_ms(now, self.machine.ahead_ms())
     }
 
-    /// Remembers when the log time last changed, for [`Self::clock_ms`].
-    pub(super) fn track_log_time(&mut self, clock_us: u64) {
-        let unix_ms = self.machine.now_ms();
-        if unix_ms != self.log_time.unix_ms && clock_us > 0 {
-            self.log_time = Now { clock_us, unix_ms };
-        }
+    /// Follows the time of the log, for [`Self::clock_ms`].
+    pub(super) fn track_log_time(&mut self, now: Now) {
+        self.log_time.follow(self.machine.now_ms(), self.machine.ahead_ms(), now);
+    }
+
+    /// How far the time of the log is ahead of the clocks, if the log does not say so yet.
+    pub(crate) fn unrecorded_ahead_ms(&self, now: Now) -> Option<u64> {
+        let has_time = self.machine.now_ms() > 0 && self.has_caught_up();
+        has_time.then(|| self.log_time.news(now, self.machine.ahead_ms())).flatten()
     }
 
     /// Estimates the bytes that the commands among `operations` would scan or write. Short values count as nothing.
@@ -155,9 +152,20 @@ impl AppliedState {
         values.map(|value| value.len() as u64).filter(|bytes| *bytes > SHORT_VALUE_BYTES).sum()
     }
 
+    /// Whether a request in these checked records would add bytes to the present state.
+    #[cold]
+    pub(super) fn is_grown_by(&self, mut records: &[u8]) -> bool {
+        let entries = std::iter::from_fn(|| {
+            let length = (!records.is_empty()).then(|| record::padded_record_length(records))?;
+            records.split_off(..length)
+        });
+        let requests = entries.flat_map(|bytes| payload::requests(record::requests(bytes)).map_while(Result::ok));
+        requests.flat_map(wire::view_request).any(|request| self.machine.growth(request) == Growth::Adds)
+    }
+
     /// Whether a committed entry is not applied yet, and no disk read for it is in flight.
     pub(super) fn can_apply(&self, core: &RaftCore) -> bool {
-        self.last_applied() < core.commit_index() && self.fetching.is_none()
+        self.last_applied() < core.commit_index() && self.fetching.is_none() && !self.machine.is_hollow()
     }
 
     /// Applies one slice of the committed entries. Returns whether more can be applied at once.

@@ -8,11 +8,12 @@
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
 
+use super::rules;
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
 
-/// A leader with a full disk waits this many election timeouts between two attempts to hand over.
-const FULL_PAUSE_ELECTIONS: u32 = 5;
+/// An unfit leader waits this many election timeouts between two attempts to hand over.
+const UNFIT_PAUSE_ELECTIONS: u32 = 5;
 
 /// A leader begins at most one handover to a preferred node in this many election timeouts. One that fails holds up
 /// writes for the first of them.
@@ -23,8 +24,10 @@ const PREFER_PAUSE_ELECTIONS: u32 = 3;
 pub(crate) enum LeaderChange {
     /// Start an election here at once.
     Campaign,
-    /// Hand over to the best reachable voter, because the node stops or its disk is full. If that fails, keep leading.
+    /// Hand over to the best reachable voter that was not asked yet, because the node stops.
     HandOver,
+    /// Hand over to a voter that is fit to lead, because this one's disk is full or slow. If that fails, keep leading.
+    Relieve,
     /// Step down at once, because the disk has stalled (etcd #15247). A reachable voter is told to start an election.
     StepDown,
     /// Hand over to the node that the cluster prefers, if that node keeps up.
@@ -41,52 +44,53 @@ struct PendingTransfer {
 
 /// The leadership transfers of one replica.
 #[derive(Debug)]
-pub(super) struct Leadership {
+pub(crate) struct Leadership {
     group: GroupId,
-    /// The handovers that this leader has tried. Each attempt picks the next voter.
-    attempts: usize,
+    /// The voters that this leader has asked to take over, the latest last.
+    asked: Vec<NodeId>,
     pending: Option<PendingTransfer>,
-    /// Since the last tick, a write was refused because the disk is full.
-    refused_full: bool,
-    /// The ticks until a full disk may cause the next handover.
-    full_pause_ticks: u32,
+    /// Since the last tick, the disk was found to be full or slow.
+    is_unfit: bool,
+    /// The ticks until that may cause the next handover.
+    unfit_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
     prefer_pause_ticks: u32,
 }
 
 impl Leadership {
     pub(super) fn new(group: GroupId) -> Self {
-        Self { group, attempts: 0, pending: None, refused_full: false, full_pause_ticks: 0, prefer_pause_ticks: 0 }
+        Self { group, asked: Vec::new(), pending: None, is_unfit: false, unfit_pause_ticks: 0, prefer_pause_ticks: 0 }
     }
 
     pub(super) fn on_elected(&mut self) {
-        (self.attempts, self.full_pause_ticks, self.prefer_pause_ticks) = (0, 0, 0);
+        (self.asked, self.unfit_pause_ticks, self.prefer_pause_ticks) = (Vec::new(), 0, 0);
     }
 
-    /// Notes that a write was refused because the disk is full.
-    pub(super) fn on_disk_full(&mut self) {
-        self.refused_full = true;
+    /// Notes that the disk is slow, or that a write was refused because it is full.
+    pub(crate) fn on_unfit(&mut self) {
+        self.is_unfit = true;
+    }
+
+    /// Lets a node that begins to stop ask every voter once more.
+    pub(crate) fn on_stop(&mut self) {
+        self.asked.clear();
     }
 
     /// Whether no transfer is in progress or planned.
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
-        let pauses = self.full_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
-        !self.refused_full && !pauses && self.pending.is_none() && core.transfer_target().is_none()
+        let pauses = self.unfit_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
+        !self.is_unfit && !pauses && self.pending.is_none() && core.transfer_target().is_none()
     }
 
-    /// Counts one tick. Returns whether to hand over because of a full disk. Writes that would still fit wait during a
-    /// handover, so it is tried only now and then.
-    pub(super) fn tick(&mut self, core: &RaftCore, is_disk_full: impl FnOnce() -> bool) -> bool {
+    /// Counts one tick. Returns whether to hand over because of the disk. Writes wait during a handover,
+    /// so it is tried only now and then.
+    pub(super) fn tick(&mut self) -> bool {
         if let Some(pending) = &mut self.pending {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
         }
-        self.full_pause_ticks = self.full_pause_ticks.saturating_sub(1);
+        self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
-        let hands_over = std::mem::take(&mut self.refused_full) && self.full_pause_ticks == 0 && is_disk_full();
-        if hands_over {
-            self.full_pause_ticks = FULL_PAUSE_ELECTIONS * core.config().election_ticks_max;
-        }
-        hands_over
+        std::mem::take(&mut self.is_unfit) && self.unfit_pause_ticks == 0
     }
 
     /// Asks the core for a change. Returns whether the core has started it.
@@ -98,12 +102,18 @@ impl Leadership {
                 Some(successor) => core.step_down_for(*successor),
                 None => core.step_down(),
             },
-            LeaderChange::HandOver => {
-                let Some(to) = successors.iter().cycle().nth(self.attempts) else { return false };
-                if core.transfer_leadership(*to).is_err() {
+            LeaderChange::HandOver | LeaderChange::Relieve => {
+                let stops = matches!(change, LeaderChange::HandOver);
+                let able =
+                    |node: &NodeId| if stops { !self.asked.contains(node) } else { peers.conditions.is_fit(*node) };
+                let asked_at = |node: &NodeId| self.asked.iter().position(|asked| asked == node);
+                let Some(to) = successors.into_iter().filter(able).min_by_key(asked_at) else { return false };
+                if core.transfer_leadership(to).is_err() {
                     return false;
                 }
-                self.attempts += 1;
+                self.asked.retain(|asked| *asked != to);
+                self.asked.push(to);
+                self.unfit_pause_ticks = UNFIT_PAUSE_ELECTIONS * core.config().election_ticks_max;
             }
             LeaderChange::Prefer(to) => {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
@@ -111,7 +121,9 @@ impl Leadership {
                 // seems to keep up, so a pause lets writes through between two attempts.
                 let keeps_up =
                     core.progress().any(|(node, _, _, state)| node == to && state == ProgressState::Replicate);
-                let is_possible = keeps_up && successors.contains(&to) && core.transfer_target().is_none();
+                let is_able =
+                    keeps_up && successors.contains(&to) && rules::may_be_preferred(peers.conditions.is_fit(to));
+                let is_possible = is_able && core.transfer_target().is_none();
                 if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;
                 }
@@ -200,10 +212,12 @@ impl Leadership {
     }
 }
 
-/// The other voters that have a link, longest log first. The list is empty unless this replica leads.
+/// The other voters that have a link: fit ones first, then by the length of their logs. The list is empty unless this replica leads.
 pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
-    reachable.sort_unstable_by_key(|(node, match_index, ..)| (std::cmp::Reverse(*match_index), *node));
+    reachable.sort_unstable_by_key(|(node, match_index, ..)| {
+        (!peers.conditions.is_fit(*node), std::cmp::Reverse(*match_index), *node)
+    });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

@@ -13,6 +13,7 @@
 pub(crate) mod apply;
 pub(crate) mod digests;
 pub(crate) mod leadership;
+mod log_time;
 pub(crate) mod membership;
 pub(crate) mod ordering;
 pub(crate) mod reads;
@@ -45,6 +46,8 @@ use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
 use crate::ports::io::Io;
+use crate::ports::peers::Peers;
+use crate::ports::room::Room;
 use crate::ports::rounds::Received;
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
@@ -72,7 +75,7 @@ pub(crate) struct Group {
     pub(crate) watches: Watches,
     pub(crate) snapshots: Snapshots,
     pub(crate) members: MembershipDriver,
-    leadership: Leadership,
+    pub(crate) leadership: Leadership,
     pub(crate) stats: ReplicaStats,
     /// The output of the core. Its vectors are reused.
     ready: Ready,
@@ -121,6 +124,15 @@ impl Group {
     /// Whether this replica leads and has applied everything that was committed before its term.
     pub(crate) fn has_taken_over(&self) -> bool {
         self.is_leader() && self.state.has_caught_up()
+    }
+
+    /// Whether every node is known to run this release, so that the log may hold what older ones do not understand.
+    pub(crate) fn all_speak_newest(&self, peers: &Peers) -> bool {
+        let members = self.core().membership().members();
+        members
+            .into_iter()
+            .chain(peers.nodes())
+            .all(|node| node == self.core().config().id || peers.speaks_newest(node))
     }
 
     /// The number of writes and reads that wait for a reply.
@@ -206,6 +218,15 @@ impl Group {
             io.counters.appends_refused_full += 1;
             return Ok(()); // the leader sends them again
         }
+        if self.would_outgrow(append, records, &io.room) {
+            let text = format!(
+                "this node has no memory for the entries of group {}, and stays behind the others: delete keys, or give it more \
+                 memory (memory_bytes_max)",
+                self.id().0
+            );
+            io.warnings.state("catching up", text);
+            return Ok(());
+        }
         self.state.note_leader_commit(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
@@ -216,6 +237,22 @@ impl Group {
             Err(fatal) => io.storage.fail(fatal),
         }
         Ok(())
+    }
+
+    /// Whether checked records were committed without this replica, and would add more than its memory takes. Records that
+    /// tell it of earlier commits are taken, because it must apply those to know its size.
+    #[inline]
+    fn would_outgrow(&self, append: &Append, records: &[u8], room: &Room) -> bool {
+        append.prev.index < append.leader_commit
+            && append.prev.index <= self.core().commit_index()
+            && !room.can_follow(self.core().bytes_after(self.state.last_applied()) + records.len() as u64)
+            && self.state.is_grown_by(records)
+    }
+
+    /// The memory of the state, and what is on its way into it.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        let proposed = if self.has_taken_over() { self.core().uncommitted_bytes() } else { 0 };
+        self.snapshots.memory_bytes(self.state.machine().memory_bytes()) + proposed
     }
 
     /// Takes a follower's ReadIndex request.
@@ -248,7 +285,9 @@ impl Group {
         io: &mut Io<D>,
     ) {
         let core = &mut self.replication.core;
-        if let Some(installed) = self.snapshots.on_chunk(from, piece, chunk, core, &mut io.snapshot_port()) {
+        if let Some(installed) =
+            self.snapshots.on_chunk(from, (piece, chunk), core, &self.state, &mut io.snapshot_port())
+        {
             self.finish_install(installed, io);
         }
     }
@@ -311,6 +350,11 @@ impl Group {
         let Self { snapshots, replication, state, stats, .. } = self;
         match owner {
             FileOwner::Taker => snapshots.on_taker_done(done, replication, state, &mut io.snapshot_port()),
+            FileOwner::Loader => {
+                if snapshots.on_loader_done(done, state, &mut io.snapshot_port()) {
+                    self.advance(Input::Nothing, io);
+                }
+            }
             FileOwner::Backup => snapshots.on_backup_done(done, &mut io.replies(&mut stats.tally)),
             FileOwner::Sender => {
                 if snapshots.on_sender_done(done, &mut replication.core, &mut io.snapshot_port()) {

@@ -122,7 +122,7 @@ impl Group {
                 if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
                     writes.refuse_full(full, self.state.position(), &mut io.replies(&mut stats.tally));
                     if full == LogFull::DiskFull {
-                        self.leadership.on_disk_full();
+                        self.leadership.on_unfit();
                     }
                 }
                 if let Some(turn) = io.rounds.quorum_turn() {
@@ -145,6 +145,11 @@ impl Group {
 
     /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
     fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
+        if let Some(ahead_ms) = self.state.unrecorded_ahead_ms(io.now())
+            && self.all_speak_newest(&io.peers)
+        {
+            self.writes.queue_ahead(ahead_ms, io.now_us);
+        }
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
         let is_awaited = || self.reads.need_log_time(machine.now_ms(), clock_ms);
         self.writes.queue_clock(clock_ms, is_awaited, machine, io.now_us)
@@ -172,7 +177,7 @@ impl Group {
 
     /// Answers the reads that waited for the log time. If more keys are due than one entry has removed, queues another.
     fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.state.track_log_time(io.now_us);
+        self.state.track_log_time(io.now());
         if self.reads.len() > 0 {
             self.read_server(io).serve_expiry_reads();
         }
@@ -260,8 +265,8 @@ impl Group {
 
         self.replication.append_loss_note(&mut io.storage);
         self.replication.withdraw_if_full(&io.storage);
-        if self.leadership.tick(&self.replication.core, || io.storage.wal.stats().disk_full) {
-            self.change_leader(LeaderChange::HandOver, io);
+        if self.leadership.tick() {
+            self.change_leader(LeaderChange::Relieve, io);
         }
         self.replication.tick(&io.storage);
         self.replication.resume_backlogs(&mut io.storage, &mut io.peers);
@@ -284,7 +289,7 @@ impl Group {
     }
 
     fn tick_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.snapshots.tick_timeouts(&mut self.replication.core, &mut io.snapshots);
+        self.snapshots.tick_timeouts(&mut self.replication.core, &mut io.snapshot_port());
         if let Some(installed) = self.snapshots.install(&mut self.replication, &mut self.state, &mut io.snapshot_port())
         {
             self.finish_install(installed, io); // it had to wait for room in the log
@@ -303,6 +308,14 @@ impl Group {
             Some(MembershipAction::LogEpoch(_))
                 if self.id() == CONTROL_GROUP || self.writes.contains(Requester::EPOCH) => {}
             Some(MembershipAction::LogEpoch(epoch)) => self.writes.push(epoch_write(epoch, &self.state, io.now_us)),
+            Some(MembershipAction::AwaitRoom(node)) => {
+                let (group, node, mib) = (self.id().0, node.0, self.state.machine().memory_bytes() >> 20);
+                let text = format!(
+                    "group {group} waits to move to node {node}, whose memory or disk has no room for its {mib} MiB: give that \
+                     node more, delete keys, or remove the node"
+                );
+                io.warnings.state("moving groups", text);
+            }
             Some(MembershipAction::HandOver) => self.advance(Input::Nothing, io),
             Some(MembershipAction::Propose(membership)) => self.advance(Input::Membership(&membership), io),
             None => {}

@@ -83,3 +83,11 @@ pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     let forgotten = if is_active(Mutant::OlderSnapshotRemovedEarly) { marks.len().saturating_sub(1) } else { 0 };
     sound::is_snapshot_needed(index, &marks[forgotten..])
 }
+
+pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
+    if is_active(Mutant::LogWaitsForClocks) { clock_ms } else { sound::time_for_log(clock_ms, continued_ms) }
+}
+
+pub(crate) fn may_be_preferred(is_fit: bool) -> bool {
+    is_active(Mutant::UnfitNodePreferred) || sound::may_be_preferred(is_fit)
+}

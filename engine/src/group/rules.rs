@@ -113,7 +113,18 @@ pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Rep
     }
 }
 
-/// A snapshot file stays while any mark names it. The older of two is the fallback if the newer one is damaged.
+/// A snapshot file stays while the log continues its mark. The older of two is the fallback if the newer one is damaged.
 pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     marks.iter().any(|mark| mark.index == index)
+}
+
+/// The time of a log runs on while the clocks are behind it, so that locks keep their length.
+#[inline]
+pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
+    clock_ms.max(continued_ms)
+}
+
+/// The balance of leaders gives no group to a node that is slow, full, or still applies its log.
+pub(crate) fn may_be_preferred(is_fit: bool) -> bool {
+    is_fit
 }

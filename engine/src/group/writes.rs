@@ -30,7 +30,7 @@ use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES, request_prefix};
 use crate::ports::clients::Requester;
 use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
 use crate::ports::rounds::Open;
-use crate::state_machine::StateMachine;
+use crate::state_machine::{AHEAD_KEY, StateMachine};
 
 /// Back-pressure on commands starts when the open ones cost this many bytes together.
 pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
@@ -144,6 +144,18 @@ impl Writes {
         self.clock.is_queued
     }
 
+    /// Queues the write that records how far the time of the log is ahead, before the commands that need to know it.
+    pub(super) fn queue_ahead(&mut self, ahead_ms: u64, now_us: u64) {
+        if !self.contains(Requester::AHEAD) {
+            let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
+            let (key, value) = (AHEAD_KEY, &ahead_ms.to_le_bytes());
+            // Release 22220e2 must not find the key: its `FLUSHALL` would remove it.
+            let operation = if ahead_ms == 0 { OperationRef::Delete { key } } else { OperationRef::Put { key, value } };
+            self.proposals.push_first(Proposal::own(operation, Requester::AHEAD, now_us));
+            clock.into_iter().for_each(|clock| self.proposals.push_first(clock));
+        }
+    }
+
     /// Turns the queued writes into entries, as many as the core's bound on uncommitted bytes allows.
     ///
     /// # Errors
@@ -182,7 +194,7 @@ impl Writes {
             self.waiters.open(id, proposed);
             for proposal in self.proposals.drain(size.requests) {
                 let bytes = proposal.bytes();
-                wal.put(&request_prefix(bytes.len(), proposal.is_new));
+                wal.put(&request_prefix(bytes.len(), false));
                 wal.put(bytes);
                 self.waiters.push(proposal.requester, proposal.cost_bytes);
             }
@@ -233,8 +245,6 @@ pub(crate) struct Proposal {
     length: u32,
     requester: Requester,
     arrived_us: u64,
-    /// Nodes of protocol 5 do not understand the request.
-    is_new: bool,
     /// The bytes that applying it scans or writes, in addition to its own. A short command can write a long value.
     cost_bytes: u32,
 }
@@ -249,7 +259,7 @@ impl Proposal {
         arrived_us: u64,
     ) -> Self {
         debug_assert!(start + length <= buffer.filled().len());
-        Self { buffer, start: start as u32, length: length as u32, requester, arrived_us, is_new: false, cost_bytes: 0 }
+        Self { buffer, start: start as u32, length: length as u32, requester, arrived_us, cost_bytes: 0 }
     }
 
     /// Builds a write of one operation that the cluster itself makes.
@@ -259,11 +269,6 @@ impl Proposal {
         RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut bytes);
         buffer.extend(&bytes);
         Self::new(Rc::new(buffer), 0, bytes.len(), requester, now_us)
-    }
-
-    /// Marks the request as one that nodes of protocol 5 do not understand.
-    pub(crate) fn in_new_form(self) -> Self {
-        Self { is_new: true, ..self }
     }
 
     fn payload_bytes(&self) -> usize {

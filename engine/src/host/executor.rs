@@ -27,6 +27,7 @@ use super::timers::{between_slices, sleep};
 use crate::node::{HostCommand, Notice, Parcel, ShardServer, To};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
+use crate::ports::warnings::WarningLine;
 use crate::shard::changes::GroupChange;
 use crate::shard::life::End;
 
@@ -247,6 +248,9 @@ impl ShardHost {
                 server.tick(now());
                 let shard = server.shard_mut();
                 shard.take_losses().for_each(|loss| error!("{loss}"));
+                for WarningLine { topic, text } in shard.take_warnings() {
+                    text.map_or_else(|| info!(topic, "the warning has ended"), |text| warn!(topic, "{text}"));
+                }
                 self.tell_of_disk(shard.is_disk_full(), shard.is_disk_stalled());
             }
             self.exchange();

@@ -36,6 +36,7 @@ pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader:
             std::thread::park_timeout(ROUND);
             introductions.round(&node);
             reloader.round(&node);
+            reloader.follow_budget(&node);
             certificate.round(&node, reloader.node_id());
             node.board().set_protection(protection(&node));
             users.round(&node);

@@ -25,6 +25,7 @@ mod service;
 mod signal;
 pub mod standard_error;
 mod start;
+mod supply;
 mod timers;
 mod users;
 mod wake_timer;
@@ -265,6 +266,8 @@ pub fn run_as(
         .map_err(|error| HostError::Setup { what: "the watchdog", reason: error.to_string() })?;
     keeper::start(Arc::clone(&node), Arc::clone(&done), reloader)
         .map_err(|error| HostError::Setup { what: "the keeper of the topology", reason: error.to_string() })?;
+    supply::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
+        .map_err(|error| HostError::Setup { what: "the watch over memory and disk", reason: error.to_string() })?;
     let result = join_all(executors);
     done.store(true, Ordering::Relaxed);
     drop(identity);
@@ -363,6 +366,7 @@ impl NodeContext {
         }
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
+        board.supply_mut().memory_budget_bytes = config.memory_budget_bytes();
         let kept = users::kept(config)?;
         if config.tls != Mode::Off {
             board = board.with_users(config.cluster_id.0, kept);

@@ -8,7 +8,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use ringraft_net::tls::{Keys, Tls};
 use tracing::{info, warn};
@@ -53,7 +53,12 @@ pub(super) struct Reloader {
     source: Reload,
     current: ValidNodeConfig,
     signalled: Arc<AtomicBool>,
+    /// When the memory budget was last looked up.
+    budget_at: Option<Instant>,
 }
+
+/// The limit of a cgroup is looked up this often.
+const BUDGET_PERIOD: Duration = Duration::from_secs(2);
 
 impl Reloader {
     /// Installs the SIGHUP handler.
@@ -61,7 +66,7 @@ impl Reloader {
         let signalled = Arc::new(AtomicBool::new(false));
         signal_hook::flag::register(signal_hook::consts::SIGHUP, Arc::clone(&signalled))
             .map_err(|error| HostError::Setup { what: "the handler of SIGHUP", reason: error.to_string() })?;
-        Ok(Self { source, current, signalled })
+        Ok(Self { source, current, signalled, budget_at: None })
     }
 
     /// The id of this node.
@@ -89,6 +94,15 @@ impl Reloader {
         node.board().reloaded(asked.unwrap_or(0), live, outcome);
     }
 
+    /// Puts the memory budget on the board, now and then and after a reload.
+    pub(super) fn follow_budget(&mut self, node: &NodeContext) {
+        if self.budget_at.is_none_or(|at| at.elapsed() > BUDGET_PERIOD) {
+            let budget_bytes = self.current.memory_budget_bytes();
+            node.board().supply_mut().memory_budget_bytes = budget_bytes;
+            self.budget_at = Some(Instant::now());
+        }
+    }
+
     fn reload(&mut self, tls: &Tls) -> Result<Reloaded, String> {
         let read = (self.source.read)()?;
         let (next, mut reloaded) = self.current.with_reloaded(&read).map_err(|error| error.to_string())?;
@@ -106,7 +120,7 @@ impl Reloader {
             tls.set(next.tls, Some(keys));
         }
         (self.source.take)(&next);
-        self.current = next;
+        (self.current, self.budget_at) = (next, None);
         Ok(reloaded)
     }
 }

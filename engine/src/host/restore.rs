@@ -34,7 +34,7 @@ use crate::identity::{IdentityError, NodeIdentity, RESTORING, finish_creation, i
 use crate::snapshot::{
     BLOCK_BYTES, BackupError, BackupGroup, BackupHead, BackupReader, ChunkBytes, ChunkWriter, FileHead,
 };
-use crate::state_machine::{ACCESS_KEY, KeyRecord, KeysDigest, RESERVED};
+use crate::state_machine::{ACCESS_KEY, KeyRecord, KeysDigest, LogOffsets, RESERVED};
 use crate::topology::CONTROL_GROUP;
 
 const READ_BYTES: usize = 1 << 20;
@@ -279,7 +279,7 @@ fn copy(
             return Err(RestoreError::NoFile { path: path.clone() });
         }
     }
-    let (plan, head) = RestorePlan::read(config, backups, tell)?;
+    let (plan, head) = RestorePlan::read(config, backups, LogOffsets::default(), tell)?;
     let own: String = config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect();
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
@@ -327,12 +327,13 @@ fn clear(folder: &Path) -> Result<(), RestoreError> {
 /// Reads the backups; `each` gets the keys that users have written, and the document of users and roles.
 fn read(
     backups: &[PathBuf],
+    offsets: &mut LogOffsets,
     tell: &mut impl FnMut(u64, u64),
     mut each: impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, EntryId), RestoreError> {
     let (mut first, mut lasts, mut given) = (None, Vec::new(), Vec::new());
     for path in backups {
-        let (head, groups) = read_one(path, tell, &mut each)?;
+        let (head, groups) = read_one(path, offsets, tell, &mut each)?;
         let first: &BackupHead = first.get_or_insert(head.clone());
         if (&head.cluster_id, head.groups) != (&first.cluster_id, first.groups) {
             return Err(RestoreError::Stranger { path: path.clone() });
@@ -367,6 +368,7 @@ fn read(
 
 fn read_one(
     path: &Path,
+    offsets: &mut LogOffsets,
     tell: &mut impl FnMut(u64, u64),
     each: &mut impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, Vec<BackupGroup>), RestoreError> {
@@ -380,7 +382,8 @@ fn read_one(
             return reader.finish().map_err(wrong);
         }
         let mut taken = Ok(());
-        let pushed = reader.push(&buffer[..count], |_, key| {
+        let pushed = reader.push(&buffer[..count], |group, key| {
+            let key = offsets.translate(group, key);
             if taken.is_ok() && (!key.key.starts_with(RESERVED) || key.key == ACCESS_KEY) {
                 taken = each(key);
             }
@@ -409,17 +412,20 @@ struct RestorePlan {
     users: RestoredUsers,
     /// The last entry of every new snapshot. All logs start after it.
     last: EntryId,
+    offsets: LogOffsets,
 }
 
 impl RestorePlan {
     fn read(
         config: &ValidNodeConfig,
         backups: &[PathBuf],
+        mut offsets: LogOffsets,
         tell: &mut impl FnMut(u64, u64),
     ) -> Result<(Self, BackupHead), RestoreError> {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
         let (mut keys, mut users) = (0, RestoredUsers::Absent);
-        let (head, last) = read(backups, tell, |key| {
+        let is_first = offsets.is_empty();
+        let (head, last) = read(backups, &mut offsets, tell, |key| {
             let Some(group) = group_for(&key, config) else {
                 users = RestoredUsers::Dropped;
                 return Ok(());
@@ -439,7 +445,10 @@ impl RestorePlan {
             groups[group].add(&key);
             Ok(())
         })?;
-        Ok((Self { groups, keys, users, last }, head))
+        if is_first && !offsets.is_empty() {
+            return Self::read(config, backups, offsets, tell); // some keys came before their offset
+        }
+        Ok((Self { groups, keys, users, last, offsets }, head))
     }
 
     /// Writes the snapshot of each group. Returns the marks to append to the logs.
@@ -450,7 +459,7 @@ impl RestorePlan {
         tell: &mut impl FnMut(u64, u64),
     ) -> Result<Vec<(u32, SnapshotMark)>, RestoreError> {
         let mut copies = self.begin(config)?;
-        let (_, last) = read(backups, tell, |key| {
+        let (_, last) = read(backups, &mut self.offsets.clone(), tell, |key| {
             let Some(copy) = group_for(&key, config).map(|group| &mut copies[group]) else { return Ok(()) };
             copy.digest.add(&key);
             copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));

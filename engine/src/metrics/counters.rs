@@ -24,6 +24,8 @@ pub struct Counters {
     pub replies: u64,
     /// Requests refused because a bound was reached.
     pub overloaded: u64,
+    /// Writes refused because a voter is out of memory.
+    pub out_of_memory: u64,
     /// Requests for slots or groups served elsewhere.
     pub moved: u64,
     /// AppendEntries refused because the disk is full.
@@ -98,8 +100,28 @@ pub struct WalStatus {
     pub segments: u64,
     /// Segments ready for use.
     pub pool_free: u64,
-    /// Whether the last attempt to make a segment met a full disk.
+    /// Whether the disk has no room for more data, or had none for the last segment.
     pub full: bool,
     /// Times a segment was needed and none was ready.
     pub pool_empty: u64,
+}
+
+/// The room of a shard and its node, and their clocks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct RoomStatus {
+    /// The memory that the node uses.
+    pub memory_bytes: u64,
+    /// Its budget; 0 if it has none.
+    pub memory_budget_bytes: u64,
+    /// How much its data may grow in memory before writes are refused; `None` without a budget.
+    pub memory_room_bytes: Option<u64>,
+    /// The memory of the groups of this shard.
+    pub data_bytes: u64,
+    /// How much the data of this shard may grow on the disk; `None` if its volume is not known.
+    pub disk_room_bytes: Option<u64>,
+    /// How far the node's wall clock is ahead of the other nodes' clocks; 0 if they agree.
+    pub clock_off_ms: i64,
+    /// How far the time of a group's log is ahead of the clocks, at most.
+    pub log_time_ahead_ms: u64,
 }

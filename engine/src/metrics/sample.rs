@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::counters::{Counters, WalStatus};
+use super::counters::{Counters, RoomStatus, WalStatus};
 use super::histogram::Maximum;
 use super::record::{Latencies, Rejection, ReplicaState, Tally};
 
@@ -148,6 +148,12 @@ pub struct ShardSample {
     pub topology_epoch: u64,
     /// Whether its flushes have stopped.
     pub disk_stalled: bool,
+    /// Whether its flushes are far slower than those of the other nodes.
+    pub disk_slow: bool,
+    /// The room of the shard and its node.
+    pub room: RoomStatus,
+    /// The number of its warnings.
+    pub warnings: u64,
 }
 
 /// Statistics of the process as a whole.

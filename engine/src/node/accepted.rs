@@ -313,6 +313,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if !is_of_cluster && self.guests.places.of(guest.from) > max {
             return Some(too_many_of_address(max));
         }
+        if !self.has_memory_for_client(is_of_cluster) {
+            return Some(String::from(
+                "this node has no memory for more connections: close some, or raise memory_bytes_max",
+            ));
+        }
         (!self.shard.clients().has_room(is_of_cluster)).then(too_many_clients)
     }
 
@@ -393,6 +398,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.command(HostCommand::Close(link));
         }
         let RemoteRole::Client { id, habit } = &mut guest.role else { return AfterReceive::Read };
+        self.note_received(*id, received, count);
         if self.shard.clients().is_full(*id) {
             return AfterReceive::Full;
         }

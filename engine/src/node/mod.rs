@@ -18,6 +18,7 @@
 mod accepted;
 mod dialed;
 mod guests;
+mod memory;
 mod parcels;
 
 use std::collections::VecDeque;
@@ -32,6 +33,7 @@ use ringraft_wal::{Disk, DiskCompletion};
 
 use self::dialed::Sender;
 use self::guests::Guests;
+use self::memory::ConnectionMemory;
 use self::parcels::ClientSender;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
@@ -147,6 +149,7 @@ pub struct ShardServer<D: Disk, L> {
     guests: Guests<L>,
     /// Indexed by connection slot.
     clients: Vec<Option<ClientSender<L>>>,
+    memory: ConnectionMemory,
     /// Clients whose reads are deferred until the next poll.
     resting: Vec<L>,
     senders: Vec<Sender<L>>,
@@ -167,6 +170,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             local,
             guests: Guests::default(),
             clients: Vec::new(),
+            memory: ConnectionMemory::default(),
             resting: Vec::new(),
             senders: Vec::new(),
             senders_made: 0,
@@ -205,6 +209,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub fn tick(&mut self, now: Now) {
         self.shard.observe_time(now);
         self.shard.tick();
+        self.measure_connections();
         for change in self.shard.changes() {
             self.tell(Notice::Changed(change));
         }
@@ -279,6 +284,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.shard.observe_time(now);
         done.for_each(|completion| self.shard.disk_done(completion));
         self.shard.turn();
+        self.watch_connections();
         match self.shard.fatal() {
             Some(fatal) => Err(fatal.clone()),
             None => Ok(self.shard.alarm_us(!self.resting.is_empty())),

@@ -80,12 +80,24 @@ pub(super) struct ClientSender<L> {
     pub(super) from: IpAddr,
     /// The buffer of the last send, kept for reuse.
     spare: Vec<u8>,
+    /// The memory of the buffer that is being sent.
+    lent_bytes: usize,
     unsent: Unsent,
+    /// The bytes in its receive buffer, and the memory of that buffer.
+    pub(super) received: (usize, usize),
 }
 
 impl<L> ClientSender<L> {
     pub(super) fn new(id: ConnectionId, link: L, from: IpAddr) -> Self {
-        Self { id, link, from, spare: Vec::new(), unsent: Unsent::default() }
+        Self { id, link, from, spare: Vec::new(), lent_bytes: 0, unsent: Unsent::default(), received: (0, 0) }
+    }
+
+    /// The memory of the buffer that is being sent, and of the spare one. With `frees` that one is given back first.
+    pub(super) fn sending_bytes(&mut self, frees: bool) -> (usize, usize) {
+        if frees {
+            self.spare = Vec::new();
+        }
+        (self.lent_bytes, self.spare.capacity())
     }
 }
 
@@ -185,6 +197,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.client(id)?.spare = bytes;
             return None;
         }
+        self.client(id)?.lent_bytes = bytes.capacity();
         Some(Parcel { link, to: To::Client(id), rest: Rest::all(bytes) })
     }
 
@@ -196,7 +209,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             To::Client(id) => {
                 bytes.clear();
                 if let Some(client) = self.client(id) {
-                    client.spare = bytes;
+                    (client.spare, client.lent_bytes) = (bytes, 0);
                 }
             }
         }

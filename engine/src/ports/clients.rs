@@ -75,6 +75,9 @@ impl Requester {
 
     /// The internal requester for the entry in which a leader records its topology epoch.
     pub(crate) const EPOCH: Self = Self { correlation: 3, ..Self::NOBODY };
+
+    /// The internal requester for the entry in which a leader records how far the time of the log is ahead.
+    pub(crate) const AHEAD: Self = Self { correlation: 4, ..Self::NOBODY };
 }
 
 /// A read that is ready to be answered, but is held until its connection has room.
@@ -318,6 +321,28 @@ impl Clients {
     /// Unsent bytes of a connection.
     pub(crate) fn unsent_bytes(&self, id: ConnectionId) -> usize {
         self.slots.get(id.slot as usize).map_or(0, |client| client.outgoing.len())
+    }
+
+    /// The memory of a connection's outgoing buffer. With `frees` it is given back first, as far as it is not used.
+    pub(crate) fn outgoing_capacity(&mut self, id: ConnectionId, frees: bool) -> usize {
+        let Some(client) = self.find(id) else { return 0 };
+        if frees {
+            client.outgoing.shrink_to_fit();
+        }
+        client.outgoing.capacity()
+    }
+
+    /// Drops the replies of a connection that is about to be closed, and all that follow.
+    pub(crate) fn overflow(&mut self, id: ConnectionId) {
+        if let Some(client) = self.find(id).filter(|client| !client.overflowed) {
+            (client.overflowed, client.outgoing) = (true, Vec::new());
+            self.overflowed += 1;
+        }
+    }
+
+    /// The bytes of the replies to reads in this turn.
+    pub(crate) fn slice_bytes(&self) -> usize {
+        self.slice_bytes
     }
 
     /// A read was answered on a connection that had `before` unsent bytes.

@@ -17,9 +17,11 @@ use ringraft_wal::Disk;
 use super::clients::{Clients, Requester};
 use super::losses::Losses;
 use super::peers::Peers;
+use super::room::Room;
 use super::rounds::Rounds;
 use super::settings::SnapshotSettings;
 use super::storage::Storage;
+use super::warnings::Warnings;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::state_machine::Applied;
@@ -75,10 +77,12 @@ pub(crate) struct Io<D: Disk> {
     /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
     pub(crate) snapshots: Budget,
+    pub(crate) room: Room,
     pub(crate) losses: Losses,
+    pub(crate) warnings: Warnings,
     /// The latest [`Now::clock_us`] that the host reported.
     pub(crate) now_us: u64,
-    /// The latest [`Now::unix_ms`] that the host reported.
+    /// The latest [`Now::unix_ms`] that the host reported, unless the clocks of the other nodes overrule it.
     pub(crate) unix_ms: u64,
     /// Some work did not fit into this turn, so the host must give another turn soon.
     pub(crate) more_work: bool,
@@ -116,8 +120,8 @@ impl<D: Disk> Io<D> {
 
     /// The port for taking, sending and receiving snapshots.
     pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_, D> {
-        let Self { storage, peers, snapshots, counters, more_work, .. } = self;
-        SnapshotPort { storage, peers, budget: snapshots, counters, more_work }
+        let Self { storage, peers, snapshots, room, counters, warnings, more_work, .. } = self;
+        SnapshotPort { storage, peers, budget: snapshots, room, counters, warnings, more_work }
     }
 
     /// The port for replying to clients. `tally` holds the counts of the replica.
@@ -161,7 +165,9 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
     pub(crate) storage: &'a mut Storage<D>,
     pub(crate) peers: &'a mut Peers,
     pub(crate) budget: &'a mut Budget,
+    pub(crate) room: &'a mut Room,
     pub(crate) counters: &'a mut Counters,
+    pub(crate) warnings: &'a mut Warnings,
     /// See [`Io::more_work`].
     pub(crate) more_work: &'a mut bool,
 }

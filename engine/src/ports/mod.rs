@@ -4,18 +4,24 @@
 //!   group ──> Io ──> storage            the WAL and the snapshot files
 //!              ├───> peers              frames of all groups to one node, with their heartbeats batched
 //!              ├───> clients            replies, in the order and within the bounds of each connection
-//!              └───> rounds, losses     when the next batch begins; which entries disks have lost
+//!              ├───> rounds, room       when the next batch begins; how much the data may grow
+//!              └───> losses, warnings   what the operator must know
 //! ```
 //! Invariant: nothing in here knows a group or a shard. Both import this module.
 
 pub mod clients;
+pub(crate) mod conditions;
 pub(crate) mod convert;
 pub mod fatal;
 pub(crate) mod gathered;
 pub mod io;
 pub mod losses;
 pub mod peers;
+pub(crate) mod room;
 pub(crate) mod rounds;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 pub mod settings;
 pub(crate) mod storage;
 pub mod views;
+pub mod warnings;

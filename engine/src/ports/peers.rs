@@ -9,6 +9,7 @@ use ringraft_net::link::Outgoing;
 use ringraft_net::wire::{self, PROTOCOL_VERSION};
 use ringraft_raft::{GroupId, Message, NodeId};
 
+use super::conditions::Conditions;
 use super::convert;
 use super::gathered::Gathered;
 
@@ -35,13 +36,16 @@ pub struct Peers {
     queue_bytes_max: usize,
     /// Messages dropped by links that are gone.
     dropped_before: u64,
+    /// What they have told of themselves.
+    pub(crate) conditions: Conditions,
 }
 
 impl Peers {
     /// Links to `nodes`, `queue_bytes_max` unsent bytes for each.
     #[must_use]
     pub fn new(nodes: impl IntoIterator<Item = NodeId>, queue_bytes_max: usize) -> Self {
-        let mut peers = Self { peers: Vec::new(), queue_bytes_max, dropped_before: 0 };
+        let mut peers =
+            Self { peers: Vec::new(), queue_bytes_max, dropped_before: 0, conditions: Conditions::default() };
         nodes.into_iter().for_each(|node| peers.add(node));
         peers
     }
@@ -57,6 +61,7 @@ impl Peers {
         let (kept, gone): (Vec<Peer>, Vec<Peer>) =
             std::mem::take(&mut self.peers).into_iter().partition(|peer| nodes.contains(&peer.node));
         self.peers = kept;
+        self.conditions.keep(nodes);
         for node in nodes {
             if self.find(*node).is_none() {
                 self.add(*node);
@@ -110,8 +115,14 @@ impl Peers {
         self.peers.iter().any(|peer| peer.node == node && (1..PROTOCOL_VERSION).contains(&peer.protocol))
     }
 
+    /// Whether `node` spoke the protocol of this release on its latest link. One that has not been linked may not.
+    pub(crate) fn speaks_newest(&self, node: NodeId) -> bool {
+        self.peers.iter().any(|peer| peer.node == node && peer.protocol == PROTOCOL_VERSION)
+    }
+
     /// The link to `node` broke.
     pub fn disconnected(&mut self, node: NodeId) {
+        self.conditions.unlink(node);
         if let Some(peer) = self.find(node) {
             peer.connected = false;
             peer.dirty = false;
@@ -140,6 +151,11 @@ impl Peers {
     #[must_use]
     pub fn longest_queue_bytes(&self) -> usize {
         self.peers.iter().map(|peer| peer.outgoing.bytes()).max().unwrap_or(0)
+    }
+
+    /// The bytes in all send queues.
+    pub(crate) fn queued_bytes(&self) -> usize {
+        self.peers.iter().map(|peer| peer.outgoing.bytes()).sum()
     }
 
     /// Whether the send queue to `node` is at least half full. The other half is for messages that cannot wait.
@@ -213,6 +229,14 @@ impl Peers {
             self.push(*node, |out| {
                 report.append_frame(out);
             });
+        }
+    }
+
+    /// Queues this shard's condition for a peer that understands it.
+    pub(crate) fn send_condition(&mut self, to: NodeId, condition: wire::Condition) {
+        if self.speaks_newest(to) {
+            let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
+            self.push(to, |out| _ = condition.append_frame(out));
         }
     }
 

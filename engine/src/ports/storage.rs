@@ -8,7 +8,8 @@
 use std::collections::BTreeMap;
 
 use ringraft_raft::{GroupId, Index, NOOP_LENGTH, NodeId};
-use ringraft_wal::{Disk, ReadTicket, SnapshotError, Ticket, Wal, WalError};
+use ringraft_wal::snapshots::OPERATIONS_MAX;
+use ringraft_wal::{Disk, ReadTicket, SnapshotError, SnapshotName, Ticket, Wal, WalError};
 
 use super::fatal::Fatal;
 
@@ -30,6 +31,8 @@ pub(crate) enum FileOwner {
     Sender,
     /// It writes a snapshot that the leader sends.
     Receiver,
+    /// It reads the snapshot of a hollow state.
+    Loader,
     /// It reads a snapshot for an operator.
     Backup,
 }
@@ -41,11 +44,20 @@ pub(crate) struct Storage<D: Disk> {
     fatal: Option<Fatal>,
     read_owners: BTreeMap<ReadTicket, ReadOwner>,
     file_owners: BTreeMap<Ticket, FileOwner>,
+    /// Part files that are removed when the operation on them has ended.
+    abandoned: Vec<SnapshotName>,
 }
 
 impl<D: Disk> Storage<D> {
     pub(crate) fn new(wal: Wal<D>, disk: D) -> Self {
-        Self { wal, disk, fatal: None, read_owners: BTreeMap::new(), file_owners: BTreeMap::new() }
+        Self {
+            wal,
+            disk,
+            fatal: None,
+            read_owners: BTreeMap::new(),
+            file_owners: BTreeMap::new(),
+            abandoned: Vec::new(),
+        }
     }
 
     /// Stops the node, because its data cannot be written or trusted any more. Only the first reason is kept.
@@ -95,6 +107,21 @@ impl<D: Disk> Storage<D> {
         let ticket = start(&mut self.wal, &mut self.disk)?;
         self.file_owners.insert(ticket, owner);
         Ok(ticket)
+    }
+
+    /// Removes a part file. The WAL refuses that while a write to it is in flight: then its completion removes it.
+    pub(crate) fn remove_part(&mut self, name: SnapshotName) {
+        if self.wal.remove_snapshot(name, true, &mut self.disk).is_err() && self.abandoned.len() < OPERATIONS_MAX {
+            self.abandoned.push(name);
+        }
+    }
+
+    /// Handles the completion of an operation on the snapshot `name`, before its owner does.
+    pub(crate) fn on_file_done(&mut self, name: SnapshotName) {
+        if let Some(at) = self.abandoned.iter().position(|abandoned| *abandoned == name) {
+            self.abandoned.swap_remove(at);
+            self.remove_part(name);
+        }
     }
 
     /// Returns and forgets the owner of a read that has completed.

@@ -28,6 +28,7 @@ use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
+use crate::ports::room::NoRoom;
 use crate::state_machine::RESERVED;
 
 impl<D: Disk> Shard<D> {
@@ -68,13 +69,13 @@ impl<D: Disk> Shard<D> {
             self.io.counters.bad_frames += 1;
         }
         received.extend(&buffer.filled()[start..]);
-        self.held_buffers.push(buffer);
+        self.buffers.hold(buffer);
         result
     }
 
     /// An unshared buffer, reused if possible.
     pub(super) fn take_buffer(&mut self) -> Rc<ReceiveBuffer> {
-        self.spare_buffers.pop().unwrap_or_else(|| {
+        self.buffers.take().unwrap_or_else(|| {
             self.io.counters.buffers_allocated += 1;
             Rc::new(ReceiveBuffer::new())
         })
@@ -158,7 +159,6 @@ impl<D: Disk> Shard<D> {
             self.io.counters.moved += 1;
             return Err(self.moved(group).into());
         }
-        let is_new = class == RequestClass::Write && self.is_new(request, group)?;
         let Some(replica) = self.groups.get_mut(group) else {
             return Err(Outcome::NotLeader { group: group.0, leader: self.leader_hint(group) }.into());
         };
@@ -174,10 +174,16 @@ impl<D: Disk> Shard<D> {
                 Outcome::NotLeader { group: group.0, leader: replica.core().leader().map(|node| node.0) }.into()
             );
         }
+        if class == RequestClass::Write && request.is_new() && !replica.all_speak_newest(&self.io.peers) {
+            let message =
+                String::from("a member may run an older release, which does not know this command: upgrade it first");
+            return Err(Outcome::Unavailable { message }.into());
+        }
         let waiting = replica.waiting();
         self.io.metrics.waiting.observe(waiting as u64 + 1);
         let is_command = class == RequestClass::Write && request.has_commands();
-        let adds_to_costly_work = is_command && replica.writes.are_costly();
+        let is_crowded = class == RequestClass::Write && self.buffers.held_bytes() > self.io.room.buffer_bytes_max;
+        let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
         if rules::is_overloaded(waiting, self.settings.live.proposals_max, adds_to_costly_work) {
             self.io.counters.overloaded += 1;
             return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
@@ -192,32 +198,16 @@ impl<D: Disk> Shard<D> {
                 replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, &self.io));
             }
             RequestClass::Write => {
+                if self.io.room.spent_bytes >= self.io.room.credit_bytes {
+                    check_room(request, replica, &self.settings, &mut self.io)?;
+                }
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
                 let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
                 let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
-                let proposal = if is_new { proposal.in_new_form() } else { proposal };
-                if is_command {
-                    replica.writes.push_commands(proposal, replica.state.machine());
-                } else {
-                    replica.writes.push(proposal);
-                }
+                self.io.room.spent_bytes += parsed.head.len() as u64 + queue(proposal, is_command, replica);
             }
         }
         Ok(())
-    }
-
-    /// Whether the request is unknown in protocol 5. If so, it is refused while a member is known to speak that.
-    fn is_new(&self, request: &ArchivedRequest, group: GroupId) -> Result<bool, NotAdmitted> {
-        if !request.is_new() {
-            return Ok(false);
-        }
-        let members = self
-            .groups
-            .get(group)
-            .filter(|replica| replica.is_leader())
-            .map(|replica| replica.core().membership().members());
-        let older = members.into_iter().flatten().find(|node| self.io.peers.speaks_older(*node));
-        older.map_or(Ok(true), |node| Err(Outcome::Unavailable { message: older_message(node) }.into()))
     }
 
     /// Validates a request against the limits, and returns it with its class.
@@ -382,6 +372,49 @@ impl<D: Disk> Shard<D> {
     }
 }
 
+/// Queues a write. Returns the bytes that its commands may write beyond its own.
+#[inline]
+fn queue(proposal: Proposal, is_command: bool, replica: &mut Group) -> u64 {
+    let cost_before = replica.writes.cost_bytes();
+    if is_command {
+        replica.writes.push_commands(proposal, replica.state.machine());
+    } else {
+        replica.writes.push(proposal);
+    }
+    replica.writes.cost_bytes() - cost_before
+}
+
+/// Refuses a write that the memory of a voter, the disks of a majority or the log cannot take.
+#[cold]
+fn check_room<D: Disk>(
+    request: &ArchivedRequest,
+    replica: &mut Group,
+    settings: &ShardSettings,
+    io: &mut Io<D>,
+) -> Result<(), NotAdmitted> {
+    let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
+    let (reason, message) = match io.room.check(growth, settings.node, voters, &io.peers.conditions, settings.shards) {
+        Ok(()) => return Ok(()),
+        Err(NoRoom::Briefly) => {
+            io.counters.overloaded += 1;
+            return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
+        }
+        Err(NoRoom::Memory(message)) => {
+            io.counters.out_of_memory += 1;
+            (None, message)
+        }
+        Err(NoRoom::Disk(None)) => {
+            replica.leadership.on_unfit();
+            (Some(Rejection::DiskFull), String::from(wire::DISK_FULL))
+        }
+        Err(NoRoom::Disk(Some(NodeId(node)))) => (
+            Some(Rejection::DiskFull),
+            format!("{} (here it is the disk of node {node}, which it needs)", wire::DISK_FULL),
+        ),
+    };
+    Err(NotAdmitted { reason, outcome: Outcome::Unavailable { message } })
+}
+
 /// Builds the proposal that opens a session. Only the group comes from the client.
 fn open_session<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
     let (mut bytes, mut buffer) = (Vec::new(), ReceiveBuffer::new());
@@ -400,10 +433,6 @@ fn stopping_outcome(settings: &ShardSettings, replica: &Group) -> Outcome {
 
 /// The error message for a request on the cluster's reserved keys.
 pub(super) const RESERVED_MESSAGE: &str = "keys that begin with \\0ringraft/ are the cluster's own: choose another key";
-
-fn older_message(node: NodeId) -> String {
-    format!("node {node} runs an older release, which does not know this command: upgrade it first")
-}
 
 /// Whether an operation addresses a reserved key. A range that merely spans reserved keys skips them.
 #[inline]

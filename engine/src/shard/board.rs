@@ -7,6 +7,7 @@
 //!   shard 0 ── topology (from group 0), reports of other nodes ──> board ──> every shard
 //!   every shard ── groups it leads, requests ──> board ──> shard 0, which tells the other nodes
 //!   shard 0 ── transfer requests ──> board ──> the shard of the group
+//!   every shard ── its memory; the host ── the budget and the volume ──> board ──> every shard
 //!   every shard ── metrics and replica transitions, once a second ──> board ──> other threads
 //! ```
 //! Invariants: its size is bounded by the numbers of groups and nodes, and by `TRANSITIONS_MAX`. Its topology never
@@ -99,6 +100,28 @@ struct ShardPost {
     requests: u64,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
+    memory: MemoryUse,
+}
+
+/// The memory of a shard or a node, as the sizes of its parts add up.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct MemoryUse {
+    /// The states of the groups.
+    pub(super) data_bytes: u64,
+    /// Caches, queues and connections.
+    pub(super) working_bytes: u64,
+}
+
+/// What the machine gives a node, as its host last saw it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Supply {
+    /// The memory budget; 0 if there is none.
+    pub memory_budget_bytes: u64,
+    /// The memory of the process that the kernel cannot take back.
+    pub resident_bytes: u64,
+    /// For each shard: the bytes of its files, plus its share of the free space of their volume. Empty if unknown.
+    pub volume_bytes: Vec<u64>,
 }
 
 /// The node's TLS statistics, as the host last counted them.
@@ -128,6 +151,7 @@ pub struct NodeBoard {
     places: Vec<ShardPost>,
     services: Arc<Services>,
     protection: Protection,
+    supply: Supply,
     introductions: Introductions,
     users: NodeAccess,
     life: NodeLife,
@@ -158,6 +182,7 @@ impl NodeBoard {
             places,
             services: Arc::default(),
             protection: Protection::default(),
+            supply: Supply::default(),
             introductions: Introductions::default(),
             users: NodeAccess::default(),
             life: NodeLife::default(),
@@ -251,6 +276,22 @@ impl NodeBoard {
     /// Stores the host's TLS statistics.
     pub fn set_protection(&mut self, protection: Protection) {
         self.protection = protection;
+    }
+
+    pub(super) fn supply(&self) -> &Supply {
+        &self.supply
+    }
+
+    /// Lets the host say what the machine gives.
+    pub fn supply_mut(&mut self) -> &mut Supply {
+        &mut self.supply
+    }
+
+    /// Publishes the memory of a shard, and returns that of all shards.
+    pub(super) fn share_memory(&mut self, shard: u16, memory: MemoryUse) -> MemoryUse {
+        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.memory = memory);
+        let sum = |bytes: fn(&MemoryUse) -> u64| self.places.iter().map(|place| bytes(&place.memory)).sum();
+        MemoryUse { data_bytes: sum(|memory| memory.data_bytes), working_bytes: sum(|memory| memory.working_bytes) }
     }
 
     /// The newest topology that a shard of this node knows.

@@ -44,6 +44,9 @@ impl<D: Disk> Shard<D> {
             peer_messages_dropped: io.peers.dropped(),
             topology_epoch: self.settings.topology.epoch(),
             disk_stalled: self.stalled,
+            disk_slow: self.fitness.is_slow(),
+            room: self.room_status(),
+            warnings: io.warnings.texts().count() as u64,
         }
     }
 }

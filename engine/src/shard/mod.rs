@@ -8,8 +8,10 @@
 
 pub mod admission;
 pub mod board;
+mod buffers;
 pub mod changes;
 pub mod control;
+mod fitness;
 mod founding;
 mod groups;
 mod heartbeats;
@@ -21,6 +23,7 @@ mod metrics;
 mod redis;
 pub mod replicas;
 pub mod restore;
+mod room;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod settings;
@@ -29,9 +32,6 @@ mod stop;
 pub(crate) mod unpin;
 mod watches;
 
-use std::rc::Rc;
-
-use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::limits::Limits;
 use ringraft_net::redis::Arguments;
@@ -39,12 +39,16 @@ use ringraft_net::wire::{self, PeerBody, PeerMessage};
 use ringraft_raft::{GroupId, Message, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, Wal};
 
+use self::buffers::RequestBuffers;
 use self::changes::Changes;
 use self::control::Control;
+use self::fitness::Fitness;
 use self::founding::Founding;
 use self::groups::Groups;
 use self::live::Reloads;
 use self::replicas::Dropped;
+use self::room::Gauges;
+use self::unpin::Shrinking;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::group::ordering::TurnPlan;
@@ -57,8 +61,10 @@ use crate::ports::fatal::Fatal;
 use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
+use crate::ports::room::Room;
 use crate::ports::rounds::Rounds;
 use crate::ports::storage::Storage;
+use crate::ports::warnings::Warnings;
 
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
@@ -81,8 +87,10 @@ pub struct Shard<D: Disk> {
     scripts: redis::Known,
     /// Run time of scripts that the per-tick budget has not paid off yet.
     scripts_us: u64,
-    spare_buffers: Vec<Rc<ReceiveBuffer>>,
-    held_buffers: Vec<Rc<ReceiveBuffer>>,
+    buffers: RequestBuffers,
+    gauges: Gauges,
+    shrinking: Shrinking,
+    fitness: Fitness,
     ticks: u64,
     /// Tick at which the WAL last made progress while something was in flight.
     flush_progress_tick: u64,
@@ -119,7 +127,9 @@ impl<D: Disk> Shard<D> {
                 metrics: Recorder::default(),
                 rounds,
                 snapshots: Budget::default(),
+                room: Room::default(),
                 losses: Losses::default(),
+                warnings: Warnings::default(),
                 now_us: 0,
                 unix_ms: 0,
                 more_work: false,
@@ -128,8 +138,10 @@ impl<D: Disk> Shard<D> {
             arguments: Arguments::default(),
             scripts: redis::Known::default(),
             scripts_us: 0,
-            spare_buffers: Vec::new(),
-            held_buffers: Vec::new(),
+            buffers: RequestBuffers::default(),
+            gauges: Gauges::default(),
+            shrinking: Shrinking::default(),
+            fitness: Fitness::default(),
             ticks: 0,
             flush_progress_tick: 0,
             read_progress_tick: 0,
@@ -171,7 +183,8 @@ impl<D: Disk> Shard<D> {
     /// staleness use the monotonic clock, and key expiry the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
-        self.io.unix_ms = now.unix_ms;
+        self.io.unix_ms = self.io.peers.conditions.observe(self.io.now_us, now.unix_ms);
+        self.gauges.clock_off_ms = now.unix_ms.cast_signed().saturating_sub_unsigned(self.io.unix_ms);
     }
 
     /// Advances logical time by one tick. Missed ticks are not made up: ticks must never come too fast, because
@@ -187,6 +200,12 @@ impl<D: Disk> Shard<D> {
         self.tick_scripts();
         self.io.storage.wal.tick(&mut self.io.storage.disk);
         self.watch_disk();
+        self.io.warnings.tick(self.io.now_us);
+        if self.is_report_due() {
+            self.judge_fitness();
+            self.warn_of_room_and_time();
+            self.tell_condition();
+        }
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
             // No heartbeats and no candidacy while the local disk is stalled, or before this node participates.
@@ -197,7 +216,9 @@ impl<D: Disk> Shard<D> {
         self.remove_dropped();
         let io = &mut self.io;
         self.groups.tick(io);
+        self.io.room.is_crowded = self.is_crowded(); // a snapshot may have begun
         self.first_elections();
+        self.hand_over_to_stop();
         if self.ticks.is_multiple_of(u64::from(self.settings.live.digest_ticks.max(1))) {
             for group in self.groups.iter().filter(|group| group.is_leader()) {
                 if let Some((index, hash)) = group.state.digests().newest() {
@@ -301,6 +322,7 @@ impl<D: Disk> Shard<D> {
             }
             FrameKind::Heartbeats => self.on_heartbeats(from, parsed.head),
             FrameKind::HeartbeatAnswers => self.on_heartbeat_answers(from, parsed.head),
+            FrameKind::Report if parsed.correlation == wire::CONDITION => self.on_condition(from, parsed.head),
             FrameKind::Report => self.on_report(from, parsed.head),
             FrameKind::TransferWish => self.on_transfer_request(parsed.head),
             other => Err(format!("a peer may not send a frame of kind {other:?}")),
@@ -346,6 +368,7 @@ impl<D: Disk> Shard<D> {
         self.await_report_of(node);
         self.io.peers.connected(node, protocol);
         self.taken_by(node);
+        self.tell_condition_to(node);
     }
 
     /// The link to `node` broke.
@@ -366,7 +389,12 @@ impl<D: Disk> Shard<D> {
             }
             Ok(Some(Completed::Snapshot(done))) => {
                 self.read_progress_tick = self.ticks;
+                self.io.storage.on_file_done(done.snapshot);
                 let owner = self.io.storage.take_file_owner(done.ticket);
+                if let (None, Err(error)) = (owner, &done.result) {
+                    let text = format!("{} takes space until the node restarts: {error}", done.snapshot);
+                    self.io.warnings.error("removing snapshots", text);
+                }
                 if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(done.snapshot.group)), owner) {
                     group.on_file_done(owner, &done, &mut self.io);
                 }
@@ -378,6 +406,7 @@ impl<D: Disk> Shard<D> {
             self.flush_progress_tick = self.ticks;
         }
         self.io.metrics.durable(self.io.storage.wal.durable_sequence(), self.io.now_us);
+        self.fitness.on_durable(self.io.storage.wal.durable_sequence(), self.io.now_us);
         for durable in &durables {
             if let Some(group) = self.groups.get_mut(GroupId(durable.group)) {
                 group.on_durable(durable, &mut self.io);
@@ -423,7 +452,7 @@ impl<D: Disk> Shard<D> {
         if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
             self.submit();
         }
-        self.reclaim_buffers();
+        self.buffers.reclaim(self.io.room.buffer_bytes_max / 2);
     }
 
     /// Submits pending records to the disk, and records the time.
@@ -433,6 +462,7 @@ impl<D: Disk> Shard<D> {
             self.io.storage.fail(Fatal::Wal(error.to_string()));
         }
         for sequence in before + 1..=self.io.storage.wal.submitted_sequence() {
+            self.fitness.on_submitted(sequence, self.io.now_us);
             if let Some(size) = self.io.storage.wal.batch_size(sequence) {
                 self.io.metrics.submitted(sequence, size, self.io.now_us);
             }
@@ -476,20 +506,4 @@ impl<D: Disk> Shard<D> {
     pub fn wants_turn(&self) -> bool {
         self.io.more_work || self.io.clients.has_relieved()
     }
-
-    fn reclaim_buffers(&mut self) {
-        let spare = &mut self.spare_buffers;
-        self.held_buffers.retain_mut(|held| match Rc::get_mut(held) {
-            Some(buffer) => {
-                if spare.len() < SPARE_BUFFERS_MAX {
-                    buffer.clear();
-                    spare.push(Rc::clone(held));
-                }
-                false
-            }
-            None => true,
-        });
-    }
 }
-
-const SPARE_BUFFERS_MAX: usize = 64;

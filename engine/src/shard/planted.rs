@@ -5,6 +5,7 @@ mod sound;
 
 use ringraft_access::Access;
 use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::wire::Condition;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
 use crate::group::Group;
@@ -49,4 +50,15 @@ pub(crate) fn may_drop(replica: &Group) -> bool {
 pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<EntryId> {
     sound::vote_floor_after_drop(last, proof)
         .map(|floor| if is_active(Mutant::DroppedWithoutProof) { last } else { floor })
+}
+
+pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
+    if is_active(Mutant::SlowWithoutComparison) {
+        return own.flush_us > 25_000;
+    }
+    !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, own)
+}
+
+pub(crate) fn volume_for_log(volume_bytes: Option<u64>) -> Option<u64> {
+    sound::volume_for_log(volume_bytes).filter(|_| !is_active(Mutant::LogIgnoresVolume))
 }

@@ -1,6 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
+use ringraft_net::wire::Condition;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
 use crate::group::Group;
@@ -56,4 +57,16 @@ pub(crate) fn may_drop(replica: &Group) -> bool {
 #[inline]
 pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<EntryId> {
     (last <= proof).then_some(proof)
+}
+
+/// A peer is clearly faster if its flushes take a quarter of the time and 25 ms less, although it writes about as much.
+#[inline]
+pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
+    peer.flushed_bytes > own.flushed_bytes / 2 && own.flush_us > peer.flush_us.saturating_mul(4).saturating_add(25_000)
+}
+
+/// The limits of a log follow its volume, whatever the settings allow.
+#[inline]
+pub(crate) fn volume_for_log(volume_bytes: Option<u64>) -> Option<u64> {
+    volume_bytes
 }

@@ -6,9 +6,10 @@ use ringraft_wal::Disk;
 
 use super::Shard;
 use super::control::{ElsewhereStatus, NodeStatus};
-use crate::metrics::counters::{Counters, LatencyStatus, WalStatus};
+use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
+use crate::ports::warnings::WarningLine;
 
 /// The state of one shard.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -64,6 +65,12 @@ pub struct ShardStatus {
     pub clients: usize,
     /// Whether this shard's own flushes have stopped.
     pub disk_stalled: bool,
+    /// Whether its flushes are far slower than those of the other nodes.
+    pub disk_slow: bool,
+    /// The room of this shard and its node.
+    pub room: RoomStatus,
+    /// What is wrong now, with the remedies.
+    pub warnings: Vec<String>,
     /// From the proposal of an entry until it is committed, applied and answered by the leader that proposed it.
     pub commit_latency: LatencyStatus,
     /// The write-ahead log.
@@ -111,6 +118,9 @@ impl<D: Disk> Shard<D> {
             losses: self.io.losses.latest(),
             clients: self.io.clients.open_count(),
             disk_stalled: self.stalled,
+            disk_slow: self.fitness.is_slow(),
+            room: self.room_status(),
+            warnings: self.io.warnings.texts().map(String::from).collect(),
             commit_latency: LatencyStatus::of(&self.io.metrics.latencies.commit),
             wal: self.wal_status(),
         }
@@ -126,7 +136,34 @@ impl<D: Disk> Shard<D> {
         known.into_iter().map(|(node, instance)| (node, instance.to_string())).collect()
     }
 
-    /// See [`WalStatus::full`].
+    /// Whether its flushes are far slower than those of the other nodes.
+    #[must_use]
+    pub fn is_disk_slow(&self) -> bool {
+        self.fitness.is_slow()
+    }
+
+    /// The room of this shard and its node, as of the last tick.
+    #[must_use]
+    pub fn room_status(&self) -> RoomStatus {
+        let own = &self.io.room.own;
+        let known = |room_bytes: i64| (room_bytes < i64::MAX).then_some(room_bytes.max(0).unsigned_abs());
+        RoomStatus {
+            memory_bytes: own.memory_bytes,
+            memory_budget_bytes: own.memory_budget_bytes,
+            memory_room_bytes: known(own.memory_room_bytes),
+            data_bytes: self.gauges.groups.memory_bytes,
+            disk_room_bytes: known(own.disk_room_bytes),
+            clock_off_ms: self.gauges.clock_off_ms,
+            log_time_ahead_ms: self.gauges.ahead_ms,
+        }
+    }
+
+    /// The warnings that have begun or ended since the last call, for the node's log.
+    pub fn take_warnings(&mut self) -> Vec<WarningLine> {
+        self.io.warnings.take_lines()
+    }
+
+    /// Whether the disk had no space for the last file that the log tried to make.
     #[must_use]
     pub fn is_disk_full(&self) -> bool {
         self.io.storage.wal.stats().disk_full
@@ -153,7 +190,7 @@ impl<D: Disk> Shard<D> {
             record_bytes: stats.record_bytes,
             segments: stats.segments as u64,
             pool_free: stats.pool_free as u64,
-            full: stats.disk_full,
+            full: stats.disk_full || self.io.room.own.disk_room_bytes <= 0,
             pool_empty: stats.pool_empty,
         }
     }

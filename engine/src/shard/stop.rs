@@ -11,9 +11,17 @@ impl<D: Disk> Shard<D> {
     pub fn begin_stop(&mut self) {
         if !std::mem::replace(&mut self.stopping, true) {
             self.groups.for_each(|group| {
+                group.leadership.on_stop();
                 group.change_leader(LeaderChange::HandOver, &mut self.io);
                 group.watches.end_all("this node is stopping; ask another node", &mut self.io.clients);
             });
+        }
+    }
+
+    /// On each tick of a stopping shard: asks the next voter of each group whose successor has declined or died.
+    pub(super) fn hand_over_to_stop(&mut self) {
+        if self.stopping && self.groups.iter().any(Group::is_leader) {
+            self.groups.for_each(|group| group.change_leader(LeaderChange::HandOver, &mut self.io));
         }
     }
 

@@ -1,8 +1,16 @@
-//! Shortens a log that is too long: makes the groups in its oldest segment take snapshots, so that it can be freed.
+//! Gives space back: makes groups take snapshots so that the oldest segments, and the older snapshots, can be freed.
+//!
+//! | when | what |
+//! |---|---|
+//! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots |
+//! | the log has too many files, or the disk is full | they also cut their logs up to their newest snapshots |
+//! | the next snapshot has no space | all groups do that, which removes their older snapshots; it waits for that |
+//! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
 //!
 //! Invariants: no group writes its state more often than `snapshot_state_percent` implies, unless disk space requires
 //! it. Entries that leaders retain for other members are released first.
 
+use ringraft_net::wire::Condition;
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, Stats, WalConfig};
 
@@ -13,45 +21,126 @@ use crate::ports::settings::SnapshotSettings;
 /// Snapshots of a group that are kept: the log goes back to the older one.
 const KEPT: u64 = 2;
 
+/// Report intervals between two rounds of snapshots for data that shrinks.
+const SHRINK_REPORTS: u64 = 2;
+
+/// Report intervals for which the log removes files after the data has shrunk.
+const TRIM_REPORTS: u64 = 10;
+
+/// Watches whether the data of a shard shrinks.
+#[derive(Debug, Default)]
+pub(super) struct Shrinking {
+    /// The largest size of the data since all groups took a snapshot.
+    peak_bytes: u64,
+    /// The tick until which the log keeps only the files that its data justifies.
+    trims_until: u64,
+}
+
 impl SnapshotSettings {
     /// Whether the groups in the log's oldest segment must take snapshots, however little they wrote.
     ///
     /// `state_bytes` is the size of all states. An active group takes a snapshot after each `state_percent` of its
     /// state anyway, and the log goes back to the second newest one. That much log is allowed, or a state larger than
     /// the log's limit would be rewritten constantly. Groups that retain their log for members add `kept_bytes`, the
-    /// size of their states. Neither allowance applies if the disk is full or the log has half of its maximum files.
+    /// size of their states. Neither allowance applies if the log has half of its maximum files.
     fn is_too_long(&self, log: &Stats, config: &WalConfig, state_bytes: u64, kept_bytes: u64) -> bool {
         let asked_bytes = KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
         let asked = usize::try_from(asked_bytes.div_ceil(config.segment_bytes)).unwrap_or(usize::MAX);
-        let is_pressed = log.disk_full || is_half_full(log, config);
-        log.segments > self.segments && (is_pressed || log.segments - self.segments > asked)
+        log.segments > config.segments_max as usize / 2 || log.segments > self.segments.saturating_add(asked)
     }
 }
 
-/// Whether the log has more than half of its maximum number of files.
-fn is_half_full(log: &Stats, config: &WalConfig) -> bool {
-    log.segments > config.segments_max as usize / 2
-}
-
 impl<D: Disk> Shard<D> {
-    /// Once a second, if the log is too long, tells the groups with entries in the oldest segment to release them.
-    pub(super) fn unpin_log(&mut self) {
-        let (log, snapshots) = (self.io.storage.wal.stats(), &self.settings.live.snapshots);
-        let is_time = self.ticks.is_multiple_of(u64::from(self.settings.report_ticks.max(1)));
-        if log.segments <= snapshots.segments || !is_time {
-            return;
+    /// Tells the WAL how many files it may have.
+    pub(super) fn limit_log(&mut self) {
+        let (log, wal) = (&mut self.gauges.log, &mut self.io.storage.wal);
+        if self.ticks < self.shrinking.trims_until {
+            let for_data = u32::try_from(KEPT * self.gauges.groups.state_bytes / wal.config().segment_bytes);
+            log.files_kept =
+                log.files_kept.min(for_data.unwrap_or(u32::MAX).saturating_add(wal.config().segments_ready + 1));
         }
+        wal.limit_files(log.files_kept, log.files_max);
+    }
+
+    /// On each tick: tells the groups what they must release.
+    pub(super) fn unpin_log(&mut self) {
+        let (log, limits) = (self.io.storage.wal.stats(), self.gauges.log);
+        let is_urgent = log.disk_full || log.files > limits.files_kept || self.io.room.log_bytes <= 0;
+        let is_long =
+            log.segments as u32 > limits.files_kept.saturating_sub(self.io.storage.wal.config().segments_ready) / 2;
+        if log.segments > 1 && (is_urgent || is_long || self.is_report_due() && self.is_log_too_long(&log)) {
+            for (group, end) in self.io.storage.wal.oldest_segment_groups() {
+                let Some(group) = self.groups.get_mut(GroupId(group)) else { continue };
+                let applied = group.state.last_applied();
+                if is_urgent {
+                    group.snapshots.release(applied.min(end - 1));
+                } else {
+                    group.snapshots.unpin(&mut group.replication, applied, &mut self.io.storage);
+                }
+            }
+        }
+        self.io.room.is_crowded = self.is_crowded();
+        if self.has_shrunk() {
+            self.shrinking.trims_until = self.ticks + TRIM_REPORTS * u64::from(self.settings.report_ticks);
+            self.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
+        } else if self.io.room.is_crowded {
+            for id in self.groups.ids() {
+                if let [_, newest] = *self.io.storage.wal.continued_marks(id.0)
+                    && let Some(group) = self.groups.get_mut(id)
+                {
+                    group.snapshots.release(newest.index.min(group.state.last_applied()));
+                }
+            }
+        }
+    }
+
+    /// Whether older snapshots take the space of the next one.
+    pub(super) fn is_crowded(&self) -> bool {
+        let bytes_max = self.gauges.log.snapshot_bytes_max;
+        let files = || {
+            self.groups
+                .iter()
+                .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &self.io.storage))
+        };
+        bytes_max / 16 < self.gauges.groups.newest_bytes
+            && files().any(|(count, _)| count > 1)
+            && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
+    }
+
+    fn is_log_too_long(&self, log: &Stats) -> bool {
         let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
         let state_bytes = bytes(&mut self.groups.iter());
         let kept_bytes = bytes(&mut self.groups.iter().filter(|group| group.snapshots.keep_log()));
-        if !snapshots.is_too_long(&log, self.io.storage.wal.config(), state_bytes, kept_bytes) {
-            return;
+        self.settings.live.snapshots.is_too_long(log, self.io.storage.wal.config(), state_bytes, kept_bytes)
+    }
+
+    /// Whether new snapshots are worth their cost. A member without room catches up only from a smaller snapshot.
+    fn has_shrunk(&mut self) -> bool {
+        let (bytes, segment_bytes) = (self.gauges.groups.state_bytes, self.io.storage.wal.config().segment_bytes);
+        self.shrinking.peak_bytes = self.shrinking.peak_bytes.max(bytes);
+        let gone_bytes = self.shrinking.peak_bytes - bytes;
+        if gone_bytes <= segment_bytes / 64
+            || !self.ticks.is_multiple_of(SHRINK_REPORTS * u64::from(self.settings.report_ticks))
+        {
+            return false;
         }
-        for (group, _) in self.io.storage.wal.oldest_segment_groups() {
-            if let Some(group) = self.groups.get_mut(GroupId(group)) {
-                group.snapshots.unpin(&mut group.replication, group.state.last_applied(), &mut self.io.storage);
-            }
+        let is_short = |node: &Condition| {
+            node.disk_room_bytes <= 0 || node.memory_room_bytes <= -(node.memory_budget_bytes / 16).cast_signed()
+        };
+        let mut lagging = self
+            .groups
+            .iter()
+            .filter(|group| group.is_leader() && !group.snapshots.is_sending())
+            .flat_map(|group| group.members.lagging(group.core()));
+        let has_shrunk = gone_bytes > bytes.max(segment_bytes)
+            || self.io.room.own.disk_room_bytes <= 0
+            || lagging.any(|node| {
+                self.io.peers.conditions.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
+            });
+        if has_shrunk {
+            self.shrinking.peak_bytes = bytes;
         }
+        has_shrunk
     }
 }
 
@@ -60,23 +149,22 @@ mod tests {
     use super::*;
 
     /// Whether a log of `segments` segments of 1 MiB, out of at most 100, is too long for a state of `state_mib` MiB.
-    fn is_too_long(segments: usize, state_mib: u64, state_percent: u32, disk_full: bool) -> bool {
+    fn is_too_long(segments: usize, state_mib: u64, state_percent: u32) -> bool {
         let settings = SnapshotSettings { segments: 4, state_percent, ..SnapshotSettings::default() };
         let config = WalConfig { segment_bytes: 1 << 20, segments_max: 100, ..WalConfig::default() };
-        settings.is_too_long(&Stats { segments, disk_full, ..Stats::default() }, &config, state_mib << 20, 0)
+        settings.is_too_long(&Stats { segments, ..Stats::default() }, &config, state_mib << 20, 0)
     }
 
     #[test]
     fn a_large_state_has_a_long_log() {
-        assert!(!is_too_long(4, 0, 100, false) && is_too_long(5, 0, 100, false));
-        assert!(!is_too_long(24, 10, 100, false) && is_too_long(25, 10, 100, false), "two snapshots of 10 are kept");
-        assert!(!is_too_long(14, 10, 50, false) && is_too_long(15, 10, 50, false));
-        assert!(is_too_long(5, 10, 0, false), "nobody asked for more");
+        assert!(!is_too_long(4, 0, 100) && is_too_long(5, 0, 100));
+        assert!(!is_too_long(24, 10, 100) && is_too_long(25, 10, 100), "two snapshots of 10 are kept");
+        assert!(!is_too_long(14, 10, 50) && is_too_long(15, 10, 50));
+        assert!(is_too_long(5, 10, 0), "nobody asked for more");
     }
 
     #[test]
     fn room_on_the_disk_comes_before_the_cost_of_snapshots() {
-        assert!(!is_too_long(50, 1_000, 100, false) && is_too_long(51, 1_000, 100, false), "half of what it may have");
-        assert!(is_too_long(5, 1_000, 100, true) && !is_too_long(4, 1_000, 100, true));
+        assert!(!is_too_long(50, 1_000, 100) && is_too_long(51, 1_000, 100), "half of what it may have");
     }
 }

@@ -29,12 +29,23 @@ pub(super) struct Copying {
     pub(super) cursor: usize,
     /// Records for the next slice.
     pub(super) pending: VecDeque<u8>,
+    /// Beyond this many pending bytes the snapshot gives up, rather than the process.
+    pub(super) pending_bytes_max: usize,
+    /// A pre-image was not kept, so the snapshot cannot be finished.
+    pub(super) has_overflowed: bool,
 }
 
 impl Copying {
     /// Starts snapshot `epoch`, which has `parts` parts to copy.
     pub(super) fn new(epoch: u32, parts: usize) -> Self {
-        Self { epoch, left: parts, cursor: 0, pending: VecDeque::new() }
+        Self {
+            epoch,
+            left: parts,
+            cursor: 0,
+            pending: VecDeque::new(),
+            pending_bytes_max: usize::MAX,
+            has_overflowed: false,
+        }
     }
 
     /// Moves pending bytes to `out` until it has `end` bytes.

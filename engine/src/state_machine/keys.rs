@@ -2,9 +2,12 @@
 //!
 //! Invariants: no input causes a panic; at most one record is buffered; sessions and their answers are skipped.
 
+use std::collections::BTreeMap;
+
 use ringraft_net::limits::{CLIENT_FRAME_BYTES_MAX, KEY_BYTES_MAX, OPERATIONS_MAX, VALUE_BYTES_MAX};
 use ringraft_raft::EntryId;
 
+use super::AHEAD_KEY;
 use super::digest::combine;
 use super::records::{self, Record, RecordBounds, RecordError, Splitter};
 use super::snapshot_head::SnapshotHead;
@@ -67,6 +70,31 @@ pub struct KeyRecord<'a> {
     pub version: u64,
 }
 
+/// How far the time of each group's log is ahead of the clocks, as far as its keys have shown that.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LogOffsets {
+    ahead_ms: BTreeMap<u32, u64>,
+    record: Vec<u8>,
+}
+
+impl LogOffsets {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.ahead_ms.is_empty()
+    }
+
+    /// Returns a key of `group` that expires by the clocks instead of the time of its log.
+    pub(crate) fn translate<'a>(&'a mut self, group: u32, key: KeyRecord<'a>) -> KeyRecord<'a> {
+        if let Some(bytes) = key.value.first_chunk().filter(|_| key.key == AHEAD_KEY) {
+            self.ahead_ms.insert(group, u64::from_le_bytes(*bytes));
+        }
+        let Some((due_ms, ahead_ms)) = key.expires_ms.zip(self.ahead_ms.get(&group)) else { return key };
+        let expires_ms = Some(due_ms.saturating_sub(*ahead_ms).max(1));
+        self.record.clear();
+        records::append_key(&mut self.record, key.key, Content { value: key.value, expires_ms }, key.version);
+        KeyRecord { record: &self.record, expires_ms, ..key }
+    }
+}
+
 /// Computes the snapshot head of a state that holds only the added keys, without building that state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeysDigest {
@@ -98,6 +126,19 @@ mod tests {
     use super::super::{StateLoader, StateMachine};
     use super::*;
     use crate::payload::push_request;
+
+    #[test]
+    fn a_key_of_a_log_that_is_ahead_expires_by_the_clocks_when_it_is_copied() {
+        let lock = KeyRecord { record: &[], key: b"lock", value: b"me", expires_ms: Some(5_000), version: 7 };
+        let mut offsets = LogOffsets::default();
+        offsets.translate(1, KeyRecord { key: AHEAD_KEY, value: &3_000_u64.to_le_bytes(), expires_ms: None, ..lock });
+        assert_eq!(offsets.translate(0, lock).expires_ms, Some(5_000));
+        let mut found = Vec::new();
+        KeyReader::default()
+            .push(offsets.translate(1, lock).record, |key| found.push((key.expires_ms, key.version)))
+            .unwrap();
+        assert_eq!(found, [(Some(2_000), 7)]);
+    }
 
     #[test]
     fn keys_that_are_copied_make_the_same_state_without_its_sessions() {

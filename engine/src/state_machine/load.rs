@@ -10,7 +10,7 @@ use super::load_error::{LoadError, LoadProblem};
 use super::records::{self, Record, RecordBounds, Splitter};
 use super::session::SessionsLoader;
 use super::store::{Content, Store};
-use super::{SnapshotHead, StateMachine, rules};
+use super::{LASTING_KEYS, SnapshotHead, StateMachine, rules};
 use crate::limits::Limits;
 
 /// All log indexes are below this; see `session`.
@@ -26,6 +26,8 @@ pub struct StateLoader {
     store: Store,
     sessions: SessionsLoader,
     splitter: Splitter,
+    /// The keys of users are only counted.
+    is_hollow: bool,
 }
 
 impl StateLoader {
@@ -40,7 +42,18 @@ impl StateLoader {
             store: Store::new(),
             sessions: SessionsLoader::new(&limits, head.last.index),
             splitter: Splitter::default(),
+            is_hollow: false,
         }
+    }
+
+    /// Makes it verify and measure the keys without storing them. The result [is hollow](StateMachine::is_hollow).
+    pub(crate) fn hollow(self) -> Self {
+        Self { is_hollow: true, ..self }
+    }
+
+    /// The memory of the keys so far, stored or not.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        self.store.memory_bytes()
     }
 
     /// Takes the next bytes of the stream.
@@ -80,8 +93,12 @@ impl StateLoader {
         if index > self.head.last.index {
             return Err(LoadProblem::Version { index });
         }
-        if self.store.len() as u64 >= key_count {
+        if (self.store.len() + self.store.counted()) as u64 >= key_count {
             return Err(LoadProblem::Keys { key_count });
+        }
+        if self.is_hollow && !LASTING_KEYS.contains(&key) {
+            self.store.count(key, content, version);
+            return Ok(());
         }
         if self.store.load(key, content, version) { Ok(()) } else { Err(LoadProblem::KeyTwice) }
     }

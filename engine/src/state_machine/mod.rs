@@ -16,6 +16,7 @@ mod ahead;
 mod commands;
 mod copying;
 mod digest;
+mod growth;
 mod keys;
 mod load;
 mod load_error;
@@ -38,6 +39,8 @@ use ringraft_raft::{EntryId, GroupId, Index, Term};
 use self::ahead::Ahead;
 use self::commands::{Keyspace, KeyspaceView};
 pub use self::digest::StateDigest;
+pub(crate) use self::growth::Growth;
+pub(crate) use self::keys::LogOffsets;
 pub use self::keys::{KeyReader, KeyRecord, KeysDigest};
 pub use self::load::StateLoader;
 pub use self::load_error::{LoadError, LoadProblem};
@@ -60,6 +63,12 @@ pub const TOPOLOGY_KEY: &[u8] = b"\0ringraft/topology";
 
 /// Group 0 stores the users and roles under this key, once any exist.
 pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
+
+/// A group whose time of the log is ahead of the clocks stores the difference under this key, in milliseconds as a `u64`.
+pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
+
+/// The keys of the cluster that stay when the others go.
+const LASTING_KEYS: [&[u8]; 3] = [TOPOLOGY_KEY, ACCESS_KEY, AHEAD_KEY];
 
 /// The outcome of a request, borrowed from the state machine, ready to be encoded.
 pub type Applied<'a> = OutcomeRef<'a>;
@@ -389,6 +398,12 @@ impl StateMachine {
     #[must_use]
     pub fn now_ms(&self) -> u64 {
         self.store.now_ms()
+    }
+
+    /// How far the time of the log is known to be ahead of the clocks. Commands add it to the times that clients give.
+    #[inline]
+    pub(crate) fn ahead_ms(&self) -> u64 {
+        self.store.ahead_ms()
     }
 
     /// Whether a read may return a key that has expired by `unix_ms` but not yet by the time of the log.

@@ -35,7 +35,7 @@ impl StateMachine {
         SnapshotHead {
             last: self.last_applied,
             state_hash: self.digest().hash,
-            key_count: self.store.len() as u64,
+            key_count: (self.store.len() + self.store.counted()) as u64,
             session_count: self.sessions.len() as u64,
         }
     }
@@ -63,6 +63,11 @@ impl StateMachine {
     #[must_use]
     pub fn snapshot_pending_bytes(&self) -> usize {
         self.sessions.pending_bytes() + self.store.pending_bytes()
+    }
+
+    /// Bounds the pre-images from now on. Returns `false` if an earlier bound was reached: abort the snapshot then.
+    pub(crate) fn bound_pre_images(&mut self, bytes_max: usize) -> bool {
+        self.store.bound_pending(bytes_max)
     }
 
     /// Appends the next bytes of the stream to `out`: about `bytes_max`, at most one record more, perhaps fewer or

@@ -18,6 +18,7 @@ mod clear;
 mod content;
 mod copy;
 mod expiry;
+mod memory;
 mod order;
 #[cfg_attr(feature = "mutants", path = "store/planted.rs")]
 mod rules;
@@ -164,6 +165,13 @@ impl Item {
     }
 }
 
+/// The size of mimalloc's block for `bytes`: it has four sizes between two powers of two, and large blocks are whole slices.
+#[inline]
+fn allocated(bytes: usize) -> u64 {
+    let step = (1_usize << (bytes | 1).ilog2() >> 2).clamp(16, 64 << 10);
+    ((bytes + step - 1) & !(step - 1)) as u64
+}
+
 /// Computes an item's hash from its snapshot record, which ends with the item's bytes.
 pub(super) fn record_hash(record: &[u8], key_bytes: usize, content: Content<'_>, version: u64) -> u64 {
     let item = &record[record.len() - key_bytes - content.bytes()..];
@@ -178,6 +186,10 @@ pub(super) struct Store {
     hasher: FixedState,
     hash: u64,
     bytes: u64,
+    /// The memory of the items, without the table (`memory`).
+    items_bytes: u64,
+    /// Keys that were counted instead of stored.
+    counted: usize,
     /// The number of the cluster's internal keys.
     own_keys: usize,
     /// Number of the latest snapshot, running or not.
@@ -203,6 +215,8 @@ impl Store {
             hasher,
             hash: 0,
             bytes: 0,
+            items_bytes: 0,
+            counted: 0,
             own_keys: 0,
             epoch: 0,
             copying: None,
@@ -299,9 +313,11 @@ impl Store {
             self.due.replace(key, item.expires_ms(), content.expires_ms);
             self.hash ^= item.item_hash;
             self.bytes -= item.bytes.len() as u64;
+            self.items_bytes -= item.memory_bytes();
             item.overwrite(content, version);
             self.hash ^= item.item_hash;
             self.bytes += item.bytes.len() as u64;
+            self.items_bytes += item.memory_bytes();
             return had_value;
         }
         self.insert(Item::new(key, key_hash, content, version, self.epoch));
@@ -318,9 +334,11 @@ impl Store {
         self.due.replace(key, item.expires_ms(), expires_ms);
         self.hash ^= item.item_hash;
         self.bytes -= item.bytes.len() as u64;
+        self.items_bytes -= item.memory_bytes();
         item.set_expiry(expires_ms, version);
         self.hash ^= item.item_hash;
         self.bytes += item.bytes.len() as u64;
+        self.items_bytes += item.memory_bytes();
     }
 
     /// Removes a key; returns whether it had a value.
@@ -347,6 +365,7 @@ impl Store {
         self.due.replace(key, item.expires_ms(), None);
         self.hash ^= item.item_hash;
         self.bytes -= item.bytes.len() as u64;
+        self.items_bytes -= item.memory_bytes();
         self.own_keys -= usize::from(item.key().starts_with(RESERVED));
         Some(item)
     }
@@ -372,6 +391,7 @@ impl Store {
         self.due.replace(item.key(), None, item.expires_ms());
         self.hash ^= item.item_hash;
         self.bytes += item.bytes.len() as u64;
+        self.items_bytes += item.memory_bytes();
         self.own_keys += usize::from(item.key().starts_with(RESERVED));
         self.table.insert(item);
     }

@@ -15,7 +15,7 @@ use ringraft_net::wire::Operation;
 
 use super::commands::{self as carried, Keyspace};
 use super::store::Store;
-use super::{RESERVED, StateMachine};
+use super::{AHEAD_KEY, RESERVED, StateMachine};
 
 /// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
@@ -38,6 +38,9 @@ impl StateMachine {
     pub fn try_out(&self, slot: u16, now_ms: u64) -> Trial<'_> {
         let mut copies = Store::new();
         copies.tell_time(now_ms.max(self.store.now_ms()));
+        if let Some(ahead) = self.store.get(AHEAD_KEY) {
+            copies.put(AHEAD_KEY, ahead, 0);
+        }
         Trial { machine: self, copies, seen: BTreeMap::new(), slot, changes: 0, written_bytes: 0 }
     }
 }
@@ -105,7 +108,7 @@ impl Trial<'_> {
         }
         let writes = changed.map(|(key, _)| match self.copies.item(key).map(|item| item.content()) {
             None => Operation::command(&[b"DEL", key]),
-            Some(content) => match content.expires_ms {
+            Some(content) => match content.expires_ms.map(|time| time.saturating_sub(self.copies.ahead_ms()).max(1)) {
                 None => Operation::command(&[b"SET", key, content.value]),
                 Some(time) => Operation::command(&[b"SET", key, content.value, b"PXAT", time.to_string().as_bytes()]),
             },

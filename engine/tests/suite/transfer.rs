@@ -195,6 +195,7 @@ fn a_transfer_to_a_node_whose_disk_stands_still_is_not_followed() {
 #[test]
 fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
     let (mut cluster, group, leader) = written();
+    cluster.tick(25); // all have told that they are fit
     let (place, deaf) = (leader as usize - 1, leader % 3 + 1);
     cluster.cut.push((leader, deaf)); // it has every entry, so it seems to keep up
     let mut board = NodeBoard::new(Arc::clone(cluster.nodes[place].shard.topology()));
@@ -219,6 +220,7 @@ fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
 #[test]
 fn a_leader_whose_disk_is_full_hands_over_to_one_with_room() {
     let (mut cluster, group, leader) = written();
+    cluster.tick(25); // all have told that they are fit
     cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);
     let large = "x".repeat(50_000);
     let mut number = 0;
@@ -250,4 +252,27 @@ fn full_leaders_do_not_hand_over_to_full_followers() {
         terms.push(cluster.status(leader, group).term);
     }
     assert_eq!(terms[20], terms[59], "when no room is left leadership stays where it is: {terms:?}");
+}
+
+#[test]
+fn a_leader_that_is_stopped_asks_the_next_voter_if_one_declines() {
+    for place in [1, 2] {
+        let (mut cluster, group, leader) = written();
+        let (declines, takes) = ((leader + place - 1) % 3 + 1, (leader + 2 - place) % 3 + 1);
+        [declines, leader].into_iter().for_each(|node| cluster.nodes[node as usize - 1].shard.begin_stop());
+        cluster.settle();
+        cluster.tick(3);
+        assert_eq!(cluster.status(takes, group).role, "leader", "long before an election timeout");
+    }
+}
+
+#[test]
+fn writes_do_not_wait_an_election_timeout_for_a_successor_that_has_died() {
+    let (mut cluster, group, leader) = written();
+    let next = leader % 3 + 1;
+    cluster.nodes[next as usize - 1].paused = true;
+    assert_eq!(transfer(&mut cluster, leader, group, next), None);
+    cluster.crash(next);
+    cluster.tick(5);
+    assert!(matches!(cluster.ask(leader, &put("a", "2")), Some(Outcome::Done(_))));
 }

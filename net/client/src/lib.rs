@@ -11,7 +11,7 @@
 //! | `OutcomeUnknown` from the server | retry | retry, same sequence | `OutcomeUnknown` |
 //! | `SessionExpired` | - | retry in a new session if surely not applied, else `SessionExpired` | - |
 //! | the leader's disk is full | - | retry for `disk_full_patience`, then `DiskFull` | the same |
-//! | a node is out of memory | - | retry for `disk_full_patience`, then `Refused` | the same |
+//! | a node is out of memory | - | `Refused` | the same |
 //! | the deadline passes | `DeadlineExceeded` | `DeadlineExceeded { outcome_unknown }` | the same |
 //!
 //! Invariants: every accepted request completes exactly once, at its deadline at the latest. A write in a session takes
@@ -69,8 +69,7 @@ pub struct Options {
     pub connect_timeout: Duration,
     /// A connection with requests in flight is closed after it has received nothing for this long.
     pub stall_timeout: Duration,
-    /// How long to retry a write that is refused for want of disk space or memory. A node with room may take over
-    /// meanwhile.
+    /// How long to retry a write that is refused for want of disk space. A node with room may take over meanwhile.
     pub disk_full_patience: Duration,
     /// Initial backoff after a failure.
     pub backoff_min: Duration,
@@ -99,7 +98,7 @@ impl Default for Options {
             request_timeout: Duration::from_secs(5),
             connect_timeout: Duration::from_secs(1),
             stall_timeout: Duration::from_millis(1_500),
-            disk_full_patience: Duration::from_secs(1),
+            disk_full_patience: Duration::from_secs(86_400),
             backoff_min: Duration::from_millis(2),
             backoff_max: Duration::from_millis(100),
             near: None,

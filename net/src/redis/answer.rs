@@ -10,7 +10,7 @@
 
 use super::collection::Kind;
 use super::reply::{self, Version};
-use crate::wire::{DISK_FULL, OperationResultRef, OutcomeRef};
+use crate::wire::{DISK_FULL, OUT_OF_MEMORY, OperationResultRef, OutcomeRef};
 
 /// The error for a command that does not match the type of its key's value.
 pub const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -106,7 +106,8 @@ pub fn error_of(outcome: &OutcomeRef<'_>, slot: u16) -> String {
             let wait_ms = retry_after_us.div_ceil(1_000);
             format!("TRYAGAIN not done: the node has too much to do, or a limit is reached; ask again in {wait_ms} ms")
         }
-        OutcomeRef::Unavailable { message } if *message == DISK_FULL => format!("MISCONF {message}"),
+        OutcomeRef::Unavailable { message } if message.starts_with(DISK_FULL) => format!("MISCONF {message}"),
+        OutcomeRef::Unavailable { message } if message.starts_with(OUT_OF_MEMORY) => format!("OOM {message}"),
         OutcomeRef::Unavailable { message } => format!("TRYAGAIN not done: {message}"),
         OutcomeRef::BadRequest { message } => format!("ERR {message}"),
         OutcomeRef::OutcomeUnknown | OutcomeRef::SessionExpired | OutcomeRef::TooStale | OutcomeRef::Done(_) => {

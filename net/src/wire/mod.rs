@@ -18,6 +18,7 @@
 //! | `Snapshot` | archive, 44 bytes | chunk | [`view_snapshot_piece`] | [`begin_snapshot_piece`] |
 //! | `SnapshotAnswer` | archive, 28 bytes | | [`view_snapshot_answer`] | [`SnapshotAnswer::append_frame`] |
 //! | `Report` | archive | | [`view_report`] | [`Report::append_frame`] |
+//! | `Report` with correlation 1 | archive, 73 bytes | | [`view_condition`] | [`Condition::append_frame`] |
 //! | `TransferWish` | archive, 12 bytes | | [`view_transfer_wish`] | [`TransferWish::append_frame`] |
 //! | `Heartbeats` | archive | | [`view_heartbeats`] | [`HeartbeatsRef::append_frame`] |
 //! | `HeartbeatAnswers` | archive | | [`view_heartbeat_answers`] | [`HeartbeatAnswersRef::append_frame`] |
@@ -30,6 +31,7 @@
 mod admin;
 mod archive;
 mod checks;
+mod condition;
 mod heartbeat;
 pub mod items;
 #[cfg(test)]
@@ -47,6 +49,7 @@ pub use archive::WireError;
 pub use checks::{
     RequestClass, RequestError, group_of_operations, group_of_request, validate_operations, validate_request,
 };
+pub use condition::{CONDITION, Condition, view_condition};
 pub use heartbeat::{
     ArchivedHeartbeatAnswers, ArchivedHeartbeats, HEARTBEAT_ANSWER_BYTES, HEARTBEAT_BYTES, HEARTBEATS_MAX, Heartbeat,
     HeartbeatAnswer, HeartbeatAnswers, HeartbeatAnswersRef, Heartbeats, HeartbeatsRef, view_heartbeat_answers,

@@ -11,7 +11,7 @@ use super::archive::{self, AsVec, WireError};
 use super::session::PROTOCOL_VERSION;
 use crate::{
     frame::{self, FrameKind},
-    redis::{collection, commands, reply},
+    redis::{commands, reply},
 };
 use rkyv::{
     Archive, Deserialize, Serialize,
@@ -450,18 +450,12 @@ impl ArchivedRequest {
         matches!(self.operations.last(), Some(ArchivedOperation::Command { .. }))
     }
 
-    /// Whether the request needs the current protocol version, because it has a new command or sets a collection. Nodes
-    /// of protocol 5 would not understand it.
+    /// Whether the request has a command that nodes of the protocol version before this one do not understand.
+    #[inline]
     #[must_use]
     pub fn is_new(&self) -> bool {
-        let is_collection = |value: &[u8]| collection::Kind::of(value).is_some();
-        self.operations().any(|operation| match operation {
-            OperationRef::Command { text, .. } => commands::parse(text)
-                .is_some_and(|(command, mut words)| command.since == PROTOCOL_VERSION || words.any(is_collection)),
-            OperationRef::Put { value, .. } | OperationRef::CompareAndSet { value, .. } => is_collection(value),
-            OperationRef::CompareVersion { value, .. } => value.is_some_and(is_collection),
-            _ => false,
-        })
+        let is_new = |text| commands::parse(text).is_some_and(|(command, _)| command.since == PROTOCOL_VERSION);
+        self.operations().any(|operation| matches!(operation, OperationRef::Command { text, .. } if is_new(text)))
     }
 
     /// The time in a leader's `Clock` request; `None` for other requests.

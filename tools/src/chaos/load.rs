@@ -217,9 +217,8 @@ async fn call(
             CallOutcome::Done { position: answer.position, results: answer.value }
         }
         Err(error) if error.is_outcome_unknown() => CallOutcome::Unknown,
-        Err(ClientError::DeadlineExceeded { .. } | ClientError::DiskFull | ClientError::Overloaded { .. }) => {
-            CallOutcome::Failed
-        }
+        Err(ClientError::DeadlineExceeded { .. } | ClientError::Overloaded { .. }) => CallOutcome::Failed,
+        Err(error) if error.is_out_of_room() => CallOutcome::Failed,
         // No fault may cause any other error.
         Err(error) => return Err(error).with_context(|| format!("client {number} was told about {operations:?}")),
     };

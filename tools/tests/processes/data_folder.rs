@@ -324,7 +324,9 @@ fn put_one(connection: &mut RawConnection, number: u64) -> Result<(), String> {
 
 fn write_until_refused(connection: &mut RawConnection, cluster: &LocalCluster) -> (u64, String) {
     for number in 0..10_000 {
-        match put_one(connection, number) {
+        // Near the limit a node slows its writers down.
+        let answer = || Some(put_one(connection, number)).filter(|answer| *answer != Err(String::from("overloaded")));
+        match eventually(PATIENCE, answer).expect("the node stays overloaded") {
             Ok(()) => {}
             Err(message) if message.starts_with("BROKEN") => panic!("value {number}: {message}{}", cluster.log_tail(1)),
             Err(message) => return (number, message),

@@ -29,6 +29,7 @@ mod names;
 mod operator;
 mod raw;
 mod recover;
+mod room;
 mod scripts;
 mod secured;
 mod service;

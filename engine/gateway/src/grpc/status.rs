@@ -33,7 +33,7 @@ pub(super) struct Problem {
 impl From<Failure> for Problem {
     fn from(failure: Failure) -> Self {
         Self {
-            code: if failure.is_out_of_room() { GrpcCode::ResourceExhausted } else { grpc_code(failure.code) },
+            code: if failure.is_out_of_memory() { GrpcCode::ResourceExhausted } else { grpc_code(failure.code) },
             reason: failure.code.name().to_ascii_uppercase(),
             message: failure.message,
             retryable: failure.code.is_retryable(),

@@ -61,7 +61,7 @@ impl IntoResponse for Failure {
 impl Failure {
     /// The HTTP status for this failure.
     pub(super) fn status(&self) -> StatusCode {
-        if self.is_out_of_room() { StatusCode::INSUFFICIENT_STORAGE } else { self.code.status() }
+        if self.is_out_of_memory() { StatusCode::INSUFFICIENT_STORAGE } else { self.code.status() }
     }
 
     /// Adds `Retry-After` or `WWW-Authenticate` to a response. The latter makes browsers prompt for a token.

@@ -48,6 +48,9 @@ fn unready(view: &ClusterView) -> Vec<String> {
     if view.disk_stalled {
         reasons.push(String::from("flushes have stopped"));
     }
+    if view.disk_slow {
+        reasons.push(String::from("flushes are far slower than on the other nodes"));
+    }
     for replica in view.replicas.values() {
         if !replica.serving {
             reasons.push(format!("group {} has not applied what was committed", replica.group));
@@ -234,6 +237,7 @@ mod tests {
         assert_eq!(unready(&view(vec![replica(0, true, Some(2))])), Vec::<String>::new());
         assert_eq!(unready(&view(vec![replica(0, false, None), replica(1, true, None)])).len(), 2);
         assert_eq!(unready(&ClusterView { disk_stalled: true, ..view(vec![]) }).len(), 2);
+        assert_eq!(unready(&ClusterView { disk_slow: true, ..view(vec![]) }).len(), 2);
     }
 
     #[test]

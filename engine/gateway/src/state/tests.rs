@@ -111,16 +111,19 @@ fn a_write_without_room_is_refused_with_the_nodes_message() {
     use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
 
     run(async {
-        for message in [format!("{DISK_FULL} (node 1)"), format!("{OUT_OF_MEMORY}node 1 uses 9 of 9 MiB")] {
+        for (message, http, grpc) in [
+            (format!("{DISK_FULL} (node 1)"), 503, tonic::Code::Unavailable),
+            (format!("{OUT_OF_MEMORY}node 1 uses 9 of 9 MiB"), 507, tonic::Code::ResourceExhausted),
+        ] {
             let fake = Fake::start().await;
             fake.script().refusal = Some(message.clone());
             let put = vec![Operation::Put { key: b"k".to_vec(), value: Vec::new() }];
             let refused = fake.state(|_| {}).request(put, Consistency::Linearizable, 0, None).await.unwrap_err();
             let failure = Failure::from(refused);
             assert_eq!((failure.code, &failure.message), (Code::Unavailable, &message));
-            assert_eq!(failure.clone().into_response().status(), 507);
+            assert_eq!(failure.clone().into_response().status(), http);
             let status = crate::grpc::status::of(failure);
-            assert_eq!((status.code(), status.message()), (tonic::Code::ResourceExhausted, &message[..]));
+            assert_eq!((status.code(), status.message()), (grpc, &message[..]));
         }
     });
 }

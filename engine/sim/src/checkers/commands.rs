@@ -19,8 +19,13 @@ use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, Ended};
 
 /// Compares the clients' replies with the logs. `apart_ms` is the maximum clock skew between two nodes, if the clocks
-/// do not jump.
-pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: Option<u64>) -> Checked {
+/// do not jump. The length of locks is checked for those that were asked for at `since_us` or later.
+pub(crate) fn check(
+    calls: &[ClientCall],
+    logs: &BTreeMap<u32, Replayed>,
+    apart_ms: Option<u64>,
+    since_us: u64,
+) -> Checked {
     let mut places: BTreeMap<&[u8], Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
@@ -52,7 +57,7 @@ pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_
     }
     check_order(calls)?;
     check_reads(calls, logs)?;
-    apart_ms.map_or(Ok(()), |apart_ms| check_expiry(calls, logs, apart_ms))
+    apart_ms.map_or(Ok(()), |apart_ms| check_expiry(calls, logs, apart_ms, since_us))
 }
 
 /// A named write takes effect once, however often it is sent, and every sender gets the same result.
@@ -144,11 +149,12 @@ fn check_reads(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked 
 type LockGrant = (u64, u64, u64);
 
 /// A lock neither expires early nor stays visible long after its deadline.
-fn check_expiry(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: u64) -> Checked {
+fn check_expiry(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: u64, since_us: u64) -> Checked {
     let mut taken = BTreeMap::<_, LockGrant>::new(); // by key and value
     for (call, returned, _, found) in answered(calls) {
         if let [b"SET", key, value, .., wait_ms] = words(&call.operations[0])[..]
             && found == Some(Value::Text(String::from("OK")))
+            && call.invoked >= since_us
         {
             taken.insert((key, value), (call.invoked / 1_000, returned / 1_000, number(wait_ms).unsigned_abs()));
         }

@@ -21,6 +21,7 @@
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
+//! | a cluster without room refuses and stays up; a slow node does not lead | `shortage` | every tick, every refusal |
 //! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
 //! | a stale read respects its age bound | `staleness` | end |
@@ -49,6 +50,7 @@ pub(crate) mod losses;
 mod membership;
 mod promises;
 mod readiness;
+pub(crate) mod shortage;
 pub(crate) mod staleness;
 mod stalled_leader;
 mod state_hash;

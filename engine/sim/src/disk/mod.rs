@@ -214,6 +214,14 @@ impl Medium {
                 Ok(Done::Read(Buffer(self.read(*file, *offset, *length))))
             }
             (DiskOperation::Read { file, .. }, _) => failed("read", *file),
+            (DiskOperation::CreateSegment { file, bytes: 0, .. }, verdict) => {
+                self.remove_last(*file, if verdict == DiskVerdict::Sound { 3 } else { 1 });
+                match verdict {
+                    DiskVerdict::Sound => Ok(Done::Removed),
+                    DiskVerdict::NoSpace => Err(DiskError::NoSpace),
+                    DiskVerdict::Failed => failed("write wal.meta without", *file),
+                }
+            }
             (DiskOperation::CreateSegment { file, .. }, DiskVerdict::Sound) => {
                 self.create(file.0);
                 Ok(Done::Created)
@@ -272,6 +280,43 @@ impl Medium {
         self.meta = MetaFile::Counts(number + 1);
     }
 
+    /// Does the first `steps` of the three in which the production disk removes its last file.
+    fn remove_last(&mut self, file: FileNumber, steps: u64) {
+        if steps >= 1 {
+            self.files[file.0 as usize].blocks[0] = None;
+        }
+        if steps == 2 {
+            self.replace_meta_unflushed();
+        }
+        if steps >= 2 {
+            self.meta = MetaFile::Counts(file.0);
+        }
+        if steps >= 3 {
+            self.files.truncate(file.0 as usize);
+        }
+    }
+
+    /// Whether it writes several snapshots, so that it receives at least one.
+    pub(crate) fn receives_snapshot(&self) -> bool {
+        self.parts.len() > 1
+    }
+
+    /// Checks that a volume of `volume_bytes` holds the files after a pending operation. The error lists them.
+    pub(crate) fn fits(&self, name: u64, volume_bytes: u64) -> Result<(), String> {
+        let more_bytes = match self.pending.iter().find(|(pending, _)| *pending == name) {
+            Some((_, DiskOperation::CreateSegment { bytes: bytes @ 1.., .. })) => *bytes,
+            Some((_, DiskOperation::WriteSnapshot { length, .. })) => *length as u64,
+            _ => return Ok(()),
+        };
+        let snapshots = || self.snapshots.iter().chain(&self.parts).map(|(name, bytes)| (name, bytes.len() as u64));
+        let (files, segment_bytes) = (u64::from(self.file_count()), self.config.segment_bytes);
+        if files * segment_bytes + snapshots().map(|(_, bytes)| bytes).sum::<u64>() + more_bytes <= volume_bytes {
+            return Ok(());
+        }
+        let snapshots: Vec<_> = snapshots().map(|(name, bytes)| format!("{name} of {bytes}")).collect();
+        Err(format!("{files} files of {segment_bytes}, {snapshots:?} and {more_bytes} more in {volume_bytes} bytes"))
+    }
+
     /// A file that `wal.meta` does not count (yet).
     fn leave_uncounted(&mut self, number: u32, length: u64) {
         self.files.truncate(number as usize);
@@ -293,6 +338,7 @@ impl Medium {
             | DiskOperation::FinishSnapshot { .. }
             | DiskOperation::ReadSnapshot { .. }
             | DiskOperation::RemoveSnapshot { .. } => self.survive_snapshot_operation(operation, random),
+            DiskOperation::CreateSegment { file, bytes: 0, .. } => self.remove_last(*file, random.below(4)),
             DiskOperation::CreateSegment { file, bytes, .. } => match random.below(4) {
                 0 => {}
                 1 => self.leave_uncounted(file.0, random.below(*bytes)),

@@ -9,14 +9,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Submission};
-use ringraft_net::wire::{Operation, OperationRef};
+use ringraft_net::wire::{self, Operation, OperationRef};
 
 use super::World;
 use super::commands::COMMAND;
 use super::load::{Freshness, RequestGenerator};
 use super::users::GUEST;
-use crate::checkers::Checked;
-use crate::checkers::Violation;
+use crate::checkers::{Checked, Violation, shortage};
 use crate::events::Event;
 use crate::history::{CallOutcome, ClientCall, Ended};
 use crate::network::{Delivery, LinkId, Party, Side};
@@ -230,6 +229,8 @@ impl World {
         let place = &mut self.clients[client];
         while let Some(completion) = place.core.next_completion() {
             let (tag, position) = (completion.tag, completion.position);
+            let error = completion.result.as_ref().err().map(ToString::to_string).unwrap_or_default();
+            let lacks_room = error.contains(wire::OUT_OF_MEMORY) || error.contains(wire::DISK_FULL);
             let outcome = match completion.result {
                 Ok(results) => CallOutcome::Done { position, results: results.into_owned() },
                 Err(error) if error.is_outcome_unknown() => CallOutcome::Unknown,
@@ -246,6 +247,10 @@ impl World {
             let is_command = tag & COMMAND != 0;
             let calls = if is_command { &mut self.commands.calls } else { &mut self.history.calls };
             let call = &mut calls[call];
+            if lacks_room {
+                self.statistics.refused_for_room += 1;
+                shortage::refused(&self.plan, &call.operations, &error)?;
+            }
             match &outcome {
                 CallOutcome::Done { results, .. } => {
                     self.statistics.done += 1;

@@ -20,8 +20,8 @@ pub(crate) const COMMAND: u64 = 1 << 62;
 const AGAIN_PER_MILLION: u32 = 100_000;
 /// The chance that an increment has a name.
 const NAMED_PER_MILLION: u32 = 500_000;
-/// How long their answers are kept: longer than a run.
-const KEPT_MS: &str = "3600000";
+/// How long their answers are kept: longer than a run, also if its clocks are a day ahead.
+const KEPT_MS: &str = "360000000";
 
 /// The generator and the record of all command calls.
 pub(crate) struct Commands {

@@ -9,7 +9,7 @@ use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::life::End;
 
 use super::World;
-use crate::checkers::{Checked, Violation};
+use crate::checkers::{Checked, Violation, shortage};
 use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::Trap;
@@ -45,7 +45,7 @@ impl World {
     /// Reads the clocks of a machine.
     pub(crate) fn clocks(&self, node: usize) -> Now {
         let now_us = self.now_us();
-        Now { clock_us: self.nodes[node].clock_us(now_us), unix_ms: self.plan.calendar.unix_ms(node, now_us) }
+        Now { clock_us: self.nodes[node].clock_us(now_us), unix_ms: self.plan.unix_ms(node, now_us) }
     }
 
     pub(crate) fn tick(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
@@ -61,6 +61,9 @@ impl World {
         self.exchange(node, shard)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         self.checkers.tick(node, shard, host.server.shard())?;
+        if !self.active_faults.over {
+            shortage::tick(&self.plan, node, host.server.shard(), self.events.now_us())?;
+        }
         self.events.after(tick_us, Event::Tick { node, incarnation, shard });
         self.hand_to_disk(node, shard);
         self.raise(node, shard);
@@ -182,13 +185,23 @@ impl World {
             }
             return Ok(());
         }
-        let verdict = self.verdict(node, kind);
+        let mut verdict = self.verdict(node, kind);
+        if let Some(Err(files)) = self.volume_bytes().map(|bytes| self.nodes[node].media[shard].fits(operation, bytes))
+        {
+            let (incarnation, receives) =
+                (self.nodes[node].incarnation, self.nodes[node].media[shard].receives_snapshot());
+            let host = self.nodes[node].host(incarnation, shard).filter(|_| !receives);
+            host.map_or(Ok(()), |host| shortage::filled(&self.plan, host.server.shard(), &files))?;
+            verdict = DiskVerdict::NoSpace;
+        }
         let place = &mut self.nodes[node];
         let Some(completion) = place.media[shard].finish(operation, verdict, &mut self.streams.disk) else {
             return Ok(());
         };
         if verdict == DiskVerdict::Failed {
-            place.may_fail |= !kind.is_of_snapshot(); // a snapshot error must not stop the node
+            // A snapshot error must not stop the node, unless it has no memory for a state beside the one in the file.
+            let has_budget = !self.plan.resources.budget_bytes.is_empty();
+            place.may_fail |= !kind.is_of_snapshot() || kind == OperationKind::SnapshotRead && has_budget;
             self.note(format_args!("n{} shard {shard}: a disk {kind:?} fails", node + 1));
         }
         match kind {
@@ -206,6 +219,11 @@ impl World {
         }
         self.raise(node, shard);
         Ok(())
+    }
+
+    /// The size of each shard's volume, while it is small.
+    pub(crate) fn volume_bytes(&self) -> Option<u64> {
+        self.plan.resources.volume_bytes.filter(|_| !self.active_faults.over)
     }
 
     /// Decides an operation's result from the disk's current faults.

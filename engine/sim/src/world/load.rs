@@ -70,7 +70,7 @@ impl RequestGenerator {
     fn value(&mut self, load: &ClientLoad) -> Vec<u8> {
         self.written += 1;
         let mut value = format!("{}.{}.", self.client, self.written).into_bytes();
-        let length = self.random.magnitude(8, load.value_bytes_max.max(8)) as usize;
+        let length = self.random.magnitude(load.value_bytes_min, load.value_bytes_max.max(8)) as usize;
         if value.len() < length {
             value.resize(length, b'_');
         }

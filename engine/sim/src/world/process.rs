@@ -230,7 +230,12 @@ impl World {
 
     /// Exchanges state between a shard and its node's board, and executes the resulting commands.
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
+        let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.plan.resident_bytes(node, self.now_us()));
+        let budget_bytes = self.plan.resources.budget_bytes.get(node).filter(|_| !self.active_faults.over);
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
+        let supply = board.supply_mut();
+        (supply.memory_budget_bytes, supply.resident_bytes) = (budget_bytes.copied().unwrap_or(0), resident_bytes);
+        supply.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; usize::from(self.plan.shards)]);
         host.server.exchange(board);
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());
         self.obey(node, shard)

@@ -23,6 +23,7 @@ use crate::group::rules;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
+use crate::ports::room;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{FIRST_EPOCH, Topology};
 
@@ -39,6 +40,8 @@ enum ChangeStage {
     Outdated,
     /// A configuration is not committed yet, or an earlier entry is not applied yet.
     Committing,
+    /// A new voter has no room for the group.
+    NoRoom,
     CatchingUp,
     HandingOver,
     Joint,
@@ -48,6 +51,8 @@ enum ChangeStage {
 pub(in crate::group) enum MembershipAction {
     /// Record in the log that the group acts on the topology of this epoch.
     LogEpoch(u64),
+    /// Tell the operator that this node has no room for the group.
+    AwaitRoom(NodeId),
     /// Send the messages of the handover that the core has started.
     HandOver,
     Propose(Membership),
@@ -95,6 +100,7 @@ impl MembershipDriver {
             ChangeStage::Settled => "settled",
             ChangeStage::Outdated => "outdated",
             ChangeStage::Committing => "committing",
+            ChangeStage::NoRoom => "no_room",
             ChangeStage::CatchingUp => "catching_up",
             ChangeStage::HandingOver => "handing_over",
             ChangeStage::Joint => "joint",
@@ -127,6 +133,9 @@ impl MembershipDriver {
                 Some(logged) if rules::is_outdated(target.epoch(), logged) => (ChangeStage::Outdated, None),
                 Some(logged) if logged < target.epoch() => {
                     (ChangeStage::Committing, Some(MembershipAction::LogEpoch(target.epoch())))
+                }
+                Some(_) if let Some(node) = without_room(target, core.membership(), state, peers) => {
+                    (ChangeStage::NoRoom, Some(MembershipAction::AwaitRoom(node)))
                 }
                 Some(_) => {
                     let has_caught_up = |node| core.has_caught_up(node, self.catch_up_bytes);
@@ -168,6 +177,16 @@ impl MembershipDriver {
         self.handovers += 1;
         core.transfer_leadership(to).is_ok()
     }
+}
+
+/// A future voter that has no room for the group. A learner may hold it already.
+fn without_room(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
+    let mut new = target.voters().iter().copied().filter(|node| !members.is_voter(*node));
+    new.find(|node| {
+        let sizes = (state.machine().memory_bytes(), state.machine().snapshot_bytes());
+        let (memory_bytes, file_bytes) = if members.contains(*node) { (0, 0) } else { sizes };
+        peers.conditions.of(*node).is_some_and(|node| !room::takes_replica(node, memory_bytes, file_bytes))
+    })
 }
 
 /// On a leader: the epoch of the newest topology that any leader of the group has acted on. It is `None` until the leader

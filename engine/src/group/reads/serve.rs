@@ -171,6 +171,9 @@ impl ReadServer<'_> {
 
     /// Replies from the current state. Only a range may still have to wait, until the keys are sorted.
     fn reply(&mut self, request: &[u8], requester: Requester) {
+        if self.state.machine().is_hollow() {
+            return self.refuse_not_caught_up(requester);
+        }
         let (machine, replies) = (self.state.machine(), &mut self.replies);
         let (position, term) = (self.state.position(), self.core.term());
         let unsent_before = replies.clients.unsent_bytes(requester.connection);

@@ -84,7 +84,7 @@ impl BackupReaders {
         let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
         let known = self.readers.iter().position(continues).map(|at| self.readers.swap_remove(at));
         let known = known.filter(|known| known.index == index).map(|known| known.file_bytes);
-        let mark = storage.wal.snapshot_marks(group).iter().find(|mark| mark.index == index);
+        let mark = storage.wal.continued_marks(group).iter().find(|mark| mark.index == index);
         let refuse = |message| Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
         let file_bytes = match (known, mark) {
             (Some(file_bytes), _) => file_bytes,
@@ -139,7 +139,8 @@ impl BackupReaders {
             }
         } else {
             let group = done.snapshot.group;
-            let message = format!("this node cannot read snapshot {index} of group {group}; see its log");
+            let why = done.result.as_ref().err().map(ToString::to_string).unwrap_or_default();
+            let message = format!("this node cannot read snapshot {index} of group {group}: {why}");
             replies.admin(requester, &AdminReply::Refused { code: AdminRefusal::Failed, message });
             self.readers.swap_remove(at);
         }

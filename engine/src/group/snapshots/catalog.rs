@@ -8,6 +8,7 @@ use crate::group::rules;
 use crate::limits::Limits;
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
+use crate::state_machine::StateMachine;
 
 /// The ticks between a failed attempt to take a snapshot and the next one.
 const PAUSE_TICKS: u32 = 40;
@@ -28,6 +29,10 @@ pub(super) struct Catalog {
     pub(super) wanted: bool,
     /// The ticks until the next attempt, after a failed one.
     pub(super) pause_ticks: u32,
+    /// Why the disk has refused a snapshot since the last tick. The operators who wait are told.
+    pub(super) failure: Option<String>,
+    /// The log is to be cut up to this entry or further, even if no older snapshot is left to fall back to.
+    pub(super) releases: Option<Index>,
 }
 
 impl Catalog {
@@ -46,20 +51,28 @@ impl Catalog {
         self.wanted || growth.bytes >= settings.log_bytes.max(share_of_state) || growth.entries >= settings.log_entries
     }
 
+    /// The sentence for an operator about a snapshot that has failed.
+    pub(super) fn cannot_take(&self, why: &str, machine: &StateMachine) -> String {
+        let (group, mib) = (self.group.0, machine.snapshot_bytes().div_ceil(1 << 20));
+        format!(
+            "this node cannot take a snapshot of group {group}, of about {mib} MiB, so its log cannot shrink: {why}"
+        )
+    }
+
     /// Delays the next attempt to take a snapshot.
     pub(super) fn pause(&mut self) {
         self.pause_ticks = PAUSE_TICKS;
     }
 
-    /// Whether there is a file that no mark names any more.
+    /// Whether there is a file that the log does not continue.
     pub(super) fn has_obsolete<D: Disk>(&self, storage: &Storage<D>) -> bool {
-        let marks = storage.wal.snapshot_marks(self.group.0);
+        let marks = storage.wal.continued_marks(self.group.0);
         self.files.iter().any(|index| !rules::is_snapshot_needed(*index, marks))
     }
 
-    /// Removes one file that no mark names and that is not in use.
+    /// Removes one such file that is not in use.
     pub(super) fn remove_obsolete<D: Disk>(&mut self, is_in_use: impl Fn(Index) -> bool, storage: &mut Storage<D>) {
-        let marks = storage.wal.snapshot_marks(self.group.0);
+        let marks = storage.wal.continued_marks(self.group.0);
         let is_free = |index: &Index| !rules::is_snapshot_needed(*index, marks) && !is_in_use(*index);
         let Some(at) = self.files.iter().position(is_free) else { return };
         // The WAL refuses while an operation on the file or a mark is in flight. A later tick then tries again.

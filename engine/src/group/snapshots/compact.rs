@@ -1,7 +1,7 @@
 //! Decides how much of the log is removed once snapshots cover it.
 //!
 //! The log is cut up to the second newest durable snapshot. So a damaged newest file leaves a way back. Only
-//! `Snapshots::unpin` cuts up to the newest one, for an idle group in a WAL that is too long.
+//! `shard/unpin.rs` has it cut up to the newest one: for an idle group in a WAL that is too long, and to free the disk.
 //!
 //! ```text
 //!   log:  | ......... older snapshot | ......... newest snapshot | ......... now

@@ -5,6 +5,7 @@
 //!   compact.rs   then the log is cut up to the previous snapshot, and older files are removed
 //!   send.rs      a finished file goes to a follower, one acknowledged chunk at a time
 //!   receive.rs   chunks -> part file and a new state machine -> finished -> installed
+//!   load.rs      the installed file -> the keys of a state that was installed hollow
 //!   requests.rs  an operator waits for a snapshot
 //!   backup.rs    an operator reads a finished file
 //! ```
@@ -12,12 +13,13 @@
 //!
 //! Invariants:
 //! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
-//! - A snapshot that cannot be taken or sent does not stop the node. It is tried again.
+//! - A snapshot that cannot be taken or sent does not stop the node. It is reported, and tried again.
 //! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick.
 
 mod backup;
 mod catalog;
 mod compact;
+mod load;
 pub(super) mod receive;
 mod requests;
 mod send;
@@ -30,6 +32,7 @@ use ringraft_wal::{Disk, SnapshotDone};
 use self::backup::BackupReaders;
 use self::catalog::Catalog;
 use self::compact::Compaction;
+use self::load::SnapshotLoader;
 use self::receive::{Installed, SnapshotReceiver};
 use self::requests::SnapshotRequests;
 use self::send::SnapshotSender;
@@ -50,6 +53,7 @@ pub(crate) struct Snapshots {
     compaction: Compaction,
     sender: SnapshotSender,
     receiver: SnapshotReceiver,
+    loader: Option<Box<SnapshotLoader>>,
     requests: SnapshotRequests,
     backups: BackupReaders,
 }
@@ -59,11 +63,21 @@ impl Snapshots {
     pub(super) fn new(group: GroupId, settings: SnapshotSettings, limits: Limits, mut files: Vec<Index>) -> Self {
         files.sort_unstable();
         Self {
-            catalog: Catalog { group, settings, limits, files, wanted: false, pause_ticks: 0 },
+            catalog: Catalog {
+                group,
+                settings,
+                limits,
+                files,
+                wanted: false,
+                pause_ticks: 0,
+                failure: None,
+                releases: None,
+            },
             taker: SnapshotTaker::default(),
             compaction: Compaction::default(),
             sender: SnapshotSender::default(),
             receiver: SnapshotReceiver::default(),
+            loader: None,
             requests: SnapshotRequests::default(),
             backups: BackupReaders::default(),
         }
@@ -77,7 +91,7 @@ impl Snapshots {
     /// The activity as metrics show it: 0 none, 1 taking, 2 sending, 3 receiving, 4 installing.
     pub(super) fn activity(&self, is_installing: bool) -> u64 {
         let (takes, receives) = (self.taker.index().is_some(), self.receiver.index().is_some());
-        let active = [takes, self.sender.is_active(), receives, is_installing];
+        let active = [takes, self.sender.is_active(), receives, is_installing || self.loader.is_some()];
         active.iter().rposition(|is_active| *is_active).map_or(0, |at| at as u64 + 1)
     }
 
@@ -86,15 +100,36 @@ impl Snapshots {
         self.compaction.is_deferred()
     }
 
+    /// The memory that the replica needs with a snapshot that it receives, if its state has `state_bytes`.
+    pub(super) fn memory_bytes(&self, state_bytes: u64) -> u64 {
+        self.receiver.memory_bytes(state_bytes)
+    }
+
+    /// The number of files, also unfinished ones, and about their bytes. A new one has `state_bytes`.
+    pub(crate) fn files<D: Disk>(&self, state_bytes: u64, storage: &Storage<D>) -> (usize, u64) {
+        let marks = storage.wal.snapshot_marks(self.catalog.group.0);
+        let bytes =
+            |index: Index| marks.iter().find(|mark| mark.index == index).map_or(state_bytes, |mark| mark.file_bytes);
+        let unfinished = [self.taker.index(), self.receiver.index()].into_iter().flatten();
+        let files = self.catalog.files.iter().copied().chain(unfinished);
+        (files.clone().count(), files.map(bytes).sum())
+    }
+
+    /// Whether it sends a snapshot to a member.
+    pub(crate) fn is_sending(&self) -> bool {
+        self.sender.is_active()
+    }
+
     /// Whether a turn may have work to do here.
     pub(super) fn want_turn(&self) -> bool {
-        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits()
+        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits() || self.loader.is_some()
     }
 
     /// Whether a tick would have nothing to do here.
     pub(super) fn are_idle<D: Disk>(&self, state: &AppliedState, storage: &Storage<D>) -> bool {
         !self.want_turn()
-            && self.receiver.index().is_none()
+            && self.receiver.is_idle()
+            && self.catalog.releases.is_none()
             && self.requests.is_empty()
             && self.backups.is_empty()
             && !self.compaction.is_deferred()
@@ -104,14 +139,15 @@ impl Snapshots {
     }
 
     /// The first part of a tick: counts timeouts, and gives up the followers that do not answer.
-    pub(super) fn tick_timeouts(&mut self, core: &mut RaftCore, budget: &mut Budget) {
+    pub(super) fn tick_timeouts<D: Disk>(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
-        self.sender.tick(self.catalog.settings.patience_ticks, core, budget);
+        self.sender.tick(&self.catalog, core, port);
+        self.receiver.tick(self.catalog.settings.patience_ticks, port.storage);
     }
 
     /// The second part of a tick: replies to operators. A durable snapshot covers the entries up to `durable`.
     pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
-        self.requests.tick(self.catalog.group.0, durable, replies);
+        self.requests.tick(self.catalog.group.0, durable, self.catalog.failure.take().as_deref(), replies);
         self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
         self.backups.tick(replies.clients);
     }
@@ -123,11 +159,22 @@ impl Snapshots {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) {
-        let written = [self.taker.index(), self.receiver.index()];
+        let written = [self.taker.index(), self.receiver.index(), self.loader.as_ref().map(|loader| loader.index())];
         let is_in_use = |index| written.contains(&Some(index)) || self.sender.uses(index) || self.backups.uses(index);
         self.catalog.remove_obsolete(is_in_use, port.storage);
         self.compaction.run(&self.catalog, &self.sender, replication, state.last_applied(), port.storage);
-        if self.catalog.pause_ticks == 0 && self.catalog.is_due(state) && self.receiver.index().is_none() {
+        if let Some(index) = self.catalog.releases {
+            let durable = port.storage.durable_snapshot_index(self.catalog.group).min(state.last_applied());
+            // A new snapshot may need the space of the older file, so the cut does not wait for it.
+            if durable >= index || port.room.is_crowded {
+                compact::cut_log(durable, replication, durable, port.storage);
+            }
+            self.catalog.releases = Some(index).filter(|index| durable < *index);
+            self.catalog.wanted |=
+                port.storage.snapshot_index(self.catalog.group) < index && self.taker.index().is_none();
+        }
+        let may_start = self.catalog.pause_ticks == 0 && !port.room.is_crowded && self.receiver.index().is_none();
+        if may_start && self.catalog.is_due(state) {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
     }
@@ -142,6 +189,18 @@ impl Snapshots {
         self.taker.proceed(&mut self.catalog, replication, &mut state.machine, port);
         self.sender.start_reads(&self.catalog, port);
         self.backups.start_reads(&self.catalog, port);
+        self.loader.iter_mut().for_each(|loader| loader.start_read(&self.catalog, port.storage));
+    }
+
+    /// Takes a piece of the snapshot of a hollow state. Returns whether the state is whole now.
+    pub(super) fn on_loader_done<D: Disk>(
+        &mut self,
+        done: &SnapshotDone<D::Buffer>,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        let loaded = SnapshotLoader::on_read(&mut self.loader, done).map_err(|fatal| port.storage.fail(fatal));
+        loaded.ok().flatten().map(|machine| state.replace(machine)).is_some()
     }
 
     /// Handles a completed write to the snapshot that is being taken.
@@ -187,6 +246,11 @@ impl Snapshots {
         }
     }
 
+    /// Frees the log up to the applied entry `index` and the files before it, with a new snapshot if that is needed.
+    pub(crate) fn release(&mut self, index: Index) {
+        self.catalog.releases = self.catalog.releases.max(Some(index));
+    }
+
     /// Starts to send a snapshot to `to`, because the core has asked for that.
     pub(super) fn start_sending<D: Disk>(
         &mut self,
@@ -228,9 +292,9 @@ impl Snapshots {
     pub(super) fn on_chunk<D: Disk>(
         &mut self,
         from: NodeId,
-        piece: &SnapshotPiece,
-        chunk: &[u8],
+        (piece, chunk): (&SnapshotPiece, &[u8]),
         core: &mut RaftCore,
+        state: &AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<Installed> {
         let (last, term) = (EntryId { term: piece.last_term, index: piece.last_index }, core.term());
@@ -244,8 +308,17 @@ impl Snapshots {
             let _ = core.install_snapshot(from, piece.term, last, core.membership().clone());
             return Some(Installed { offer, mark: None });
         }
+        if self.receiver.ignores(piece.file_bytes, port.room) {
+            return None;
+        }
+        if piece.offset == 0 && port.room.is_crowded && self.receiver.index().is_none() {
+            offer.answer(0, self.catalog.group, term, port.peers); // older snapshots are being removed for it
+            return None;
+        }
+        let state_bytes = state.machine().memory_bytes();
         let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
-        if let Err(next_offset) = selected.and_then(|()| self.receiver.write(piece.offset, chunk, &self.catalog, port))
+        if let Err(next_offset) =
+            selected.and_then(|()| self.receiver.write(piece.offset, chunk, state_bytes, &self.catalog, port))
         {
             offer.answer(next_offset, self.catalog.group, term, port.peers);
         }
@@ -269,11 +342,12 @@ impl Snapshots {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<Installed> {
-        let (offer, loaded) = self.receiver.take_complete(port.storage)?;
+        let (offer, loaded) = self.receiver.take_complete(port)?;
         if !replication.install(offer.from, offer.term, offer.last, loaded.members) {
             return Some(Installed { offer, mark: None });
         }
         self.taker.abort(&mut self.catalog, &mut state.machine, port);
+        self.loader = loaded.machine.is_hollow().then(|| Box::new(SnapshotLoader::new(loaded.mark, &self.catalog)));
         state.replace(loaded.machine);
         self.catalog.wanted = false;
         port.counters.snapshots_installed += 1;

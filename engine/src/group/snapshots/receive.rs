@@ -1,6 +1,10 @@
 //! Receives a snapshot from the leader. Each chunk goes into a file and into a new state machine.
 //!
+//! If the memory cannot hold that beside the old one, the keys are only verified and measured. Then a hollow state is
+//! installed, and `load.rs` fills it from the file.
+//!
 //! Invariants:
+//! - A state that the memory cannot hold in place of the old one is not installed.
 //! - Nothing of the new state is served before it is complete and its hash is right.
 //! - The file is durable before the log refers to it.
 //! - The log and the state are replaced together, and only if the log lacks the last entry of the snapshot.
@@ -8,13 +12,14 @@
 
 use ringraft_net::wire::SnapshotAnswer;
 use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
-use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket};
+use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
 
 use super::catalog::Catalog;
 use crate::group::membership::encode::membership_of;
 use crate::group::rules::{self, FileStage};
 use crate::ports::io::SnapshotPort;
 use crate::ports::peers::Peers;
+use crate::ports::room::Room;
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{Chunk, ChunkReader, Expected, FileHead};
 use crate::state_machine::{StateLoader, StateMachine};
@@ -25,8 +30,13 @@ type NextOffset = u64;
 /// Tells the leader that this replica cannot take the snapshot now.
 const REFUSED: NextOffset = u64::MAX;
 
-/// The room in the log that a hard state and a mark need.
-const MARK_ROOM_BYTES: usize = 4096;
+/// An upper estimate of the memory that a key needs beside its bytes.
+const KEY_BYTES: u64 = 320;
+
+/// The longest time for which snapshots are ignored after one did not fit.
+const TOO_LARGE_TICKS: u32 = 1_200;
+
+const TOPIC: &str = "receiving snapshots";
 
 /// Identifies a snapshot and the leader that sends it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,6 +88,8 @@ struct Receiving {
     content: Option<(FileHead, StateLoader)>,
     /// The bytes written so far.
     offset: u64,
+    /// The memory that is set aside for the new state; `None` if that is hollow.
+    beside_bytes: Option<u64>,
     stage: ReceiveStage,
 }
 
@@ -93,48 +105,99 @@ enum ReceiveStage {
 }
 
 impl Receiving {
-    /// Verifies a chunk and adds it to the new state. Returns whether it is valid.
-    fn load(&mut self, chunk: &[u8], catalog: &Catalog) -> bool {
-        match self.reader.take(chunk) {
-            Ok(Chunk::Head(head)) if head.state.last == self.offer.last => {
-                let loader = StateLoader::new(catalog.group, catalog.limits, head.state);
+    /// Verifies a chunk and adds it to the new state.
+    fn load(&mut self, chunk: &[u8], catalog: &Catalog, room: &mut Room) -> Result<(), String> {
+        match self.reader.take(chunk).map_err(|error| error.to_string())? {
+            Chunk::Head(head) if head.state.last == self.offer.last => {
+                let mut loader = StateLoader::new(catalog.group, catalog.limits, head.state);
+                let keys_bytes = head.state.key_count.saturating_mul(KEY_BYTES);
+                let bytes = (self.offer.file_bytes / 4).saturating_mul(5).saturating_add(keys_bytes);
+                self.beside_bytes = room.fits_beside(bytes).then_some(bytes);
+                match self.beside_bytes {
+                    Some(_) => room.own.memory_room_bytes = room.own.memory_room_bytes.saturating_sub_unsigned(bytes),
+                    None => loader = loader.hollow(),
+                }
                 self.content = Some((head, loader));
-                true
+                Ok(())
             }
-            Ok(Chunk::Head(_)) | Err(_) => false,
-            Ok(Chunk::Data(bytes)) => self.content.as_mut().is_some_and(|(_, loader)| loader.push(bytes).is_ok()),
-            Ok(Chunk::End) => self.offset + chunk.len() as u64 == self.offer.file_bytes,
+            Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => {
+                loader.push(bytes).map_err(|error| error.to_string())
+            }
+            Chunk::End if self.offset + chunk.len() as u64 == self.offer.file_bytes => Ok(()),
+            _ => Err(String::from("the file is not the one that was announced")),
         }
     }
 
-    /// Makes a complete file durable, and then verifies the state as a whole. Returns the new stage, or `None` on failure.
+    /// Makes a complete file durable, and then verifies the state as a whole. Returns the new stage.
     fn conclude<D: Disk>(
         &mut self,
         file: FileStage,
         catalog: &mut Catalog,
         storage: &mut Storage<D>,
-    ) -> Option<ReceiveStage> {
+    ) -> Result<ReceiveStage, String> {
         if !rules::may_install(file) {
             let started =
                 storage.start_file_operation(FileOwner::Receiver, |wal, disk| wal.finish_snapshot(self.name, disk));
-            return started.ok().map(ReceiveStage::Finishing);
+            return started.map(ReceiveStage::Finishing).map_err(|error| error.to_string());
         }
         catalog.files.push(self.name.index);
-        let (head, loader) = self.content.take()?;
-        let (machine, members) = (loader.finish().ok()?, membership_of(&head.members));
+        let (head, loader) = self.content.take().ok_or("the file has no head")?;
+        let (machine, members) = (loader.finish().map_err(|error| error.to_string())?, membership_of(&head.members));
         let (SnapshotOffer { last, file_bytes, .. }, state_hash) = (self.offer, head.state.state_hash);
         let mark = SnapshotMark { term: last.term, index: last.index, file_bytes, state_hash, replaces_log: true };
-        Some(ReceiveStage::Complete(Box::new(ReceivedSnapshot { machine, members, mark })))
+        Ok(ReceiveStage::Complete(Box::new(ReceivedSnapshot { machine, members, mark })))
     }
+}
+
+/// A snapshot that did not fit into the memory. The next is tried if it is smaller, with more headroom, or after a while.
+#[derive(Clone, Copy, Debug)]
+struct TooLarge {
+    file_bytes: u64,
+    needed_bytes: i64,
+    ticks_left: u32,
 }
 
 /// Receives the snapshots of one replica.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotReceiver {
     receiving: Option<Receiving>,
+    too_large: Option<TooLarge>,
+    /// The ticks since the last chunk.
+    silent_ticks: u32,
 }
 
 impl SnapshotReceiver {
+    /// The memory that the replica needs with the snapshot, if its state has `state_bytes` now.
+    pub(super) fn memory_bytes(&self, state_bytes: u64) -> u64 {
+        match &self.receiving {
+            Some(Receiving { beside_bytes: Some(bytes), .. }) => state_bytes + bytes,
+            Some(Receiving { content: Some((_, loader)), .. }) => state_bytes.max(loader.memory_bytes()),
+            Some(Receiving { stage: ReceiveStage::Complete(new), .. }) => state_bytes.max(new.machine.memory_bytes()),
+            _ => state_bytes,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.receiving.is_none() && self.too_large.is_none()
+    }
+
+    /// Counts one tick, and gives up a transfer that its leader has left: it holds memory, and blocks the own snapshots.
+    pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, storage: &mut Storage<D>) {
+        self.too_large =
+            self.too_large.and_then(|last| Some(TooLarge { ticks_left: last.ticks_left.checked_sub(1)?, ..last }));
+        self.silent_ticks = self.silent_ticks.saturating_add(1);
+        let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
+        if waits && self.silent_ticks > patience_ticks.saturating_mul(3) {
+            self.discard(storage);
+        }
+    }
+
+    /// Whether a snapshot of this size is ignored. Its leader then tries again after a timeout, and not at once.
+    pub(super) fn ignores(&self, file_bytes: u64, room: &Room) -> bool {
+        self.too_large
+            .is_some_and(|last| file_bytes > last.file_bytes / 8 * 7 && room.headroom_bytes < last.needed_bytes)
+    }
+
     /// The index of the snapshot that is being received.
     pub(super) fn index(&self) -> Option<Index> {
         self.receiving.as_ref().map(|receiving| receiving.name.index)
@@ -165,8 +228,15 @@ impl SnapshotReceiver {
         }
         let (group, identity) = (catalog.group, catalog.settings.identity);
         let reader = ChunkReader::new(Expected { group, identity, limits_digest: catalog.limits.digest() });
-        self.receiving =
-            Some(Receiving { offer, name, reader, content: None, offset: 0, stage: ReceiveStage::Waiting });
+        self.receiving = Some(Receiving {
+            offer,
+            name,
+            reader,
+            content: None,
+            offset: 0,
+            beside_bytes: None,
+            stage: ReceiveStage::Waiting,
+        });
         Ok(())
     }
 
@@ -178,23 +248,37 @@ impl SnapshotReceiver {
         &mut self,
         offset: u64,
         chunk: &[u8],
+        state_bytes: u64,
         catalog: &Catalog,
         port: &mut SnapshotPort<'_, D>,
     ) -> Result<(), NextOffset> {
+        let before_bytes = self.memory_bytes(state_bytes);
+        self.silent_ticks = 0;
         let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else {
             return Ok(()); // the chunk is a duplicate
         };
         if offset != receiving.offset {
             return Err(receiving.offset);
         }
-        if !receiving.load(chunk, catalog) {
-            return Err(self.fail(port));
-        }
-        let started = port.storage.start_file_operation(FileOwner::Receiver, |wal, disk| {
-            wal.write_snapshot(receiving.name, offset, chunk, disk)
+        let started = receiving.load(chunk, catalog, port.room).and_then(|()| {
+            let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(receiving.name, offset, chunk, disk);
+            port.storage.start_file_operation(FileOwner::Receiver, write).map_err(|error| error.to_string())
         });
-        let Ok(ticket) = started else { return Err(self.fail(port)) };
-        receiving.stage = ReceiveStage::Writing(ticket, chunk.len());
+        match started {
+            Ok(ticket) => receiving.stage = ReceiveStage::Writing(ticket, chunk.len()),
+            Err(error) => return Err(self.fail(&error, port)),
+        }
+        let (is_hollow, file_bytes) = (receiving.beside_bytes.is_none(), receiving.offer.file_bytes);
+        let grown_bytes = self.memory_bytes(state_bytes).saturating_sub(before_bytes);
+        if is_hollow && grown_bytes > 0 && !port.room.can_follow(grown_bytes) {
+            let needed_bytes = self.memory_bytes(state_bytes) - state_bytes + (file_bytes - offset.min(file_bytes)) / 2;
+            self.too_large =
+                Some(TooLarge { file_bytes, needed_bytes: needed_bytes.cast_signed(), ticks_left: TOO_LARGE_TICKS });
+            return Err(
+                self.fail("it does not fit: delete keys, or give this node more memory (memory_bytes_max)", port)
+            );
+        }
+        port.room.headroom_bytes = port.room.headroom_bytes.saturating_sub_unsigned(grown_bytes);
         Ok(())
     }
 
@@ -214,33 +298,46 @@ impl SnapshotReceiver {
         };
         receiving.offset += written as u64;
         let offer = receiving.offer;
-        let next = if done.result.is_err() {
-            None
+        let next = if let Err(error) = &done.result {
+            Err(error.to_string())
         } else if receiving.reader.is_complete() {
             receiving.conclude(file, catalog, port.storage)
         } else {
             offer.answer(receiving.offset, catalog.group, term, port.peers);
-            Some(ReceiveStage::Waiting)
+            Ok(ReceiveStage::Waiting)
         };
-        let Some(next) = next else {
-            offer.answer(self.fail(port), catalog.group, term, port.peers);
-            return false;
-        };
-        receiving.stage = next;
+        match next {
+            Ok(next) => receiving.stage = next,
+            Err(error) => {
+                offer.answer(self.fail(&error, port), catalog.group, term, port.peers);
+                return false;
+            }
+        }
         matches!(receiving.stage, ReceiveStage::Complete(_))
     }
 
     /// Takes the snapshot out if it is complete and the log has room for its mark.
-    pub(super) fn take_complete<D: Disk>(&mut self, storage: &Storage<D>) -> Option<(SnapshotOffer, ReceivedSnapshot)> {
-        let has_room = || storage.wal.has_room(MARK_ROOM_BYTES) && storage.wal.has_room_for_hard_state();
+    pub(super) fn take_complete<D: Disk>(
+        &mut self,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> Option<(SnapshotOffer, ReceivedSnapshot)> {
+        let has_room = || port.storage.wal.has_room_for_hard_state(); // a mark may use the blocks that a hard state leaves
         match self.receiving.take_if(|receiving| matches!(receiving.stage, ReceiveStage::Complete(_)) && has_room())? {
-            Receiving { offer, stage: ReceiveStage::Complete(snapshot), .. } => Some((offer, *snapshot)),
+            Receiving { offer, stage: ReceiveStage::Complete(snapshot), .. } => {
+                port.warnings.end(TOPIC);
+                Some((offer, *snapshot))
+            }
             _ => None,
         }
     }
 
     /// Discards a snapshot that is invalid or cannot be written. Returns the answer that makes the leader try again later.
-    fn fail<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) -> NextOffset {
+    fn fail<D: Disk>(&mut self, why: &str, port: &mut SnapshotPort<'_, D>) -> NextOffset {
+        if let Some(Receiving { name, offer, .. }) = &self.receiving {
+            let (group, from) = (name.group, offer.from.0);
+            port.warnings
+                .error(TOPIC, format!("this node cannot take the snapshot of group {group} from node {from}: {why}"));
+        }
         port.counters.snapshots_failed += 1;
         self.discard(port.storage);
         REFUSED
@@ -249,8 +346,7 @@ impl SnapshotReceiver {
     /// Discards the snapshot that is being received, if any.
     pub(super) fn discard<D: Disk>(&mut self, storage: &mut Storage<D>) {
         if let Some(old) = self.receiving.take() {
-            // The WAL refuses while a write is in flight. A later attempt or the next start then removes the part file.
-            let _ = storage.wal.remove_snapshot(old.name, true, &mut storage.disk);
+            storage.remove_part(old.name);
         }
     }
 }

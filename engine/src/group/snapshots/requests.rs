@@ -1,6 +1,6 @@
 //! The operators who wait for a snapshot. It is taken like any other, when the group's turn comes.
 //!
-//! Invariant: each operator gets one reply, when the snapshot is durable or the request times out.
+//! Invariant: each operator gets one reply, when the snapshot is durable, has failed, or takes too long.
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::Index;
@@ -54,8 +54,8 @@ impl SnapshotRequests {
         Ok(())
     }
 
-    /// Replies to the requests that the snapshot `durable` covers, and to those that time out.
-    pub(super) fn tick(&mut self, group: u32, durable: Index, replies: &mut Replies<'_>) {
+    /// Replies to the requests that the snapshot `durable` covers, and to those that time out or meet a `failure`.
+    pub(super) fn tick(&mut self, group: u32, durable: Index, failure: Option<&str>, replies: &mut Replies<'_>) {
         self.waiting.retain_mut(|request| {
             if !replies.clients.is_open(request.requester.connection) {
                 return false;
@@ -63,6 +63,8 @@ impl SnapshotRequests {
             request.ticks_left = request.ticks_left.saturating_sub(1);
             let reply = if durable >= request.index {
                 AdminReply::SnapshotTaken { group, index: durable }
+            } else if let Some(message) = failure {
+                AdminReply::Refused { code: AdminRefusal::Failed, message: message.to_owned() }
             } else if request.ticks_left == 0 {
                 let message = format!("no snapshot of group {group} was durable in time; see the log and the status");
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message }

@@ -16,6 +16,8 @@ use crate::ports::io::{Budget, SnapshotPort};
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{ChunkBytes, chunk_length};
 
+const TOPIC: &str = "sending snapshots";
+
 /// A snapshot on its way to one follower.
 #[derive(Debug)]
 struct Sending {
@@ -144,6 +146,9 @@ impl SnapshotSender {
                 stream.start_read(length, catalog, port.storage);
             }
             _ => {
+                let why =
+                    done.result.as_ref().err().map_or_else(|| String::from("the file is damaged"), ToString::to_string);
+                port.warnings.error(TOPIC, not_sent(catalog, to, &why));
                 self.fail(to, mark.index, catalog, core, port);
                 return true;
             }
@@ -173,8 +178,10 @@ impl SnapshotSender {
         if answer.next_offset == stream.mark.file_bytes {
             self.stop(|node| node == from, port.budget);
             port.counters.snapshots_sent += 1;
+            port.warnings.end(TOPIC);
             core.snapshot_sent(from, answer.last_index);
         } else {
+            port.warnings.error(TOPIC, not_sent(catalog, from, "that node has refused it; see its status"));
             self.fail(from, answer.last_index, catalog, core, port);
         }
         true
@@ -198,17 +205,22 @@ impl SnapshotSender {
         core.snapshot_failed(to);
     }
 
-    /// Counts one tick, and gives up the transfers that got no answer for `timeout_ticks`.
-    pub(super) fn tick(&mut self, timeout_ticks: u32, core: &mut RaftCore, budget: &mut Budget) {
+    /// Counts one tick, and gives up the transfers that get no answer in time.
+    pub(super) fn tick<D: Disk>(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         if core.role() != Role::Leader {
-            return self.stop(|_| true, budget);
+            return self.stop(|_| true, port.budget);
         }
         self.streams.iter_mut().for_each(|stream| stream.silent_ticks += 1);
-        for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > timeout_ticks) {
-            budget.streams -= 1;
+        for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > catalog.settings.patience_ticks) {
+            port.budget.streams -= 1;
+            port.warnings.error(TOPIC, not_sent(catalog, silent.to, "that node does not answer; see its status"));
             core.snapshot_failed(silent.to);
         }
     }
+}
+
+fn not_sent(catalog: &Catalog, to: NodeId, why: &str) -> String {
+    format!("this node cannot send the snapshot of group {} to node {}: {why}", catalog.group.0, to.0)
 }
 
 #[cfg(test)]

@@ -17,13 +17,23 @@ use crate::group::replication::Replication;
 use crate::group::rules::{self, FileStage};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::SnapshotPort;
+use crate::ports::room::Room;
 use crate::ports::storage::FileOwner;
+use crate::ports::warnings::SNAPSHOTS;
 use crate::snapshot::{ChunkWriter, FileHead};
 use crate::state_machine::{SnapshotHead, StateMachine};
 
 /// The state machine keeps the old values of keys that change during a snapshot. Above this many bytes of them, the
 /// snapshot ignores the budget and is written as fast as the disk allows.
 const PENDING_BYTES_MAX: usize = 64 << 20;
+
+/// A snapshot may keep this many bytes of old values, however short memory is.
+const PENDING_BYTES_MIN: usize = 1 << 20;
+
+/// The most bytes of old values that the memory takes. Their queue needs three times that while it grows.
+fn pending_bytes_max(room: &Room) -> usize {
+    usize::try_from(room.headroom_bytes / 3).unwrap_or(0).max(PENDING_BYTES_MIN)
+}
 
 /// A snapshot that is being taken.
 #[derive(Debug)]
@@ -121,11 +131,12 @@ impl SnapshotTaker {
     ) {
         let index = state.last_applied();
         let is_new = index > port.storage.snapshot_index(catalog.group) && !catalog.files.contains(&index);
-        if !is_new || port.budget.taking.is_some() || self.taking.is_some() {
+        if !is_new || port.budget.taking.is_some() || self.taking.is_some() || state.machine.is_hollow() {
             return;
         }
         let Ok(members) = members_of(core.memberships().at(index)) else { return };
         let Ok(head) = state.machine.begin_snapshot() else { return };
+        state.machine.bound_pre_images(pending_bytes_max(port.room));
         let file_head = FileHead {
             identity: catalog.settings.identity,
             limits_digest: catalog.limits.digest(),
@@ -151,15 +162,20 @@ impl SnapshotTaker {
         port: &mut SnapshotPort<'_, D>,
     ) {
         let Some(taking) = &mut self.taking else { return };
+        let bytes_max = pending_bytes_max(port.room);
+        if !machine.bound_pre_images(bytes_max) {
+            catalog.wanted = true;
+            let why = "keys change faster than it is written, and the memory has no room for their old values";
+            return self.fail(why, catalog, machine, port);
+        }
+        let is_urgent = machine.snapshot_pending_bytes() > PENDING_BYTES_MAX.min(bytes_max / 4);
         match taking.stage {
-            TakeStage::Copying
-                if port.budget.write_bytes > 0 || machine.snapshot_pending_bytes() > PENDING_BYTES_MAX =>
-            {
+            TakeStage::Copying if port.budget.write_bytes > 0 || is_urgent => {
                 taking.copy_slice(machine, catalog.settings.chunk_bytes.get());
                 match taking.write_next(port) {
                     Ok(stage) => taking.stage = stage,
                     Err(error) if error.is_retryable() => {} // the next turn tries again
-                    Err(_) => self.abort(catalog, machine, port),
+                    Err(error) => self.fail(&error.to_string(), catalog, machine, port),
                 }
             }
             TakeStage::Finished => match replication.append_mark(taking.mark(), port.storage) {
@@ -185,19 +201,24 @@ impl SnapshotTaker {
         let Some(taking) = self.taking.as_mut().filter(|taking| awaited.contains(&taking.stage)) else {
             return; // the snapshot was aborted
         };
-        let next = match taking.stage {
-            _ if done.result.is_err() => None,
-            TakeStage::Writing(_) => {
+        let next = match (&done.result, taking.stage) {
+            (Err(error), _) => Err(error.to_string()),
+            (_, TakeStage::Writing(_)) => {
                 taking.offset += taking.chunks.pop_front().map_or(0, |chunk| chunk.len() as u64);
-                Some(TakeStage::Copying)
+                Ok(TakeStage::Copying)
             }
             _ => {
                 catalog.files.push(taking.name.index);
-                taking.conclude(FileStage::Durable, port).ok()
+                taking.conclude(FileStage::Durable, port).map_err(|error| error.to_string())
             }
         };
-        let Some(next) = next else { return self.abort(catalog, machine, port) };
-        taking.stage = next;
+        match next {
+            Ok(next) => taking.stage = next,
+            Err(error) => {
+                catalog.failure = Some(catalog.cannot_take(&error, machine));
+                self.fail(&error, catalog, machine, port);
+            }
+        }
         self.proceed(catalog, replication, machine, port);
     }
 
@@ -205,8 +226,21 @@ impl SnapshotTaker {
     pub(super) fn on_mark_durable<D: Disk>(&mut self, index: Index, port: &mut SnapshotPort<'_, D>) {
         if self.taking.take_if(|taking| taking.stage == TakeStage::Marked && taking.name.index == index).is_some() {
             port.counters.snapshots_taken += 1;
+            port.warnings.end(SNAPSHOTS);
             port.budget.taking = None;
         }
+    }
+
+    /// Ends a snapshot that has failed, and tells the operator.
+    fn fail<D: Disk>(
+        &mut self,
+        why: &str,
+        catalog: &mut Catalog,
+        machine: &mut StateMachine,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        port.warnings.error(SNAPSHOTS, catalog.cannot_take(why, machine));
+        self.abort(catalog, machine, port);
     }
 
     /// Ends a snapshot that has failed or is no longer needed.
@@ -222,8 +256,7 @@ impl SnapshotTaker {
         port.counters.snapshots_failed += 1;
         catalog.pause();
         if !matches!(taking.stage, TakeStage::Finished | TakeStage::Marked) {
-            // The WAL refuses while a write is in flight. The part file is then overwritten, or removed at the next start.
-            let _ = port.storage.wal.remove_snapshot(taking.name, true, &mut port.storage.disk);
+            port.storage.remove_part(taking.name);
         }
     }
 }

@@ -30,6 +30,7 @@ use self::access::ShardAccess;
 use self::gossip::Gossip;
 use self::lead::Lead;
 use super::board::{KnownGroups, NodeBoard, Protection, Services};
+use super::replicas::ReplicaError;
 use super::rules;
 use super::{Shard, ShardSettings, Target};
 use crate::group::Group;
@@ -95,6 +96,7 @@ impl<D: Disk> Shard<D> {
             }
         }
         self.exchange_reloads(board);
+        self.exchange_room(board);
         if self.is_report_due() {
             self.publish(board);
             self.io.metrics.end_second();
@@ -188,7 +190,7 @@ impl<D: Disk> Shard<D> {
         wire::Topology { epoch, groups: self.settings.groups, shards: self.settings.shards, nodes, leaders }
     }
 
-    fn is_report_due(&self) -> bool {
+    pub(super) fn is_report_due(&self) -> bool {
         self.ticks.is_multiple_of(u64::from(self.settings.report_ticks.max(1)))
     }
 
@@ -245,7 +247,11 @@ impl<D: Disk> Shard<D> {
             // Every node is a member of group 0, and learns from it that it is one.
             let belongs = group == CONTROL_GROUP || voters.contains(&self.settings.node);
             match (belongs, self.groups.get(group).is_some()) {
-                (true, false) => _ = self.create_replica(group.0),
+                (true, false) if let Err(error @ ReplicaError::Full(_)) = self.create_replica(group.0) => {
+                    self.io
+                        .warnings
+                        .state("creating replicas", format!("this node cannot take group {} yet: {error}", group.0));
+                }
                 (false, true) => self.drop_if_proved(group),
                 _ => {}
             }

@@ -75,8 +75,13 @@ impl<D: Disk> Shard<D> {
             _ => Whole::Ok,
         };
         let class = if command.reads() { Class::Read } else { Class::Write };
+        // `FLUSHKEYS` keeps the answers of idempotent requests.
+        let flush_keys = (command.verb == Verb::FlushAll)
+            .then(|| reply::command(&[&b"FLUSHKEYS"[..]].into_iter().chain(words.from(1)).collect::<Vec<_>>()));
         for (group, then) in others.iter().map(|group| (group, Then::Part(whole))).chain([(last, Then::Last(whole))]) {
-            self.ask_group(connection, GroupCommand { group: *group, text: words.text(), class }, then, batch);
+            let is_known = |_: &&[u8]| self.groups.get(*group).is_some_and(|led| led.all_speak_newest(&self.io.peers));
+            let text = flush_keys.as_deref().filter(is_known).unwrap_or(words.text());
+            self.ask_group(connection, GroupCommand { group: *group, text, class }, then, batch);
         }
         Next::Taken
     }

@@ -350,7 +350,7 @@ impl<D: Disk> Shard<D> {
             self.request(connection, &buffer, &parsed, path);
             start = end;
         }
-        self.held_buffers.push(buffer);
+        self.buffers.hold(buffer);
     }
 }
 

@@ -20,12 +20,11 @@ use crate::shard::Shard;
 const REDIS_VERSION: &str = "7.2.4";
 /// Longest name that a client may give itself.
 const NAME_BYTES_MAX: usize = 256;
-/// The settings that `CONFIG GET` reports.
+/// The fixed settings that `CONFIG GET` reports.
 const SETTINGS: &[(&str, &str)] = &[
     ("appendonly", "yes"),
     ("appendfsync", "always"),
     ("save", ""),
-    ("maxmemory", "0"),
     ("maxmemory-policy", "noeviction"),
     ("databases", "1"),
 ];
@@ -79,7 +78,7 @@ impl<D: Disk> Shard<D> {
                 self.io.clients.counted_from = self.io.counters.replies;
                 reply::simple(&mut out, "OK");
             }
-            Here::Config => tell_settings(words, version, &mut out),
+            Here::Config => tell_settings(words, self.io.room.own.memory_budget_bytes, version, &mut out),
             Here::Time => tell_time(&self.io, &mut out),
             Here::Role => self.tell_role(&mut out),
             Here::Script => self.tell_scripts(words, &mut out),
@@ -208,9 +207,11 @@ impl<D: Disk> Shard<D> {
         let count_keys = OperationRef::Command { group: Some(0), text: &reply::command(&[b"DBSIZE"]) };
         let may_count = self.io.clients.check(connection, [count_keys]).is_ok();
         let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
+        let (used, budget) = (self.io.room.own.memory_bytes, self.io.room.own.memory_budget_bytes);
         format!(
             "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
-             arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\n\r\n# Persistence\r\nloading:0\r\naof_enabled:1\r\n\
+             arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\n\r\n# Memory\r\nused_memory:{used}\r\n\
+             maxmemory:{budget}\r\nmaxmemory_policy:noeviction\r\n\r\n# Persistence\r\nloading:0\r\naof_enabled:1\r\n\
              \r\n# Stats\r\ntotal_commands_processed:{commands}\r\n\r\n# Replication\r\nrole:{role}\r\n\r\n# Cluster\r\n\
              cluster_enabled:1\r\n\r\n# Keyspace\r\n{keyspace}",
             env!("CARGO_PKG_VERSION")
@@ -310,7 +311,7 @@ fn tell_command(command: &CommandSpec, out: &mut Vec<u8>) {
     (0..2).for_each(|_| reply::array(out, 0)); // key specifications, subcommands
 }
 
-fn tell_settings(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
+fn tell_settings(words: &Words<'_>, budget_bytes: u64, version: Version, out: &mut Vec<u8>) {
     if !words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"GET")) {
         return reply::error(
             out,
@@ -319,7 +320,9 @@ fn tell_settings(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
     }
     let is_asked =
         |name: &str| words.from(2).any(|wanted| wanted == b"*" || wanted.eq_ignore_ascii_case(name.as_bytes()));
-    let matching: Vec<_> = SETTINGS.iter().filter(|(name, _)| is_asked(name)).collect();
+    let budget = budget_bytes.to_string();
+    let settings = SETTINGS.iter().copied().chain([("maxmemory", &budget[..])]);
+    let matching: Vec<_> = settings.filter(|(name, _)| is_asked(name)).collect();
     reply::map(out, matching.len(), version);
     for (name, value) in matching {
         reply::bulk(out, name.as_bytes());

@@ -10,14 +10,14 @@ use super::{Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numb
 
 /// The condition under which a `SET` takes effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Condition<'a> {
+enum SetCondition<'a> {
     Always,
     IsAbsent,
     IsThere,
     Is(&'a [u8]),
 }
 
-impl Condition<'_> {
+impl SetCondition<'_> {
     fn holds(self, current: Option<&[u8]>) -> bool {
         match self {
             Self::Always => true,
@@ -35,9 +35,9 @@ pub(super) fn set(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>)
     let mut options = words.from(3);
     while let Some(option) = options.next() {
         let wanted = match option.to_ascii_uppercase().as_slice() {
-            b"NX" => Condition::IsAbsent,
-            b"XX" => Condition::IsThere,
-            b"IFEQ" => Condition::Is(options.next().ok_or_else(Failed::syntax)?),
+            b"NX" => SetCondition::IsAbsent,
+            b"XX" => SetCondition::IsThere,
+            b"IFEQ" => SetCondition::Is(options.next().ok_or_else(Failed::syntax)?),
             b"GET" => {
                 tells = true;
                 continue;
@@ -55,8 +55,8 @@ pub(super) fn set(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>)
         }
     }
     let expires_ms = expiry.unwrap_or(Expiry::Never).time(keys, key, "set")?;
-    let condition = condition.unwrap_or(Condition::Always);
-    let tells_text = tells || matches!(condition, Condition::Is(_));
+    let condition = condition.unwrap_or(SetCondition::Always);
+    let tells_text = tells || matches!(condition, SetCondition::Is(_));
     let current = if tells_text { keys.view().text(key)? } else { keys.store.get(key) };
     let is_done = condition.holds(current);
     match (tells, is_done) {
@@ -159,7 +159,7 @@ pub(super) fn range(value: &[u8], words: &Words<'_>, view: KeyspaceView<'_>, out
     let number = |word: usize| numbers::integer(words.get(word).unwrap_or_default());
     let (start, end) = (number(2)?, number(3)?);
     let place = |number: i64| if number < 0 { number.saturating_add(length) } else { number };
-    // A logged command compares the resolved indexes, as releases with protocol 5 do: all replicas must agree.
+    // A logged command compares the resolved indexes, as release 22220e2 does: all replicas must agree.
     let compared = if view.is_logged { (place(start), place(end)) } else { (start, end) };
     if compared.0 < 0 && compared.1 < 0 && compared.0 > compared.1 {
         return bulk_or_null(Some(&[]), view, out);

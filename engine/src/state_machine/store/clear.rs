@@ -1,13 +1,13 @@
 //! Removes all keys at once: the tables are set aside in one step, and their memory is freed in slices.
 //!
-//! Invariants: the cluster's topology and access keys stay; a running snapshot continues with the old keys.
+//! Invariants: the cluster's lasting keys stay; a running snapshot continues with the old keys.
 
 use std::collections::BTreeSet;
 
 use super::order::KeyOrder;
 use super::table::Table;
 use super::{Due, Item, Store};
-use crate::state_machine::{ACCESS_KEY, TOPOLOGY_KEY};
+use crate::state_machine::LASTING_KEYS;
 
 /// Keys that one slice frees from each sorted index.
 const SLICE_KEYS: usize = 1_024;
@@ -18,6 +18,8 @@ pub(super) struct Leftovers {
     tables: Vec<Table>,
     orders: Vec<BTreeSet<Box<[u8]>>>,
     dues: Vec<BTreeSet<(u64, Box<[u8]>)>>,
+    /// Their memory when they were discarded.
+    pub(super) bytes: u64,
 }
 
 impl Leftovers {
@@ -27,10 +29,11 @@ impl Leftovers {
 }
 
 impl Store {
-    /// Removes all keys except the cluster's topology and access keys.
+    /// Removes all keys except the cluster's lasting keys.
     pub(in super::super) fn clear(&mut self) {
-        let own: Vec<Item> = [TOPOLOGY_KEY, ACCESS_KEY].into_iter().filter_map(|key| self.take(key)).collect();
+        let own: Vec<Item> = LASTING_KEYS.into_iter().filter_map(|key| self.take(key)).collect();
         let table = std::mem::replace(&mut self.table, Table::new());
+        self.leftovers.bytes += std::mem::take(&mut self.items_bytes) + table.memory_bytes();
         match &self.copying {
             // The snapshot needs only the first table: later tables hold only keys written after it began.
             Some(_) if self.copied_from.is_none() => self.copied_from = Some(table),
@@ -48,8 +51,7 @@ impl Store {
     /// Like `clear`, but the cluster's own expiring keys in `folder` stay too. If there are any, it looks at the expiring
     /// keys until it has found them all.
     pub(in super::super) fn clear_except(&mut self, folder: &[u8]) {
-        let others = [crate::state_machine::TOPOLOGY_KEY, crate::state_machine::ACCESS_KEY];
-        let count_max = self.own_keys - others.into_iter().filter(|key| self.get(key).is_some()).count();
+        let count_max = self.own_keys - LASTING_KEYS.into_iter().filter(|key| self.get(key).is_some()).count();
         let keys = self.due.keys.iter().map(|(_, key)| key).filter(|key| key.starts_with(folder));
         let keys: Vec<Box<[u8]>> = keys.take(count_max).cloned().collect();
         let kept: Vec<Item> = keys.iter().filter_map(|key| self.take(key)).collect();
@@ -60,16 +62,19 @@ impl Store {
     /// Whether some memory of cleared keys is not freed yet.
     #[inline]
     pub(in super::super) fn has_leftovers(&self) -> bool {
-        let Leftovers { tables, orders, dues } = &self.leftovers;
+        let Leftovers { tables, orders, dues, .. } = &self.leftovers;
         !(tables.is_empty() && orders.is_empty() && dues.is_empty())
     }
 
     /// Frees one slice of that memory. Returns whether more remains.
     pub(in super::super) fn give_back(&mut self) -> bool {
-        let Leftovers { tables, orders, dues } = &mut self.leftovers;
+        let Leftovers { tables, orders, dues, .. } = &mut self.leftovers;
         tables.pop_if(|table| !table.give_back());
         drain(orders);
         drain(dues);
+        if !self.has_leftovers() && self.copied_from.is_none() {
+            self.leftovers.bytes = 0;
+        }
         self.has_leftovers()
     }
 }
@@ -85,6 +90,7 @@ fn drain<T: Ord>(sets: &mut Vec<BTreeSet<T>>) {
 mod tests {
     use super::super::Content;
     use super::*;
+    use crate::state_machine::TOPOLOGY_KEY;
     use crate::state_machine::records::{self, Record};
 
     #[test]

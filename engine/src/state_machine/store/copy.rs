@@ -19,7 +19,10 @@ pub(super) fn keep(copying: &mut Copying, item: &mut Item) {
     if item.copied_in != copying.epoch {
         item.copied_in = copying.epoch;
         copying.left -= 1;
-        rules::keep_pre_image(copying, item);
+        copying.has_overflowed |= copying.pending.len() > copying.pending_bytes_max;
+        if !copying.has_overflowed {
+            rules::keep_pre_image(copying, item);
+        }
     }
 }
 
@@ -40,6 +43,14 @@ impl Store {
     /// Bytes kept aside for the next slices.
     pub(in super::super) fn pending_bytes(&self) -> usize {
         self.copying.as_ref().map_or(0, |copying| copying.pending.len())
+    }
+
+    /// Bounds the bytes that are kept aside from now on. Returns `false` if an earlier bound has spoilt the snapshot.
+    pub(in super::super) fn bound_pending(&mut self, bytes_max: usize) -> bool {
+        self.copying.as_mut().is_none_or(|copying| {
+            copying.pending_bytes_max = bytes_max;
+            !copying.has_overflowed
+        })
     }
 
     /// Aborts the snapshot.

@@ -18,7 +18,7 @@
 
 use hashbrown::HashTable;
 
-use super::Item;
+use super::{Item, allocated};
 
 /// Bits of the position of a key in a scan.
 pub(in super::super) const POSITION_BITS: u32 = 28;
@@ -59,6 +59,18 @@ impl Table {
     /// Items.
     pub(super) fn len(&self) -> usize {
         self.count
+    }
+
+    /// The memory of the parts. It does not shrink when items are removed.
+    pub(super) fn memory_bytes(&self) -> u64 {
+        let buckets = if let [only] = &self.parts[..] { only.items.capacity() } else { PART_BUCKETS };
+        self.parts.len() as u64 * allocated(buckets * (size_of::<Item>() + 1))
+    }
+
+    /// About the memory of a table that grows to `items`.
+    pub(super) fn memory_bytes_for(items: usize) -> u64 {
+        let parts = if items < PART_ITEMS { 0 } else { items.div_ceil(PART_ITEMS).next_power_of_two() };
+        parts as u64 * allocated(PART_BUCKETS * (size_of::<Item>() + 1))
     }
 
     #[inline]

@@ -1,6 +1,7 @@
 //! Redis clients: pipelined commands get the same replies as commands sent one at a time.
 
 mod blocking;
+mod clocks;
 mod costs;
 mod expiry;
 mod masters;

@@ -260,7 +260,9 @@ impl Core {
     fn out_of_room(&mut self, index: u32, message: String, now_us: u64) {
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group as usize);
-        self.routing.groups[group].writes_paused_until_us = now_us + self.times.backoff_max_us / 2;
+        if slot.maybe_applied || kind != RequestKind::Write || message.starts_with(wire::DISK_FULL) {
+            self.routing.groups[group].writes_paused_until_us = now_us + self.times.backoff_max_us / 2;
+        }
         self.note_problem(message.clone(), now_us);
         let error = if message.starts_with(wire::DISK_FULL) {
             self.disk_full = Some(message);
@@ -284,7 +286,8 @@ impl Core {
     fn note_no_room(&mut self, index: u32, error: ClientError, now_us: u64) {
         let slot = self.slab.get_mut(index);
         let since_us = slot.no_room.as_ref().map_or(now_us, |no_room| no_room.since_us);
-        if slot.maybe_applied || now_us - since_us < self.times.disk_full_us {
+        // Another leader may have a disk with room. It would not take what the memory of a voter cannot hold.
+        if slot.maybe_applied || error == ClientError::DiskFull && now_us - since_us < self.times.disk_full_us {
             slot.no_room = Some(Box::new(NoRoom { since_us, error }));
         } else {
             self.unlist(index);

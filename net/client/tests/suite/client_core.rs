@@ -276,7 +276,7 @@ fn nobody_answers_and_every_request_still_ends() {
 #[test]
 fn a_write_for_which_no_disk_has_room_ends_and_says_so() {
     let full = || Verdict::Answer(Outcome::Unavailable { message: String::from(ringraft_net::wire::DISK_FULL) });
-    let patient = Options { disk_full_patience: Duration::from_secs(60), ..options() };
+    let patient = options();
     let impatient = Options { disk_full_patience: Duration::from_millis(200), ..options() };
     for (options, refusals, expected) in [
         (patient.clone(), 5, put_done(true)),

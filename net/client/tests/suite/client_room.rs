@@ -1,6 +1,8 @@
 //! Writes that a node refuses for want of disk space or memory, and the causes that errors name.
 
-use ringraft_client::ClientError;
+use std::time::Duration;
+
+use ringraft_client::{ClientError, Options};
 use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY, Outcome};
 
 use crate::fake::Verdict;
@@ -22,7 +24,7 @@ fn error_of(world: &World, tag: u64) -> ClientError {
 fn a_write_without_room_ends_before_its_deadline_with_the_nodes_message() {
     for message in messages() {
         for is_session_refused in [false, true] {
-            let mut world = World::new(1, 1, options());
+            let mut world = World::new(1, 1, Options { disk_full_patience: Duration::from_secs(1), ..options() });
             world.cluster.no_sessions = is_session_refused.then(|| message.clone());
             world.cluster.script = (0..1_000).map(|_| refusal(&message)).collect();
             world.put(1, "a");
@@ -46,7 +48,7 @@ fn a_write_without_room_ends_before_its_deadline_with_the_nodes_message() {
 #[test]
 fn reads_do_not_wait_for_a_write_without_room() {
     let mut world = World::new(1, 1, options());
-    world.cluster.script = [refusal(&messages()[1])].into();
+    world.cluster.script = [refusal(&messages()[0])].into();
     world.put(1, "a");
     world.settle();
     world.get(2, "a");

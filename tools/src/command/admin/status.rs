@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use clap::Args;
 use comfy_table::{Table, presets};
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::status::{self, ClusterStatus, ShardStatus};
 
 use super::tls;
 use crate::command::shared::client::ClusterArgs;
@@ -16,9 +16,9 @@ Examples:
   ringraft status --dir ./cluster
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
-Exit code 1: a group has no leader that serves requests, a shard does not answer, or the nodes belong to different clusters.";
+Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, or the nodes belong to different clusters.";
 
-/// Shows every replica: role, term, progress, state hash.
+/// Shows every replica: role, term, progress, state hash. Then the room of each node, and its warnings.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Status {
@@ -65,6 +65,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         println!("{}", serde_json::to_string_pretty(status)?);
     } else {
         println!("{}", table(status));
+        rooms(status).for_each(|line| println!("{line}"));
         for silent in &status.unreachable {
             println!("{}: {}", silent.address, silent.error);
         }
@@ -82,7 +83,9 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
                  {node} reaches them"
             );
         }
-        for node in status.full_nodes() {
+        let warnings = status.warnings();
+        warnings.iter().for_each(|(node, text)| println!("node {node}: {text}"));
+        for node in status.full_nodes().into_iter().filter(|node| warnings.iter().all(|(other, _)| other != node)) {
             println!(
                 "node {node}: its disk is full. Free some space: it soon takes no more writes, and cannot become a leader"
             );
@@ -93,6 +96,19 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
         }
     }
     Ok(if is_whole(status) { SUCCESS } else { FAILURE })
+}
+
+/// A line for each node that reports its memory: how much it uses, and how much the data may still grow.
+fn rooms(status: &ClusterStatus) -> impl Iterator<Item = String> {
+    status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
+        let bytes = |shard: &ShardStatus, name: &str| shard.rest.get("room")?[name].as_u64();
+        let mib = |name| bytes(&shards[0], name).map(|bytes| bytes >> 20);
+        let (used, budget, room) = (mib("memory_bytes")?, mib("memory_budget_bytes")?, mib("memory_room_bytes")?);
+        let disk = shards.iter().map(|shard| bytes(shard, "disk_room_bytes")).sum::<Option<u64>>();
+        let disk = disk.map(|bytes| format!(", and by {} MiB on the disk", bytes >> 20)).unwrap_or_default();
+        let node = shards[0].node;
+        Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {room} MiB there{disk}"))
+    })
 }
 
 /// The warning to print if these nodes belong to different clusters.

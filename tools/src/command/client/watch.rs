@@ -19,9 +19,7 @@ Examples:
   ringraft watch --dir ./cluster user: --count 1        the next change only
 
 Changes of a key arrive in order and exactly once, even when nodes fail. A line `compacted` means that the nodes \
-dropped some changes of a group before they could be sent: list the keys again.
-
-Exit code 1: no node has served the watch of a group for --timeout-ms.";
+dropped some changes of a group before they could be sent: list the keys again.";
 
 /// Prints every change of keys that begin with a prefix.
 #[derive(Debug, Args)]
@@ -42,10 +40,7 @@ pub(crate) struct WatchKeys {
 pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
     client::with_client(&arguments.target, async |client| {
         let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
-        let mut watch = client
-            .watch_within(arguments.prefix.clone(), from, arguments.target.timeout())
-            .await
-            .context("cannot watch")?;
+        let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;
         let mut changes = 0;
         while let Some(message) = watch.next().await {
             let message = message.context("the watch ended")?;

@@ -128,6 +128,10 @@ pub(crate) fn serve(
     node: Configured,
     host: impl FnOnce(ValidNodeConfig, Tls, Reload, &Observer) -> Result<(), HostError>,
 ) -> ExitCode {
+    if let Err(error) = ringraft_heap::start_purging() {
+        eprintln!("ringraft: cannot start a thread: {error}");
+        return exit_code(exit::CANNOT_START);
+    }
     let set_level = log_to_standard_error(&node.config.log_level.0);
     let arguments = node.arguments;
     let reload = Reload {

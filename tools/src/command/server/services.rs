@@ -3,6 +3,7 @@
 //! Invariant: nothing starts unless an address or tracing is configured.
 
 use std::net::{SocketAddr, ToSocketAddrs};
+use std::num::NonZero;
 use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -107,6 +108,8 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
         answers_bytes_max: config.http_answers_bytes_max as usize,
         write_timeout: Duration::from_millis(config.http_write_timeout_ms),
         body_bytes_max: config.request_bytes_max as usize * BODY_FACTOR,
+        // A body is copied a few times on its way to a leader.
+        bodies_bytes_max: NonZero::new(config.memory_budget_bytes() as usize / 32).map_or(usize::MAX, NonZero::get),
         request_bytes_max: config.request_bytes_max as usize,
         head_timeout,
         body_timeout: head_timeout.min(BODY_TIMEOUT_MAX),

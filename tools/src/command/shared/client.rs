@@ -148,6 +148,7 @@ pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
     let endpoints = target.endpoints()?; // for a local cluster, this also loads the credentials
     let options = Options {
         request_timeout: target.timeout(),
+        disk_full_patience: Duration::from_secs(1), // by then a node with free space leads, if there is one
         seed: u64::from(std::process::id()),
         tls: credentials::tls_of(&endpoints),
         ..Options::default()

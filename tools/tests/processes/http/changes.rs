@@ -5,8 +5,7 @@ use std::net::TcpStream;
 
 use serde_json::{Value, json};
 
-use super::{PATIENCE, call, connect, get, http, lead, three};
-use crate::harness::ringraft_within;
+use super::{call, connect, get, http, lead, three};
 
 const JSON: (&str, &str) = ("Accept", "application/json");
 
@@ -124,8 +123,6 @@ fn a_watch_on_a_node_that_is_cut_off_ends() {
     let mut events = Events::open(&http(&cluster, 1), "/watch", "");
     assert_eq!(events.next().1, "started");
     [2, 3].into_iter().for_each(|id| cluster.kill(id).expect("it runs"));
-    let (code, said) = ringraft_within(PATIENCE, &["watch", "", "--timeout-ms=1000", "--addr", &cluster.address(1)]);
-    assert!(code == Some(1) && said.contains("no node has served the watch"), "{code:?} {said}");
     let (_, name, data) = events.next();
     assert_eq!((&name[..], &data["code"], &data["retryable"]), ("failed", &json!("unavailable"), &json!(true)));
     while events.line() != "0" {} // the last chunk of the body

@@ -1,0 +1,76 @@
+//! A cluster that is short of something refuses, stays up, and can be emptied. `plan/shortage.rs` has the shortages.
+//!
+//! | shortage | property |
+//! |---|---|
+//! | memory | no node's data passes the limit at which its process would be killed; no group moves to a node too small for it |
+//! | any room | no read and no delete is refused for want of room |
+//! | a small volume | no write is refused; the node itself never fills the volume |
+//! | a slow disk | it leads nothing after a few seconds; disks that are evenly slow do not count as slow |
+//!
+//! `commands.rs` checks that locks keep their length while clocks are wrong.
+
+use ringraft_engine::shard::Shard;
+use ringraft_net::wire::Operation;
+use ringraft_raft::{NodeId, Role};
+
+use super::{Checked, Violation};
+use crate::disk::SimDisk;
+use crate::plan::{BEGIN_US, RunPlan, Shortage};
+
+/// A slow leader has this long to notice that, and to hand over.
+const HAND_OVER_US: u64 = 8_000_000;
+
+/// Checks a shard after a tick, while the shortage lasts.
+pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>, now_us: u64) -> Checked {
+    let mut led = shard.group_views().filter(|view| view.role == Role::Leader).map(|view| view.group);
+    let broken = |property, seen: String| Err(Violation::new(property, format!("node {} {seen}", node + 1)));
+    match plan.resources.shortage {
+        Some(Shortage::Memory) => {
+            // With all voters present, the smallest one bounds the data.
+            let (bytes, budgets) = (shard.room_status().data_bytes, &plan.resources.budget_bytes);
+            let bounding = budgets[..plan.founders].iter().filter(|_| plan.resources.away.is_none());
+            let budget_bytes = bounding.copied().fold(budgets[node], u64::min);
+            if bytes > budget_bytes / 4 * 5 {
+                return broken(
+                    "no node runs out of memory",
+                    format!("has {bytes} bytes, and a budget of {budget_bytes}"),
+                );
+            }
+            let spare = NodeId(plan.founders as u64 + 1);
+            let has_spare =
+                |group: &u32| *group > 0 && shard.membership(*group).is_some_and(|view| view.members.contains(spare));
+            led.find(has_spare).map_or(Ok(()), |group| {
+                broken("no group moves to a node without room", format!("has added node {spare} to group {group}"))
+            })
+        }
+        Some(Shortage::SlowDisk(slow)) if slow == node && now_us > BEGIN_US + HAND_OVER_US => {
+            led.next().map_or(Ok(()), |group| broken("a slow node does not lead", format!("leads group {group}")))
+        }
+        Some(Shortage::SlowDisks) if shard.is_disk_slow() => {
+            broken("an evenly slow cluster keeps its leaders", String::from("takes its disk for slow"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks a call that was refused for want of room, with this message.
+pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str) -> Checked {
+    let frees =
+        operations.iter().all(|operation| matches!(operation, Operation::Get { .. } | Operation::Delete { .. }));
+    match plan.resources.shortage {
+        Some(Shortage::SmallVolume) => Err(Violation::new("a small state never fills its volume", message)),
+        Some(_) if frees => Err(Violation::new("reads and deletes go on", format!("{operations:?}: {message}"))),
+        _ => Ok(()),
+    }
+}
+
+/// Checks a volume that has no space for an operation of its node.
+pub(crate) fn filled(plan: &RunPlan, shard: &Shard<SimDisk>, files: &str) -> Checked {
+    let status = shard.status();
+    // A node that has fallen behind may be sent more than it can hold.
+    if plan.resources.shortage.is_none() || status.counters.snapshots_installed > 0 {
+        return Ok(());
+    }
+    let seen = format!("node {} has filled its volume: {files}", status.node);
+    Err(Violation::new("a node keeps the room that it needs", seen))
+}

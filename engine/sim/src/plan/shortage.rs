@@ -1,0 +1,160 @@
+//! The part of a plan in which a resource runs out or goes wrong: memory, the volume, the speed of a disk, a clock.
+//!
+//! Some seeds are about one shortage alone, so that `checkers/shortage.rs` can demand more than safety. Some others get
+//! tight memory or small volumes on top of their faults. Every shortage ends with the faults.
+//! This part draws last and from its own stream, so it does not affect the other seeds.
+
+use super::{Calendar, MILLISECOND_US, RunPlan, SECOND_US};
+use crate::random::Random;
+
+const DAY_MS: i64 = 86_400_000;
+/// The budget of a node that is squeezed. Its resident memory is drawn around the limits that follow from it.
+const SQUEEZED_BYTES: u64 = 64 << 20;
+/// When the shortage of a disk or a clock begins.
+pub(crate) const BEGIN_US: u64 = 5 * SECOND_US;
+/// When wrong clocks are set right.
+pub(crate) const CORRECTED_US: u64 = 8 * SECOND_US;
+
+/// The shortage that a seed is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shortage {
+    /// Clients write more than the budgets hold.
+    Memory,
+    /// Clients write many times the volume, to few keys.
+    SmallVolume,
+    /// Clients write more than the volume holds.
+    FullVolume,
+    /// Other files take all free space.
+    FilledDisks,
+    /// The disk of this node is far slower than the others.
+    SlowDisk(usize),
+    SlowDisks,
+    /// The clock of this node is a day off, by the sign.
+    WrongClock(usize, i64),
+    /// All clocks are a day ahead for a while.
+    WrongClocks,
+}
+
+/// The resources of the nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Resources {
+    pub(crate) shortage: Option<Shortage>,
+    /// The memory budget of each node; empty if they have none.
+    pub(crate) budget_bytes: Vec<u64>,
+    /// Something else in each process takes memory now and then.
+    is_squeezed: bool,
+    /// The volume of each shard.
+    pub(crate) volume_bytes: Option<u64>,
+    /// A node that is killed, when, and for how long.
+    pub(crate) away: Option<(usize, u64, u64)>,
+}
+
+impl RunPlan {
+    /// The resident memory that a node's host sees.
+    pub(crate) fn resident_bytes(&self, node: usize, now_us: u64) -> u64 {
+        if !self.resources.is_squeezed {
+            return 0;
+        }
+        let random = &mut Random::stream(self.seed ^ (node as u64 + 1) << 32 ^ (now_us / (2 * SECOND_US)), "resident");
+        let refuses_at = SQUEEZED_BYTES / 8 * 9;
+        *random.pick(&[
+            0,
+            0,
+            refuses_at - 1_000,
+            refuses_at - 1_000,
+            refuses_at - 1_000,
+            refuses_at,
+            2 * SQUEEZED_BYTES,
+        ])
+    }
+
+    /// A node's wall clock, in milliseconds since 1970.
+    pub(crate) fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
+        let off_ms = match self.resources.shortage {
+            Some(Shortage::WrongClock(wrong, sign)) if wrong == node && now_us >= BEGIN_US => sign * DAY_MS,
+            Some(Shortage::WrongClocks) if (BEGIN_US..CORRECTED_US).contains(&now_us) => DAY_MS,
+            _ => 0,
+        };
+        self.calendar.unix_ms(node, now_us).strict_add_signed(off_ms)
+    }
+
+    /// A calm plan whose clients write values of 2 to 3 KB to `tags` times three keys, and delete some.
+    fn hoarding(seed: u64, nodes: usize, groups: u32, tags: u64) -> Self {
+        let mut plan = Self::calm(seed, nodes, 1, groups);
+        let load = &mut plan.load;
+        (load.value_bytes_min, load.value_bytes_max, load.cold_tags, load.hot_per_million) = (2_000, 3_000, tags, 0);
+        (load.pause_us, load.outstanding_max, load.mix) = (8 * MILLISECOND_US, 1_000, [1, 0, 12, 1, 0, 0, 0]);
+        (plan.snapshots.write_bytes_per_tick, plan.snapshots.send_bytes_per_tick) = (1 << 20, 1 << 20);
+        (plan.snapshots.chunk_bytes, plan.snapshots.log_entries) = (super::chunk_bytes(64 << 10), 1 << 30);
+        plan.faults_until_us = 14 * SECOND_US;
+        plan
+    }
+}
+
+/// Gives the plan of a seed its resources, or replaces it by one about a shortage.
+pub(super) fn draw(plan: &mut RunPlan) {
+    let (seed, random) = (plan.seed, &mut Random::stream(plan.seed, "shortage"));
+    let (nodes, node) = (*random.pick(&[1, 3, 3]), random.below(3) as usize);
+    let (shortage, made) = match random.below(100) {
+        0..=3 => (Shortage::Memory, short_of_memory(seed, random)),
+        4 => (Shortage::SmallVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 4)),
+        5 => (Shortage::FullVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 600)),
+        6 => (Shortage::FilledDisks, RunPlan::hoarding(seed, nodes, 1, 40)),
+        7 => (Shortage::SlowDisk(node), RunPlan::calm(seed, 3, 1, 6)),
+        8 => (Shortage::SlowDisks, RunPlan::calm(seed, 3, 1, 1)),
+        9 => (Shortage::WrongClock(node, *random.pick(&[1, 1, -1])), RunPlan::calm(seed, 3, 1, 3)),
+        10 => (Shortage::WrongClocks, RunPlan::calm(seed, nodes, 1, 2)),
+        _ => {
+            if random.chance(200_000) {
+                (plan.resources.is_squeezed, plan.resources.budget_bytes) = (true, vec![SQUEEZED_BYTES; plan.nodes]);
+            }
+            plan.resources.volume_bytes =
+                random.chance(200_000).then(|| random.between(5, 30) * plan.wal.segment_bytes);
+            return;
+        }
+    };
+    *plan = made;
+    plan.resources.shortage = Some(shortage);
+    match shortage {
+        Shortage::Memory => {}
+        Shortage::SmallVolume | Shortage::FullVolume => {
+            (plan.wal.segment_bytes, plan.snapshots.log_bytes, plan.snapshots.segments) = (256 << 10, 1 << 30, 4_000);
+            plan.resources.volume_bytes = Some(random.between(12, 20) * plan.wal.segment_bytes);
+        }
+        Shortage::FilledDisks => {
+            (plan.wal.segment_bytes, plan.load.mix) = (512 << 10, [0, 0, 200, 1, 0, 0, 0]);
+        }
+        Shortage::SlowDisk(_) | Shortage::SlowDisks => plan.faults_until_us = 20 * SECOND_US,
+        Shortage::WrongClock(..) | Shortage::WrongClocks => {
+            (plan.commands_per_million, plan.faults_until_us) = (900_000, 20 * SECOND_US);
+            plan.calendar = Calendar { apart_ms: 20, ..plan.calendar.clone() };
+        }
+    }
+}
+
+/// Budgets of 3 MiB and clients with 7 MB of data. One node is like the others or smaller, and stays, is away, or joins.
+fn short_of_memory(seed: u64, random: &mut Random) -> RunPlan {
+    let (mut plan, node) = (RunPlan::hoarding(seed, 3, 1, 900), random.below(3) as usize);
+    let mut budget_bytes = vec![3 << 20; 3];
+    match random.below(5) {
+        0 => plan.groups = 3,
+        1 => budget_bytes[node] = 3 << 19,
+        // It returns to a log that it cannot hold.
+        2 => {
+            (budget_bytes[node], plan.snapshots.log_bytes, plan.snapshots.segments) = (3 << 19, 1 << 30, 4_000);
+            plan.resources.away = Some((node, SECOND_US, 7 * SECOND_US));
+        }
+        // It returns to a snapshot that it can hold, but not beside its state.
+        3 => {
+            (plan.load.cold_tags, plan.snapshots.state_percent) = (260, 20);
+            plan.resources.away = Some((node, 6 * SECOND_US, 5 * SECOND_US));
+        }
+        _ => {
+            (plan.groups, plan.faults_until_us) = (3, 16 * SECOND_US);
+            plan = plan.with_spares(1);
+            budget_bytes.push(256 << 10);
+        }
+    }
+    plan.resources.budget_bytes = budget_bytes;
+    plan
+}

@@ -1,0 +1,85 @@
+//! Bounds the memory of all client connections of a shard together.
+//!
+//! They may have a share of the node's working memory and of what its data leaves free (`shard/room.rs`). Beyond that,
+//! empty buffers are freed, the connections with the most waiting bytes are closed, and no new ones are taken.
+//! Invariant: a connection in which nothing waits is never closed.
+
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_wal::Disk;
+
+use super::{HostCommand, READ_BYTES_MIN, ShardServer};
+use crate::ports::clients::ConnectionId;
+
+/// The memory that a connection has when nothing waits in it.
+const CONNECTION_BYTES: u64 = READ_BYTES_MIN as u64 + (4 << 10);
+
+const CLUSTER_CONNECTIONS: usize = 64;
+
+/// The memory of a shard's client connections.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct ConnectionMemory {
+    /// They had more than their share when they were measured.
+    is_short: bool,
+    /// The bytes that they have received or were given to send since.
+    moved_bytes: u64,
+}
+
+impl<D: Disk, L: Clone> ShardServer<D, L> {
+    /// Notes the receive buffer of a client, to which a read has added `count` bytes.
+    #[inline]
+    pub(super) fn note_received(&mut self, id: ConnectionId, received: &mut ReceiveBuffer, count: usize) {
+        if self.memory.is_short && received.filled().is_empty() && received.capacity() > 2 * READ_BYTES_MIN {
+            *received = ReceiveBuffer::new();
+        }
+        self.memory.moved_bytes += count as u64;
+        if let Some(client) = self.client(id) {
+            client.received = (received.filled().len(), received.capacity());
+        }
+    }
+
+    /// Whether the memory can take another connection. The cluster's machines get some more, for gateways and operators.
+    pub(super) fn has_memory_for_client(&mut self, is_of_cluster: bool) -> bool {
+        let count =
+            self.shard.clients().open_count().saturating_sub(if is_of_cluster { CLUSTER_CONNECTIONS } else { 0 });
+        count as u64 * CONNECTION_BYTES < self.shard.connection_bytes_max().saturating_mul(2)
+    }
+
+    /// After a turn: measures the connections if they may have grown by much.
+    #[inline]
+    pub(super) fn watch_connections(&mut self) {
+        self.memory.moved_bytes += self.shard.clients().slice_bytes() as u64;
+        if self.memory.moved_bytes > self.shard.connection_bytes_max() / 4 {
+            self.measure_connections();
+        }
+    }
+
+    /// Measures the connections, and brings them back to their share.
+    pub(super) fn measure_connections(&mut self) {
+        let (bytes_max, frees) = (self.shard.connection_bytes_max(), self.memory.is_short);
+        let (mut held_bytes, mut waiting) = (0, Vec::new());
+        for client in self.clients.iter_mut().flatten() {
+            let (lent_bytes, spare_bytes) = client.sending_bytes(frees);
+            let outgoing_bytes = self.shard.clients().outgoing_capacity(client.id, frees);
+            held_bytes += (lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN)) as u64;
+            let bytes = lent_bytes + self.shard.clients().unsent_redis_bytes(client.id) + client.received.0;
+            waiting.extend((bytes > READ_BYTES_MIN).then_some((bytes as u64, client.id)));
+        }
+        self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };
+        self.shard.set_connection_bytes(held_bytes);
+        let mut waiting_bytes: u64 = waiting.iter().map(|(bytes, _)| bytes).sum();
+        waiting.sort_unstable_by_key(|(bytes, id)| (*bytes, id.slot));
+        // A single connection has a bound of its own.
+        while waiting_bytes > bytes_max
+            && waiting.len() > 1
+            && let Some((bytes, id)) = waiting.pop()
+            && let Some((link, from)) = self.client(id).map(|client| (client.link.clone(), client.from))
+        {
+            waiting_bytes -= bytes;
+            let reason =
+                format!("the node is short of memory (memory_bytes_max), and {bytes} bytes wait in this connection");
+            self.tell_closed(from, reason);
+            self.command(HostCommand::Close(link));
+            self.shard.clients().overflow(id);
+        }
+    }
+}

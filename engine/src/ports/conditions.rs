@@ -1,0 +1,157 @@
+//! The latest condition of each peer, and the time on which their clocks agree.
+//!
+//! ```text
+//!   our frame leaves      the peer reads its clock      its frame arrives
+//!        echo_us ─────────────── unix_ms ─────────────────── at_us          so its clock is between two bounds now
+//! ```
+//! Invariants: the agreed time is this node's wall clock, unless a majority of the clocks contradicts that. Of two clocks
+//! the earlier one counts, because a key must not expire early. A slow link only widens the bounds.
+
+use std::collections::BTreeMap;
+
+use ringraft_net::wire::Condition;
+use ringraft_raft::NodeId;
+
+use super::rules::{self, MajorityClocks};
+
+/// A peer's room and speed count for this long.
+const FRESH_US: u64 = 3_000_000;
+/// A peer's clock counts, with widening bounds, until another one is this much fresher.
+const CLOCK_US: u64 = 20_000_000;
+/// The delay that is assumed for a frame without an echo.
+const DELAY_US: u64 = 1_000_000;
+/// The bounds are computed again after this time, if this node's clock is outside them.
+const BOUNDS_US: u64 = 10_000;
+
+#[derive(Clone, Copy, Debug)]
+struct PeerCondition {
+    condition: Condition,
+    at_us: u64,
+    /// Its link has not broken since.
+    is_linked: bool,
+}
+
+impl PeerCondition {
+    /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
+    fn clock_ms(&self, now_us: u64) -> (u64, u64) {
+        let Condition { unix_ms, echo_us, .. } = self.condition;
+        let delay_us = self.at_us.checked_sub(echo_us).filter(|_| echo_us > 0).unwrap_or(DELAY_US);
+        let age_us = now_us.saturating_sub(self.at_us);
+        let drift_us = age_us.saturating_sub(FRESH_US / 2) / 8;
+        let after = |us: u64| unix_ms.saturating_add(us / 1_000);
+        (after(age_us - drift_us), after(age_us + drift_us + delay_us))
+    }
+}
+
+/// What a shard has received from the same shard of the other nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Conditions {
+    latest: BTreeMap<NodeId, PeerCondition>,
+    now_us: u64,
+    /// When the bounds of the agreed time were computed, and what they were then.
+    bounds: Option<(u64, MajorityClocks)>,
+}
+
+impl Conditions {
+    pub(crate) fn record(&mut self, from: NodeId, condition: Condition) {
+        self.latest.insert(from, PeerCondition { condition, at_us: self.now_us, is_linked: true });
+        self.bounds = None;
+    }
+
+    pub(crate) fn unlink(&mut self, node: NodeId) {
+        self.latest.get_mut(&node).into_iter().for_each(|peer| peer.is_linked = false);
+    }
+
+    /// Forgets all nodes but these.
+    pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
+        self.latest.retain(|node, _| nodes.contains(node));
+        self.bounds = None;
+    }
+
+    /// The condition of `node`; `None` if it is silent, or of a release that tells none.
+    pub(crate) fn of(&self, node: NodeId) -> Option<&Condition> {
+        let is_fresh = |peer: &&PeerCondition| peer.is_linked && self.now_us < peer.at_us + FRESH_US;
+        self.latest.get(&node).filter(is_fresh).map(|peer| &peer.condition)
+    }
+
+    /// The conditions that [`Self::of`] knows.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Condition> {
+        self.latest.keys().filter_map(|node| self.of(*node))
+    }
+
+    /// Whether `node` is not known to be unfit to lead.
+    pub(crate) fn is_fit(&self, node: NodeId) -> bool {
+        self.of(node).is_none_or(|condition| condition.is_fit)
+    }
+
+    /// The value of [`Condition::echo_us`] for `node`.
+    pub(crate) fn echo_us(&self, node: NodeId) -> u64 {
+        let peer = self.latest.get(&node).filter(|peer| peer.is_linked);
+        peer.map_or(0, |peer| peer.condition.sent_us.saturating_add(self.now_us - peer.at_us))
+    }
+
+    /// Takes this node's clocks, and returns the agreed time.
+    #[inline]
+    pub(crate) fn observe(&mut self, now_us: u64, own_ms: u64) -> u64 {
+        self.now_us = now_us;
+        let agreed = |(at_us, clocks): (u64, MajorityClocks)| {
+            let MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms } = clocks;
+            let [earliest_min_ms, latest_min_ms, latest_max_ms] =
+                [earliest_min_ms, latest_min_ms, latest_max_ms].map(|ms| ms.saturating_add((now_us - at_us) / 1_000));
+            rules::agreed_time(own_ms, &MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms })
+        };
+        match self.bounds {
+            Some(bounds) if agreed(bounds) == own_ms => own_ms,
+            Some(bounds) if now_us < bounds.0 + BOUNDS_US => agreed(bounds),
+            _ => agreed(*self.bounds.insert(self.find_bounds())),
+        }
+    }
+
+    #[cold]
+    fn find_bounds(&self) -> (u64, MajorityClocks) {
+        let clocks = self.latest.values().filter(|peer| peer.condition.unix_ms > 0);
+        let newest_us = clocks.clone().map(|peer| peer.at_us).max().unwrap_or(0);
+        let clocks = clocks.filter(|peer| newest_us - peer.at_us < CLOCK_US);
+        let (mut low, mut high): (Vec<u64>, Vec<u64>) = clocks.map(|peer| peer.clock_ms(self.now_us)).unzip();
+        low.sort_unstable();
+        high.sort_unstable();
+        // With this node, so many others are a majority.
+        let others = low.len().div_ceil(2);
+        let latest = |bounds: &[u64]| bounds.get(bounds.len() - others).copied().unwrap_or(u64::MAX);
+        let earliest_min_ms = if low.len() < 2 { 0 } else { low[others - 1] };
+        (self.now_us, MajorityClocks { earliest_min_ms, latest_min_ms: latest(&low), latest_max_ms: latest(&high) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOON_MS: u64 = 1_700_000_000_000;
+    const DAY_MS: i64 = 86_400_000;
+
+    /// How far the agreed time is off if the clocks are off by these values, this node's first.
+    fn agreed(off_ms: &[i64], delay_us: u64) -> i64 {
+        let mut conditions = Conditions::default();
+        conditions.observe(100_000_000, NOON_MS);
+        for (node, off_ms) in (2..).zip(&off_ms[1..]) {
+            let unix_ms = NOON_MS.strict_add_signed(*off_ms) - delay_us / 1_000;
+            conditions
+                .record(NodeId(node), Condition { unix_ms, echo_us: 100_000_000 - delay_us, ..Condition::UNBOUNDED });
+        }
+        conditions.observe(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
+            - (NOON_MS + 1_000).cast_signed()
+    }
+
+    #[test]
+    fn a_majority_of_the_clocks_overrules_the_own_one() {
+        assert_eq!(agreed(&[DAY_MS], 0), DAY_MS, "nobody knows better");
+        assert_eq!((agreed(&[DAY_MS, 0, 7], 0), agreed(&[-DAY_MS, 0, 7], 0)), (7, 0));
+        assert_eq!((agreed(&[0, DAY_MS, 0], 0), agreed(&[0, -DAY_MS, 0], 0)), (0, 0));
+        assert_eq!((agreed(&[DAY_MS, 0], 0), agreed(&[0, DAY_MS], 0)), (0, 0), "of two the earlier one counts");
+        assert_eq!(agreed(&[DAY_MS, DAY_MS, 0, 0, 0], 0), 0);
+        assert_eq!(agreed(&[200, 0, 0], 0), 200, "a small difference is none");
+        assert_eq!(agreed(&[0, 0, 0], 20_000_000), 0, "a slow link is no wrong clock");
+        assert_eq!(agreed(&[DAY_MS, 0, 0], 900_000), -900, "and it makes no key expire early");
+    }
+}

@@ -1,0 +1,38 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::wire::Condition;
+
+pub(crate) use self::sound::MajorityClocks;
+use crate::state_machine::Growth;
+
+pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
+    if is_active(Mutant::OwnClockBelieved) { own_ms } else { sound::agreed_time(own_ms, clocks) }
+}
+
+pub(crate) fn needs_room(growth: Growth) -> bool {
+    is_active(Mutant::DeletesNeedRoom) || (!is_active(Mutant::NoBudget) && sound::needs_room(growth))
+}
+
+pub(crate) fn log_takes(growth: Growth, room_bytes: i64, reserve_bytes: i64) -> bool {
+    is_active(Mutant::LogWithoutReserve) || sound::log_takes(growth, room_bytes, reserve_bytes)
+}
+
+pub(crate) fn lacks_memory(voter: &Condition, is_leader: bool) -> bool {
+    (is_leader || !is_active(Mutant::OnlyLeaderHasBudget)) && sound::lacks_memory(voter, is_leader)
+}
+
+pub(crate) fn can_follow(headroom_bytes: i64, bytes: u64) -> bool {
+    is_active(Mutant::FollowerTakesAnything) || sound::can_follow(headroom_bytes, bytes)
+}
+
+pub(crate) fn fits_beside(room_bytes: i64, bytes: u64) -> bool {
+    is_active(Mutant::SnapshotBesideState) || sound::fits_beside(room_bytes, bytes)
+}
+
+pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> bool {
+    is_active(Mutant::MovedWithoutRoom) || sound::takes_replica(memory_left_bytes, disk_left_bytes)
+}

@@ -1,0 +1,267 @@
+//! Measures the room of a shard once per tick, and tells its peers (`ports/room.rs` decides with it).
+//!
+//! ```text
+//!   the volume  | log files | the newest snapshot of each group | the next one | room, twice | margin |
+//! ```
+//! The data needs its size on the disk once for its snapshots, and the largest group once more while it takes the next.
+//! The log may have what is left. Older snapshots stay only while there is space (`unpin.rs`).
+//! Invariant: the data never grows into the space that a snapshot needs, because only a snapshot frees the log.
+
+use ringraft_net::wire::{self, Condition};
+use ringraft_raft::NodeId;
+use ringraft_wal::Disk;
+
+use super::board::{MemoryUse, NodeBoard};
+use super::{Shard, rules};
+use crate::ports::room::{self, Room};
+use crate::ports::warnings::SNAPSHOTS;
+
+/// The memory of an entry in the indexes of the log and of the core.
+const ENTRY_BYTES: u64 = 32;
+/// The most space that is left to other files of the volume.
+const MARGIN_BYTES_MAX: u64 = 1 << 30;
+/// Report intervals for which writes wait until the log gives back a file. Then the disk counts as full.
+const SHRINK_PATIENCE_REPORTS: u64 = 2;
+/// A clock that is off by more than this is reported.
+const CLOCK_OFF_MS: u64 = 1_000;
+/// A time of the log that got ahead is reported for this long.
+const AHEAD_REPORTED_US: u64 = 3_600_000_000;
+
+/// The sizes of a shard's groups.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct GroupSizes {
+    pub(super) memory_bytes: u64,
+    entries: u64,
+    /// The snapshots of the present states.
+    pub(super) state_bytes: u64,
+    /// The same, but each is at least as large as its newest file.
+    pub(super) newest_bytes: u64,
+    largest_bytes: u64,
+}
+
+/// The limits of a log on its volume.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LogLimits {
+    pub(super) files_kept: u32,
+    pub(super) files_max: u32,
+    /// The space for finished snapshots, beside the log and the next snapshot.
+    pub(super) snapshot_bytes_max: u64,
+}
+
+/// What a shard has measured, and what it has told.
+#[derive(Debug)]
+pub(super) struct Gauges {
+    pub(super) groups: GroupSizes,
+    pub(super) log: LogLimits,
+    /// The bytes of the volume that this shard has or may take; `None` if the host has not said.
+    volume_bytes: Option<u64>,
+    /// The memory of the client connections.
+    connection_bytes: u64,
+    /// How far this node's wall clock is ahead of the agreed time.
+    pub(super) clock_off_ms: i64,
+    /// How far the time of a log is ahead of the agreed time, at most.
+    pub(super) ahead_ms: u64,
+    /// The number of applied entries when the groups were measured.
+    measured_at: u64,
+    /// The last tick at which the log left the data its space.
+    log_fitted_at: u64,
+    told: Condition,
+}
+
+impl Default for Gauges {
+    fn default() -> Self {
+        let log = LogLimits { files_kept: u32::MAX, files_max: u32::MAX, snapshot_bytes_max: u64::MAX };
+        let (groups, told) = (GroupSizes::default(), Condition::UNBOUNDED);
+        Self {
+            groups,
+            log,
+            volume_bytes: None,
+            connection_bytes: 0,
+            clock_off_ms: 0,
+            ahead_ms: 0,
+            measured_at: 0,
+            log_fitted_at: 0,
+            told,
+        }
+    }
+}
+
+/// Whether a room has changed so much that the peers should not wait for the next report.
+fn is_news(told: i64, now: i64) -> bool {
+    (told > 0) != (now > 0) || (now > 0 && told.abs_diff(now) > now.unsigned_abs() / 8)
+}
+
+impl<D: Disk> Shard<D> {
+    /// Measures the room with the node's other shards, and begins a new credit.
+    pub(super) fn exchange_room(&mut self, board: &mut NodeBoard) {
+        let applied = self.io.metrics.tally.applied + self.io.counters.snapshots_installed;
+        if std::mem::replace(&mut self.gauges.measured_at, applied) != applied
+            || self.is_report_due()
+            || self.ticks == 0
+        {
+            self.gauges.groups = self.measure_groups();
+        }
+        let log_bytes = self.gauges.groups.entries * ENTRY_BYTES + self.io.storage.wal.stats().cache_bytes as u64;
+        let buffer_bytes = self.gauges.connection_bytes + (self.buffers.bytes() + self.io.peers.queued_bytes()) as u64;
+        let own = MemoryUse { data_bytes: self.gauges.groups.memory_bytes, working_bytes: log_bytes + buffer_bytes };
+        let (node, supply) = (board.share_memory(self.settings.shard, own), board.supply());
+        self.gauges.volume_bytes = supply.volume_bytes.get(usize::from(self.settings.shard)).copied();
+        self.measure_memory(node, supply.memory_budget_bytes, supply.resident_bytes);
+        self.measure_disk();
+        self.io.room.refill(&self.io.peers.conditions, self.settings.shards);
+        let (told, own) = (&self.gauges.told, &self.io.room.own);
+        if is_news(told.memory_room_bytes, own.memory_room_bytes) || is_news(told.disk_room_bytes, own.disk_room_bytes)
+        {
+            self.tell_condition();
+        }
+    }
+
+    /// The memory that the client connections of this shard may have together.
+    pub(crate) fn connection_bytes_max(&self) -> u64 {
+        self.io.room.buffer_bytes_max
+    }
+
+    /// Takes the memory that they have.
+    pub(crate) fn set_connection_bytes(&mut self, bytes: u64) {
+        self.gauges.connection_bytes = bytes;
+    }
+
+    fn measure_groups(&self) -> GroupSizes {
+        let mut sizes = GroupSizes::default();
+        for group in self.groups.iter() {
+            let (marks, bytes) =
+                (self.io.storage.wal.continued_marks(group.id().0), group.state.machine().snapshot_bytes());
+            sizes.memory_bytes += group.memory_bytes();
+            sizes.entries +=
+                group.core().last().index - marks.first().map_or(0, |mark| mark.index.min(group.core().last().index));
+            sizes.state_bytes += bytes;
+            sizes.newest_bytes += bytes.max(marks.last().map_or(0, |mark| mark.file_bytes));
+            sizes.largest_bytes = sizes.largest_bytes.max(bytes);
+        }
+        sizes
+    }
+
+    /// The sizes do not show what the allocator wastes or the gateway holds. So the resident memory has a limit too.
+    fn measure_memory(&mut self, node: MemoryUse, budget_bytes: u64, resident_bytes: u64) {
+        let Room { own, headroom_bytes, buffer_bytes_max, .. } = &mut self.io.room;
+        let counted_bytes = node.data_bytes + node.working_bytes;
+        (own.memory_bytes, own.memory_budget_bytes) =
+            (counted_bytes.max(resident_bytes.saturating_sub(budget_bytes / 8)), budget_bytes);
+        if budget_bytes == 0 {
+            (own.memory_room_bytes, *headroom_bytes, *buffer_bytes_max) = (i64::MAX, i64::MAX, u64::MAX);
+            return;
+        }
+        let left =
+            |sixteenths: u64, bytes: u64| (budget_bytes / 16 * sixteenths).cast_signed().saturating_sub_unsigned(bytes);
+        let working_bytes = room::working_bytes(budget_bytes);
+        own.memory_room_bytes =
+            left(16, node.data_bytes + node.working_bytes.max(working_bytes)).min(left(18, resident_bytes));
+        *headroom_bytes = left(18, counted_bytes).min(left(19, resident_bytes));
+        let free_bytes = left(16, node.data_bytes + working_bytes).max(0).unsigned_abs();
+        let bytes_max = ((working_bytes + free_bytes) / 4).min((*headroom_bytes).max(0).unsigned_abs() / 3);
+        *buffer_bytes_max = bytes_max.max(working_bytes / 8) / u64::from(self.settings.shards);
+    }
+
+    fn measure_disk(&mut self) {
+        let (wal, sizes) = (&self.io.storage.wal, &self.gauges.groups);
+        let (log, segment_bytes, ready) = (wal.stats(), wal.config().segment_bytes, wal.config().segments_ready);
+        let volume_bytes = rules::volume_for_log(self.gauges.volume_bytes).unwrap_or(u64::MAX / 4);
+        let usable = (volume_bytes - (volume_bytes / 32).min(MARGIN_BYTES_MAX)).cast_signed();
+        let for_log = usable.saturating_sub_unsigned(sizes.newest_bytes + sizes.largest_bytes);
+        let files = |count: u32| (u64::from(count) * segment_bytes).cast_signed();
+        // The log stays two files short, so that it can give back a file before the data has grown into it.
+        let files_max = u32::try_from((for_log / files(1) - 2).max(0)).unwrap_or(u32::MAX).max(ready + 1);
+        let snapshot_bytes_max =
+            (usable - files(log.files + 1)).max(0).unsigned_abs().saturating_sub(sizes.largest_bytes);
+        self.gauges.log =
+            LogLimits { files_kept: (files_max / 2).max(ready + 4).min(files_max), files_max, snapshot_bytes_max };
+        self.limit_log();
+
+        let (wal, room) = (&self.io.storage.wal, &mut self.io.room);
+        room.log_reserve_bytes = files(1) / 4;
+        room.log_bytes = wal.spare_bytes().cast_signed() - room.log_reserve_bytes;
+        let is_at_limit = log.files >= wal.config().segments_max && log.segments <= 1;
+        room.is_log_stuck = log.disk_full || is_at_limit || self.io.warnings.has(SNAPSHOTS);
+        let mut data_room_bytes = ((for_log - files(ready + 1)) / 2) & !0xfff;
+        if log.files > ready + 1 && for_log < files(log.files + 1) {
+            // The log must give back a file first. Room for one byte makes writes wait, without refusing them.
+            let is_late = self.ticks
+                > self.gauges.log_fitted_at + SHRINK_PATIENCE_REPORTS * u64::from(self.settings.report_ticks);
+            data_room_bytes = data_room_bytes.min(i64::from(!room.is_log_stuck && !is_late));
+        } else {
+            self.gauges.log_fitted_at = self.ticks;
+        }
+        room.own.disk_room_bytes = match self.gauges.volume_bytes {
+            _ if room.is_log_stuck && room.log_bytes <= 0 => data_room_bytes.min(room.log_bytes),
+            Some(_) => data_room_bytes,
+            None => i64::MAX,
+        };
+        if room.own.disk_room_bytes <= 0 {
+            room.own.is_fit = false;
+            self.fitness.on_full();
+        }
+    }
+
+    /// Sends this shard's condition to all peers.
+    pub(super) fn tell_condition(&mut self) {
+        self.gauges.told = self.io.room.own;
+        for node in self.io.peers.nodes().collect::<Vec<_>>() {
+            self.tell_condition_to(node);
+        }
+    }
+
+    pub(super) fn tell_condition_to(&mut self, node: NodeId) {
+        let unix_ms = self.io.unix_ms.saturating_add_signed(self.gauges.clock_off_ms);
+        self.io.peers.send_condition(node, Condition { sent_us: self.io.now_us, unix_ms, ..self.io.room.own });
+    }
+
+    /// Takes a peer's condition. One without an echo is answered at once, so that the peer can trust this clock.
+    pub(super) fn on_condition(&mut self, from: NodeId, head: &[u8]) -> Result<(), String> {
+        let condition = wire::view_condition(head).map_err(|error| error.to_string())?;
+        self.io.peers.conditions.record(from, condition);
+        if condition.echo_us == 0 && condition.sent_us > 0 {
+            self.tell_condition_to(from);
+        }
+        if condition.memory_room_bytes <= 0 || condition.disk_room_bytes <= 0 {
+            self.io.room.credit_bytes = 0;
+        }
+        Ok(())
+    }
+
+    /// Once a second: tells the operator what is short, and which clock is wrong.
+    pub(super) fn warn_of_room_and_time(&mut self) {
+        let (own, now, is_first) = (self.io.room.own, self.io.now(), self.settings.shard == 0);
+        let warnings = &mut self.io.warnings;
+        if own.memory_room_bytes <= 0 && is_first {
+            warnings.state("memory", room::out_of_memory(self.settings.node, &own));
+        }
+        if own.disk_room_bytes <= 0 {
+            let (data, volume) = (self.gauges.groups.state_bytes >> 20, self.gauges.volume_bytes.unwrap_or(0) >> 20);
+            let text = format!(
+                "the disk is full: a shard has {volume} MiB of it for {data} MiB of data, its next snapshot and its log. It takes \
+                 no writes that add data until you free some space or delete keys"
+            );
+            warnings.state("disk space", text);
+        }
+        if self.gauges.clock_off_ms.unsigned_abs() > CLOCK_OFF_MS && is_first {
+            let side = if self.gauges.clock_off_ms > 0 { "ahead of" } else { "behind" };
+            let seconds = self.gauges.clock_off_ms.unsigned_abs() / 1_000;
+            let text =
+                format!("the clock of this node is {seconds} s {side} the others, so keys expire by theirs: set it");
+            warnings.state("the clock", text);
+        }
+        let states = || self.groups.iter().map(|group| &group.state);
+        let unrecorded = states().filter_map(|state| state.unrecorded_ahead_ms(now)).max().filter(|ms| *ms > 0);
+        let ahead_ms = states().map(|state| state.machine().ahead_ms()).chain(unrecorded).max().unwrap_or(0);
+        if std::mem::replace(&mut self.gauges.ahead_ms, ahead_ms) + CLOCK_OFF_MS < ahead_ms {
+            let text = format!(
+                "the time of the log is {} s ahead of the clocks: they were set back, or are behind now. Keys may have expired \
+                 early. Check the clocks; nothing else is needed once all nodes run this release",
+                ahead_ms / 1_000
+            );
+            warnings.raise("the time of the log", text, AHEAD_REPORTED_US);
+        } else if ahead_ms == 0 {
+            warnings.end("the time of the log");
+        }
+    }
+}

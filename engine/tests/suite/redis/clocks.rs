@@ -1,0 +1,68 @@
+//! A clock that is a day ahead for one command spoils neither absolute times nor the length of locks.
+
+use super::*;
+
+const DAY_MS: u64 = 86_400_000;
+
+fn true_ms(cluster: &Cluster) -> u64 {
+    1_700_000_000_000 - 1_000 + cluster.nodes[0].clock_us / 1_000
+}
+
+/// Sets the clocks of the leader, or of all nodes, a day ahead for one `INCR`. Returns the cluster and the leader.
+fn after_a_jump(nodes: u64, are_all_wrong: bool) -> (Cluster, u64) {
+    let mut cluster = Cluster::new(nodes);
+    let leader = cluster.leader(0);
+    cluster.tick(25);
+    let mut client = Client::new(&mut cluster, leader);
+    assert_eq!(client.ask(&mut cluster, &format!("SET {} 1 EX 3600", key(0, 1))), "+OK\r\n");
+    for ahead_ms in [DAY_MS, 0] {
+        let wrong = (1..=nodes).filter(|node| are_all_wrong || *node == leader);
+        wrong.for_each(|node| cluster.nodes[node as usize - 1].ahead_ms = ahead_ms);
+        cluster.tick(45);
+        assert!(client.ask(&mut cluster, &format!("INCR {}", key(0, 2))).starts_with(':'));
+        let off_ms = cluster.nodes[leader as usize - 1].shard.room_status().clock_off_ms.unsigned_abs();
+        assert!(off_ms.abs_diff(if are_all_wrong { 0 } else { ahead_ms }) < 100, "{off_ms}");
+    }
+    (cluster, leader)
+}
+
+fn times_are_right(cluster: &mut Cluster, leader: u64) {
+    let (mut client, key) = (Client::new(cluster, leader), key(0, 0));
+    let at_s = true_ms(cluster) / 1_000 + 3_600;
+    assert_eq!(client.ask(cluster, &format!("SET {key} x EXAT {at_s}")), "+OK\r\n");
+    assert_eq!(client.ask(cluster, &format!("EXPIRETIME {key}")), format!(":{at_s}\r\n"));
+    let left = client.ask(cluster, &format!("TTL {key}"));
+    assert!([":3599\r\n", ":3600\r\n"].contains(&&left[..]), "{left}");
+    assert_eq!(client.ask(cluster, &format!("SET {key} me PX {}", 40 * TICK_US / 1_000)), "+OK\r\n");
+    let held = (0..100).take_while(|_| {
+        cluster.tick(1);
+        client.ask(cluster, &format!("INCR {}", super::key(0, 2)));
+        client.ask(cluster, &format!("EXISTS {key}")) == ":1\r\n"
+    });
+    assert!((38..=41).contains(&held.count()));
+}
+
+#[test]
+fn the_clock_of_one_node_does_not_move_the_time_of_the_log() {
+    let (mut cluster, leader) = after_a_jump(3, false);
+    let mut client = Client::new(&mut cluster, leader);
+    assert_eq!(client.ask(&mut cluster, &format!("EXISTS {}", key(0, 1))), ":1\r\n", "it has not expired early");
+    assert_eq!(cluster.nodes[leader as usize - 1].shard.room_status().log_time_ahead_ms, 0);
+    times_are_right(&mut cluster, leader);
+}
+
+#[test]
+fn a_log_that_got_ahead_says_so_and_translates_also_after_a_restart() {
+    for nodes in [1, 3] {
+        let (mut cluster, leader) = after_a_jump(nodes, true);
+        let status = cluster.nodes[leader as usize - 1].shard.status();
+        assert!(status.room.log_time_ahead_ms.abs_diff(DAY_MS) < 1_000, "{:?}", status.room);
+        assert!(status.warnings.concat().contains("the time of the log is 86"), "{:?}", status.warnings);
+        times_are_right(&mut cluster, leader);
+        (1..=nodes).for_each(|node| cluster.crash(node));
+        (1..=nodes).for_each(|node| cluster.restart(node));
+        let leader = cluster.leader(0);
+        cluster.tick(25);
+        times_are_right(&mut cluster, leader);
+    }
+}

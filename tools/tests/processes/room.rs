@@ -1,0 +1,78 @@
+//! A node at its memory budget refuses, says why, and does everything else. `ringraft chaos` does it under real limits.
+
+use std::io::{Read, Write};
+
+use ringraft_net::redis::reply;
+use ringraft_tools::local_cluster::{Http, Shape};
+
+use crate::backup::does;
+use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, ringraft, shape};
+use crate::http;
+
+fn redis(cluster: &TestCluster, line: &str) -> String {
+    let (mut stream, mut answer) = (http::connect(&cluster.address(1)), vec![0; 4_096]);
+    stream.write_all(&reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>())).expect("it is open");
+    let length = stream.read(&mut answer).expect("an answer");
+    String::from_utf8_lossy(&answer[..length]).into_owned()
+}
+
+fn put(cluster: &TestCluster, number: usize) -> http::Reply {
+    http::call(
+        &http::http(cluster, 1),
+        &format!("PUT /kv/{number}"),
+        &[("Content-Type", "text/plain")],
+        &vec![b'v'; 500_000],
+    )
+}
+
+fn restart(cluster: &mut TestCluster, budget: &str) {
+    cluster.kill(1).expect("it runs");
+    cluster.add_arguments(1, &[budget]).expect("a node");
+    cluster.start_node(1).expect("it starts");
+    cluster.serve();
+}
+
+#[test]
+fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
+    let mut cluster = TestCluster::start(&Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) });
+    (0..150).for_each(|number| _ = put(&cluster, number).ok());
+    restart(&mut cluster, "--memory-bytes-max=64MiB");
+    let (address, target) = (cluster.address(1), folder());
+
+    let refused = put(&cluster, 150);
+    assert!(refused.status == 507 && refused.text().contains("of its budget of 64 MiB"), "{}", refused.text());
+    assert!(redis(&cluster, "SET new 1").starts_with("-OOM out of memory: node 1 uses "));
+    let said = ringraft(&["put", "new", "1", "--addr", &address]);
+    assert!(!said.status.success() && String::from_utf8_lossy(&said.stderr).contains("delete keys"), "{said:?}");
+    assert!(redis(&cluster, "INFO memory").contains("\r\nmaxmemory:67108864\r\n"));
+    assert!(redis(&cluster, "CONFIG GET maxmemory").contains("67108864"));
+    let status = || String::from_utf8_lossy(&ringraft(&["status", "--addr", &address]).stdout).into_owned();
+    assert!(eventually(START_PATIENCE, || status().contains("node 1: out of memory").then_some(())).is_some());
+    assert!(status().contains(" of 64 MiB of memory; data can grow by 0 MiB"), "{}", status());
+
+    put(&cluster, 0).ok();
+    assert_eq!(redis(&cluster, "STRLEN 149"), ":500000\r\n");
+    assert_eq!(redis(&cluster, "DEL 149"), ":1\r\n");
+    assert!(redis(&cluster, "RENAME 1 {1}x").starts_with("-OOM"), "with a put of the old name it would add a value");
+    does(&["backup", "--addr", &address, "--to", &target.path().join("backup").to_string_lossy()]);
+    assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
+    assert!(eventually(START_PATIENCE, || (put(&cluster, 150).status == 200).then_some(())).is_some());
+}
+
+#[test]
+fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_requests() {
+    let cluster = TestCluster::start(&Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) });
+    let once =
+        || http::call(&http::http(&cluster, 1), "PUT /kv/once", &[("Idempotency-Key", "k")], br#"{"value":"v"}"#).ok();
+    let bytes = || -> u64 {
+        let files = std::fs::read_dir(cluster.data_directory(1).join("wal/shard-0")).expect("a folder");
+        files.filter_map(|file| file.ok()?.metadata().ok()).map(|file| file.len()).sum()
+    };
+    once();
+    (0..400).for_each(|number| _ = put(&cluster, number).ok());
+    assert!(bytes() > 200 << 20);
+    assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
+    assert!(eventually(START_PATIENCE, || (bytes() < 100 << 20).then_some(())).is_some(), "{} bytes", bytes());
+    once();
+    assert_eq!(redis(&cluster, "EXISTS once"), ":0\r\n", "it was not done again");
+}

@@ -22,6 +22,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_engine::config::NodeConfig;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
@@ -33,6 +34,8 @@ use crate::{local_certificates, namespace, process};
 /// How long a start waits for the kernel to release a killed node's resources.
 const FREE_PATIENCE: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const BUDGET: &str = "RINGRAFT_MEMORY_BYTES_MAX";
+const SHARE_BYTES_MIN: u64 = 64 << 20;
 /// The working directory of the process that uses this path.
 const WORKING_DIRECTORY: &str = "/proc/self/cwd";
 
@@ -53,6 +56,8 @@ pub struct LocalCluster {
     lifetime: Lifetime,
     file: ClusterFile,
     children: BTreeMap<u64, Child>,
+    /// The nodes that start in a cgroup of their own, and its list of processes.
+    pub(crate) cgroups: BTreeMap<u64, PathBuf>,
 }
 
 impl LocalCluster {
@@ -86,7 +91,14 @@ impl LocalCluster {
 
     fn with(directory: &Path, executable: &Path, lifetime: Lifetime, file: ClusterFile) -> Self {
         let directory = fs::canonicalize(directory).unwrap_or_else(|_| directory.to_owned());
-        Self { directory, executable: executable.to_owned(), lifetime, file, children: BTreeMap::new() }
+        Self {
+            directory,
+            executable: executable.to_owned(),
+            lifetime,
+            file,
+            children: BTreeMap::new(),
+            cgroups: BTreeMap::new(),
+        }
     }
 
     /// The contents of `cluster.json`.
@@ -125,6 +137,22 @@ impl LocalCluster {
         let mut command = Command::new(&self.executable);
         if self.folder_for_nodes() == Path::new(WORKING_DIRECTORY) {
             command.current_dir(&self.directory);
+        }
+        command
+    }
+
+    /// The command for a node. Nodes share the default memory budget, unless a cgroup or a setting may give them their own.
+    fn command_within_memory(&self, id: u64, arguments: &[String]) -> Command {
+        if let Some(processes) = self.cgroups.get(&id) {
+            let mut command = Command::new("sh");
+            command.args(["-c", r#"echo $$ >"$0" && exec "$@""#]).arg(processes).arg(&self.executable);
+            return command;
+        }
+        let mut command = self.command();
+        let is_set = |name| std::env::var_os(name).is_some();
+        if !is_set(BUDGET) && !is_set("RINGRAFT_CONFIG") && !arguments.iter().any(|flag| flag.starts_with("--config")) {
+            let share = NodeConfig::default().memory_budget_bytes() / self.file.nodes.len().max(1) as u64;
+            command.env(BUDGET, share.max(SHARE_BYTES_MIN).to_string());
         }
         command
     }
@@ -284,7 +312,7 @@ impl LocalCluster {
         let log = OpenOptions::new().create(true).append(true).open(&path);
         let log = log.with_context(|| format!("cannot open {}", path.display()))?;
         let stdin = if self.lifetime == Lifetime::Tied { Stdio::piped() } else { Stdio::null() };
-        let mut command = self.command();
+        let mut command = self.command_within_memory(id, arguments);
         command.args(arguments).stdin(stdin).stdout(log.try_clone()?).stderr(log);
         command.env_remove("RINGRAFT_CREDENTIALS"); // they are for another cluster; a secured one has its own
         // With a separate process group, ^C reaches only this process, which then stops its nodes gracefully.

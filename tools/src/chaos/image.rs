@@ -19,6 +19,7 @@ const FILLER: &str = "filler";
 pub struct Image {
     at: PathBuf,
     filler: PathBuf,
+    bytes: u64,
 }
 
 impl Image {
@@ -32,9 +33,15 @@ impl Image {
         image.with_context(|| format!("cannot make {}", file.display()))?;
         program::run("mkfs.ext4", &["-q", "-F", "-m", "0", &file.to_string_lossy()], "")?;
         program::run("mount", &["-o", "loop", &file.to_string_lossy(), &at.to_string_lossy()], "")?;
-        let mounted = Self { at: at.to_owned(), filler: at.join(FILLER) };
+        let mounted = Self { at: at.to_owned(), filler: at.join(FILLER), bytes };
         fs::remove_dir(at.join("lost+found")).context("a new file system has no lost+found")?;
         Ok(mounted)
+    }
+
+    /// Its size.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.bytes
     }
 
     /// Allocates all free space except `left` bytes.

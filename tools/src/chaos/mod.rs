@@ -10,6 +10,7 @@
 //!     └▶ stage ── cluster   processes of `ringraft node`
 //!         │   ├── network   namespaces, bridge, dropped packets
 //!         │   ├── disk      FUSE: errors, delays, stalls, lost writes;  image: a small ext4
+//!         │   ├── cgroup    a limit of memory
 //!         │   └── load      clients ──▶ history
 //!         ├▶ scenario::*    the steps
 //!         └▶ verdict        heal, converge, read back, check
@@ -17,6 +18,7 @@
 //!
 //! Flipped bits, damaged blocks and clock faults are left to `ringraft-sim`.
 
+mod cgroup;
 pub mod console;
 pub mod disk;
 pub mod history;
@@ -25,6 +27,7 @@ pub mod journal;
 pub mod load;
 pub mod network;
 mod program;
+mod protocols;
 pub mod rights;
 pub mod runner;
 pub mod scenario;

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::Serialize;
 use tempfile::TempDir;
 
+use super::cgroup::Cgroup;
 use super::history;
 use super::journal::{Journal, JournalEntry, milliseconds};
 use super::load::LoadOptions;
@@ -148,6 +149,9 @@ impl<'a> Runner<'a> {
     /// Why the scenario cannot be run here.
     fn missing(&mut self, scenario: &ChaosScenario) -> Option<String> {
         let (probed, parent) = (&mut self.probed, &self.parent);
+        if let Some(Err(error)) = scenario.setup.memory_bytes.first().map(|bytes| Cgroup::create(0, *bytes)) {
+            return Some(format!("{error:#}"));
+        }
         scenario.setup.needs.iter().find_map(|need| {
             let probe = || need.probe(parent).err().map(|error| format!("{error:#}"));
             probed.entry(*need).or_insert_with(probe).clone()

@@ -28,6 +28,10 @@ pub struct Setup {
     pub shards: u16,
     /// What the machine must have.
     pub needs: &'static [Need],
+    /// The memory limit of each node; empty if they have none.
+    pub memory_bytes: &'static [u64],
+    /// The size of each node's image, if it needs one.
+    pub image_bytes: u64,
     /// Further arguments of all nodes.
     pub arguments: &'static [&'static str],
     /// Further arguments of each node.

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use rustix::process::Signal;
 
+use super::cgroup::Cgroup;
 use super::console::Console;
 use super::disk::{FaultyDisk, Loss, Lost, Settings};
 use super::image::Image;
@@ -31,7 +32,6 @@ const SHORT_PATIENCE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// For this long before a power loss, disk requests are delayed by a tenth of it, so that some are in flight.
 const BEFORE_POWER_LOSS: Duration = Duration::from_millis(200);
-const IMAGE_BYTES: u64 = 192 << 20;
 
 /// The stage.
 #[derive(Debug)]
@@ -49,6 +49,7 @@ pub struct ChaosStage<'a> {
     pub(super) disks: BTreeMap<u64, FaultyDisk>,
     pub(super) images: BTreeMap<u64, Image>,
     pub(super) network: Option<Network>,
+    cgroups: Vec<Cgroup>,
 }
 
 impl<'a> ChaosStage<'a> {
@@ -73,7 +74,7 @@ impl<'a> ChaosStage<'a> {
             groups: setup.groups,
             shards: setup.shards,
             base_port: None,
-            http: Http::Off,
+            http: if setup.arguments.contains(&"--http-proxy=on") { Http::Free } else { Http::Off },
             hosts,
             node_arguments,
             secure: false,
@@ -93,8 +94,14 @@ impl<'a> ChaosStage<'a> {
             disks: BTreeMap::new(),
             images: BTreeMap::new(),
             network,
+            cgroups: Vec::new(),
         };
         stage.prepare_disks(setup)?;
+        for (id, bytes) in (1..).zip(setup.memory_bytes) {
+            let cgroup = Cgroup::create(id, *bytes)?;
+            stage.cluster.cgroups.insert(id, cgroup.processes());
+            stage.cgroups.push(cgroup);
+        }
         stage.cluster.start()?;
         stage.serve()?;
         let leader = stage.leader()?;
@@ -113,7 +120,7 @@ impl<'a> ChaosStage<'a> {
             }
             if setup.needs.contains(&Need::Image) {
                 std::fs::create_dir_all(&folder)?;
-                self.images.insert(id, Image::mount(&folder.join("image"), IMAGE_BYTES, &data)?);
+                self.images.insert(id, Image::mount(&folder.join("image"), setup.image_bytes, &data)?);
             }
         }
         Ok(())

@@ -30,6 +30,22 @@ pub(super) fn slow_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     Ok(())
 }
 
+/// Leadership leaves a disk that is far slower than the others, and does not return at once.
+pub(super) fn crawling_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
+    let slow = stage.leader()?;
+    stage.fault(slow, Settings { delay: VERY_SLOW, ..Settings::default() })?;
+    let next = stage.wait_for_leader_among(&stage.others(&[slow]))?;
+    ensure!(
+        stage.ask(&[slow]).warnings().iter().any(|(_, text)| text.contains("a flush takes")),
+        "it does not say why"
+    );
+    stage.note(format!("node {slow} has a disk slower by {VERY_SLOW:?}, and has handed over to node {next}"));
+    stage.fault(slow, Settings::default())?;
+    stage.sleep(Duration::from_secs(5))?;
+    ensure!(stage.leader()? == next, "node {next} does not lead any more");
+    Ok(())
+}
+
 /// Flushes so slow that heartbeats, if they waited for them, would come too late.
 pub(super) fn slow_all(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;

@@ -11,6 +11,7 @@ mod members;
 mod nemesis;
 mod partition;
 mod pause;
+mod room;
 
 use anyhow::Result;
 
@@ -43,7 +44,16 @@ const fn scenario(
     ChaosScenario {
         name,
         about,
-        setup: Setup { nodes: 3, groups: 1, shards: 1, needs: &[], arguments: &[], node_arguments: &[] },
+        setup: Setup {
+            nodes: 3,
+            groups: 1,
+            shards: 1,
+            needs: &[],
+            memory_bytes: &[],
+            image_bytes: 0,
+            arguments: &[],
+            node_arguments: &[],
+        },
         in_short_set: false,
         loses_writes: false,
         steps,
@@ -67,6 +77,14 @@ impl ChaosScenario {
         Self { setup: Setup { needs, ..self.setup }, ..self }
     }
 
+    const fn memory(self, memory_bytes: &'static [u64]) -> Self {
+        Self { setup: Setup { memory_bytes, ..self.setup }, ..self }
+    }
+
+    const fn images(self, image_bytes: u64) -> Self {
+        Self { setup: Setup { image_bytes, ..self.setup }, ..self }.needs(&[Need::Image])
+    }
+
     const fn arguments(self, arguments: &'static [&'static str]) -> Self {
         Self { setup: Setup { arguments, ..self.setup }, ..self }
     }
@@ -87,6 +105,8 @@ const DISK: &[Need] = &[Need::Disk];
 /// Nodes whose timers run 12 percent fast, on time, and 12 percent slow.
 const SKEWED: &[&[&str]] = &[&["--tick-ms=22"], &["--tick-ms=25"], &["--tick-ms=28"]];
 
+/// The nodes serve HTTP and gRPC.
+const GATEWAY: &[&str] = &["--http-proxy=on"];
 /// Separates the flush from the write, so that the flush alone can fail.
 const FDATASYNC: &[&str] = &["--flush-method=fdatasync"];
 /// Makes the leader read a follower's missing entries from disk instead of memory.
@@ -149,6 +169,7 @@ pub const SCENARIOS: &[ChaosScenario] = &[
     scenario("flapping-partition", "links between random nodes fail and recover for a while", partition::flapping)
         .needs(NETWORK),
     scenario("slow-disk-leader", "every request of the leader's disk takes 10 ms longer", disk::slow_leader).needs(DISK),
+    scenario("crawling-disk-leader", "they take 100 ms longer: it hands over", disk::crawling_leader).needs(DISK),
     scenario("slow-disks", "every request of every disk takes 100 ms longer", disk::slow_all).needs(DISK),
     scenario("stalled-disks", "no disk answers anything for 8 seconds", disk::stalled_all).needs(DISK),
     scenario("stalled-disk-leader", "the leader's disk answers nothing for 8 seconds", disk::stalled_leader)
@@ -186,9 +207,23 @@ pub const SCENARIOS: &[ChaosScenario] = &[
     scenario("slow-follower-recovery", "a follower that missed much comes back with a slow disk", disk::slow_recovery)
         .needs(DISK)
         .arguments(SMALL_CACHE),
-    scenario("full-disk", "the leader's disk fills up and is emptied", full_disk::leader).needs(&[Need::Image]),
-    scenario("full-disk-follower", "a follower's disk fills up and is emptied", full_disk::follower)
-        .needs(&[Need::Image]),
+    scenario("full-disk", "the leader's disk fills up and is emptied", full_disk::leader).images(512 << 20),
+    scenario("full-disk-follower", "a follower's disk fills up and is emptied", full_disk::follower).images(512 << 20),
+    scenario("full-disks", "clients write ten times what the disks hold, through each protocol, and delete it", room::disks)
+        .images(192 << 20)
+        .arguments(GATEWAY),
+    scenario("full-memory", "the same with what the memory holds", room::memory).memory(&[200 << 20; 3]).arguments(GATEWAY).short(),
+    scenario("full-memory-follower", "the same with a follower that has half the memory", room::smaller_follower)
+        .memory(&[400 << 20, 400 << 20, 200 << 20])
+        .arguments(GATEWAY),
+    scenario("full-memory-snapshot", "a follower that uses 80% of its memory budget returns by a snapshot", room::snapshot)
+        .memory(&[400 << 20; 3])
+        .short(),
+    scenario("small-volume", "clients overwrite 2.4 MB until twenty times a volume of 1 GiB is written", room::overwrite)
+        .nodes(1)
+        .groups(6)
+        .images(1 << 30)
+        .arguments(GATEWAY),
     scenario("nemesis", "40 random faults of processes, links and disks, one upon another", nemesis::random)
         .needs(NETWORK_AND_DISK),
     scenario("nemesis-groups", "the same on four groups and two shards", nemesis::random)

@@ -37,6 +37,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The slowest 1% of commits take at least {{ $value }} s."
+      - alert: RingraftMemoryLow
+        expr: ringraft_memory_room_bytes < 0.1 * ringraft_memory_budget_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data can grow by only {{ $value | humanize1024 }}B in the memory of {{ $labels.instance }}."
+      - alert: RingraftOutOfMemory
+        expr: increase(ringraft_out_of_memory_total[1m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes, because a node has used up its memory budget. `ringraft status` names it."
+      - alert: RingraftClockWrong
+        expr: ringraft_clock_off_seconds > 1 or delta(ringraft_log_time_ahead_seconds[10m]) > 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value }} s from those of the other nodes, or from the time of the log."
+      - alert: RingraftDiskSlow
+        expr: ringraft_disk_slow == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is far slower than those of the other nodes."
       - alert: RingraftDiskFull
         expr: ringraft_wal_disk_full == 1
         labels: { severity: critical }

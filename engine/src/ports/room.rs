@@ -82,11 +82,14 @@ impl Default for Room {
     }
 }
 
+fn has_room(condition: &Condition) -> bool {
+    condition.memory_room_bytes > 0 && condition.disk_room_bytes > 0
+}
+
 /// The bytes that one of `shards` shards may add to a node in one tick.
 fn credit_of(condition: &Condition, shards: u16) -> u64 {
     let memory = condition.memory_room_bytes.saturating_add(slack_bytes(condition)) / 2 / i64::from(shards);
-    let has_room = condition.memory_room_bytes > 0 && condition.disk_room_bytes > 0;
-    if has_room { memory.min(condition.disk_room_bytes / 4).unsigned_abs() } else { 0 }
+    if has_room(condition) { memory.min(condition.disk_room_bytes / 4).unsigned_abs() } else { 0 }
 }
 
 impl Room {
@@ -133,7 +136,7 @@ impl Room {
         } else if let Some(node) = full.nth(voters.len().saturating_sub(1) / 2) {
             return Err(NoRoom::Disk(Some(node)));
         }
-        let credits = known.filter(|(_, voter)| voter.disk_room_bytes > 0).map(|(_, voter)| credit_of(voter, shards));
+        let credits = known.filter(|(_, voter)| has_room(voter)).map(|(_, voter)| credit_of(voter, shards));
         if credits.min().is_some_and(|credit| self.spent_bytes >= credit) { Err(NoRoom::Briefly) } else { Ok(()) }
     }
 

@@ -284,10 +284,8 @@ impl Group {
         chunk: &[u8],
         io: &mut Io<D>,
     ) {
-        let core = &mut self.replication.core;
-        if let Some(installed) =
-            self.snapshots.on_chunk(from, (piece, chunk), core, &self.state, &mut io.snapshot_port())
-        {
+        let (core, received) = (&mut self.replication.core, snapshots::ReceivedChunk { from, piece, chunk });
+        if let Some(installed) = self.snapshots.on_chunk(&received, core, &self.state, &mut io.snapshot_port()) {
             self.finish_install(installed, io);
         }
     }

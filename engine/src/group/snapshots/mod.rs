@@ -58,6 +58,14 @@ pub(crate) struct Snapshots {
     backups: BackupReaders,
 }
 
+/// A chunk of a snapshot, as a leader has sent it.
+#[derive(Clone, Copy)]
+pub(super) struct ReceivedChunk<'a> {
+    pub(super) from: NodeId,
+    pub(super) piece: &'a SnapshotPiece,
+    pub(super) chunk: &'a [u8],
+}
+
 impl Snapshots {
     /// `files` holds the indexes of the finished files on the disk.
     pub(super) fn new(group: GroupId, settings: SnapshotSettings, limits: Limits, mut files: Vec<Index>) -> Self {
@@ -291,12 +299,12 @@ impl Snapshots {
     /// Takes a chunk of a leader's snapshot. If the log already holds its last entry, the transfer ends at once.
     pub(super) fn on_chunk<D: Disk>(
         &mut self,
-        from: NodeId,
-        (piece, chunk): (&SnapshotPiece, &[u8]),
+        received: &ReceivedChunk<'_>,
         core: &mut RaftCore,
         state: &AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<Installed> {
+        let ReceivedChunk { from, piece, chunk } = *received;
         let (last, term) = (EntryId { term: piece.last_term, index: piece.last_index }, core.term());
         let is_outdated = piece.term < term || (piece.term == term && core.role() == Role::Leader);
         if is_outdated || last.index == 0 || piece.file_bytes == 0 {

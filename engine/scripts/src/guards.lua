@@ -16,7 +16,14 @@ local function finish(ok, ...)
     return false, explain((...))
 end
 local function guarded_call(...) return finish(catch(...)) end
-pcall = guarded_call
+
+-- As in Redis, `pcall` turns the error of a command into its text.
+local function as_text(ok, ...)
+    if ok then return ok, ... end
+    local caught = ...
+    return false, type(caught) == "table" and caught.err or caught
+end
+function pcall(...) return as_text(guarded_call(...)) end
 
 -- The handler runs after unwinding, because the deadline is not checked during it.
 local function handle(handler, ok, ...)
@@ -99,3 +106,5 @@ function table.sort(t, before)
 end
 
 table.foreach, table.foreachi = nil, nil
+
+return guarded_call

@@ -5,7 +5,8 @@ use std::io::{self, BufReader, BufWriter, Read, Write};
 use mlua::{Lua, LuaString, Table, Value};
 use serde_json::{Map, Number, Value as Json};
 
-use super::{Deadline, list_of, word};
+use super::limits::Deadline;
+use super::values::{list_of, word};
 
 /// Maximum nesting depth of tables.
 const DEPTH_MAX: usize = 64;
@@ -35,14 +36,16 @@ impl<T: Write> Write for Timed<T> {
     }
 }
 
-pub(super) fn library(lua: &Lua, deadline: Deadline) -> mlua::Result<Table> {
+pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     let library = lua.create_table()?;
-    let encode = move |lua: &Lua, value: Value| {
+    let encode = |lua: &Lua, value: Value| {
+        let deadline = Deadline::of(lua);
         let text = text_of(&json_of(&value, 0, deadline)?, deadline);
         deadline.check()?;
         lua.create_string(text?)
     };
-    let decode = move |lua: &Lua, text: LuaString| {
+    let decode = |lua: &Lua, text: LuaString| {
+        let deadline = Deadline::of(lua);
         let json = serde_json::from_reader(BufReader::new(Timed(&text.as_bytes()[..], deadline)));
         deadline.check()?;
         value_of(lua, json.map_err(|error| mlua::Error::runtime(format!("this is no JSON: {error}")))?, deadline)

@@ -2,7 +2,7 @@
 //!
 //! `place` is an offset in the text, and `at` is an offset in the pattern. A capture is open until its `)`.
 
-use super::Deadline;
+use super::limits::Deadline;
 
 /// Maximum captures per pattern.
 const CAPTURES_MAX: usize = 32;

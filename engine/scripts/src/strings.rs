@@ -2,38 +2,39 @@
 
 use mlua::{Lua, LuaString, MultiValue, Table, Value};
 
+use super::limits::{Deadline, MEMORY_BYTES_MAX};
 use super::pattern::{Capture, Search};
-use super::{Deadline, MEMORY_BYTES_MAX, text_of, word};
+use super::values::{text_of, word};
 
 /// Replaces Lua's built-in versions.
-pub(super) fn replace(lua: &Lua, string: &Table, deadline: Deadline) -> mlua::Result<()> {
+pub(super) fn replace(lua: &Lua, string: &Table) -> mlua::Result<()> {
     for name in ["dump", "gfind"] {
         string.set(name, Value::Nil)?;
     }
     type Arguments = (LuaString, LuaString, Option<f64>, Option<bool>);
-    let tell_place = move |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
+    let tell_place = |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
         let mode = if is_plain == Some(true) { FindMode::Plain } else { FindMode::Pattern };
-        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, mode, deadline)
+        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, mode, Deadline::of(lua))
     };
-    let match_ = move |lua: &Lua, (text, pattern, start): (LuaString, LuaString, Option<f64>)| {
-        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, FindMode::Captures, deadline)
+    let match_ = |lua: &Lua, (text, pattern, start): (LuaString, LuaString, Option<f64>)| {
+        find(lua, &text.as_bytes(), &pattern.as_bytes(), start, FindMode::Captures, Deadline::of(lua))
     };
-    let gmatch = move |lua: &Lua, (text, pattern): (LuaString, LuaString)| {
+    let gmatch = |lua: &Lua, (text, pattern): (LuaString, LuaString)| {
         let mut start = 0;
         lua.create_function_mut(move |lua, ()| {
             let (text, pattern) = (text.as_bytes(), pattern.as_bytes());
-            let mut search = Search::unanchored(&text, &pattern, deadline);
+            let mut search = Search::unanchored(&text, &pattern, Deadline::of(lua));
             let found = if start <= text.len() { search.find(start)? } else { None };
             let Some((first, end)) = found else { return Ok(MultiValue::new()) };
             start = end + usize::from(first == end);
             captures(lua, &search, first, end)
         })
     };
-    let gsub = move |lua: &Lua, (text, pattern, by, count): (LuaString, LuaString, Value, Option<f64>)| {
-        let (changed, done) = replace_all(lua, &text.as_bytes(), &pattern.as_bytes(), &by, count, deadline)?;
+    let gsub = |lua: &Lua, (text, pattern, by, count): (LuaString, LuaString, Value, Option<f64>)| {
+        let (changed, done) = replace_all(lua, &text.as_bytes(), &pattern.as_bytes(), &by, count, Deadline::of(lua))?;
         Ok((lua.create_string(&changed)?, done))
     };
-    let rep = move |lua: &Lua, (text, count): (LuaString, f64)| {
+    let rep = |lua: &Lua, (text, count): (LuaString, f64)| {
         let (text, count) = (text.as_bytes(), count.max(0.0) as usize);
         if text.len().saturating_mul(count) > MEMORY_BYTES_MAX {
             return Err(mlua::Error::runtime("the result of string.rep is too long"));

@@ -2,7 +2,7 @@
 
 use ringraft_net::redis::{Value, reply};
 
-use super::{Script, TIME_MAX, error_text, name_of, sandbox};
+use super::{Interpreter, Script, TIME_MAX, name_of};
 
 /// A script that needs this many times its limit was not stopped by its deadline.
 const OVERRUN_MAX: u32 = 50;
@@ -54,7 +54,7 @@ fn what_scripts_return_becomes_a_reply() {
         ("return {ok='FINE'}", "+FINE"),
         ("return redis.error_reply('MY no')", "-MY no"),
         ("return redis.error_reply('-MY no')", "-MY no"),
-        ("return redis.error_reply('')", "-ERR"),
+        ("return redis.error_reply('')", "-ERR "),
         ("return redis.replicate_commands()", "1"),
         ("return redis.call('GET', KEYS[1])", "nothing"),
         ("return redis.call('GET', KEYS[1]) == false", "1"),
@@ -62,7 +62,17 @@ fn what_scripts_return_becomes_a_reply() {
         ("return redis.call('SET', 'a', 1.5).ok", r#""OK""#),
         ("return #redis.call('LRANGE', 'a', 0, -1)", "2"),
         ("return redis.call('BAD')", "-WRONGTYPE no"),
-        ("return select(2, pcall(redis.call, 'BAD')).err", r#""WRONGTYPE no""#),
+        ("return select(2, pcall(redis.call, 'BAD'))", r#""WRONGTYPE no""#),
+        ("return select(2, pcall(error, {code=7})).code", "7"),
+        (
+            "return select(2, xpcall(function() redis.call('BAD') end, function(e) return e.err end))",
+            r#""WRONGTYPE no""#,
+        ),
+        ("return redis.error_reply('bad')", "-ERR bad"),
+        ("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", r#"["7.2.4", 459268]"#),
+        ("return cjson.encode(cjson.decode('111.36231012689191'))", r#""111.36231012689191""#),
+        ("return {err=1, ok={}, double='1', map=1, verbatim_string={}, 2}", "[2]"),
+        ("pairs(nil)", "-ERR user_script:1: bad argument #1 to 'pairs' (table expected, got nil)"),
         ("error({err='MY no'})", "-MY no"),
         ("return select(2, xpcall(function() error('x', 0) end, function(e) return e .. 'y' end))", r#""xy""#),
         ("local t = {'b'} table.insert(t, 1, 'a') table.insert(t, 'c') return t", r#"["a", "b", "c"]"#),
@@ -164,12 +174,71 @@ fn no_script_gets_out_or_goes_on_for_ever() {
 
 /// Runs a script with so much time that even a slow machine reaches its end. Every command returns 8,100 strings.
 fn run_to_end(source: &str, arguments: &[&[u8]]) -> String {
-    let mut call = |_: &[&[u8]], out: &mut Vec<u8>| out.extend(reply::command(&[&b"a"[..]; 8_100]));
-    let (script, mut out) = (Script { source: source.as_bytes(), keys: &[], arguments }, Vec::new());
-    match script.run_in(&sandbox::new_state().unwrap(), OVERRUN_MAX * TIME_MAX, &mut call, &mut out) {
-        Ok(()) => shown(&Value::parse(&out).expect("a reply")),
-        Err(error) => error_text(&error),
+    run_in(&mut Interpreter::default(), source, arguments)
+}
+
+fn run_in(interpreter: &mut Interpreter, source: &str, arguments: &[&[u8]]) -> String {
+    let call = |_: &[&[u8]], out: &mut Vec<u8>| out.extend(reply::command(&[&b"a"[..]; 8_100]));
+    let script = Script { source: source.as_bytes(), keys: &[], arguments };
+    shown(&Value::parse(&interpreter.run_for(OVERRUN_MAX * TIME_MAX, script, call).0).expect("a reply"))
+}
+
+#[test]
+fn usual_scripts_share_a_sandbox() {
+    let mut interpreter = Interpreter::default();
+    let source = "local t = {} for k, v in pairs(ARGV) do table.insert(t, v:upper() .. math.floor(1.5)) end
+                  return cjson.encode(t) .. tostring(pcall(redis.call, {})) .. string.rep('x', 2)";
+    for _ in 0..1_000 {
+        assert_eq!(run_in(&mut interpreter, source, &[b"a"]), r#""[\"A1\"]falsexx""#);
+        assert!(interpreter.sandbox.is_some());
     }
+    for number in 0..10_000 {
+        assert_eq!(run_in(&mut interpreter, &format!("return {number}"), &[]), number.to_string());
+    }
+}
+
+#[test]
+fn a_script_may_change_its_libraries_and_the_next_one_finds_no_trace() {
+    // It gets no further than a usual script, so it looks through the views.
+    let look = "local t = {tostring(pcall(function() return x end)), #KEYS, #ARGV, type(select), ('a'):upper()}
+                for _, library in ipairs({_G, string, table, math, redis, cjson}) do
+                    t[#t + 1] = #library .. type(select(2, pcall(function() return library.x end)))
+                end
+                return {t, tostring(('a').x)}";
+    let mut interpreter = Interpreter::default();
+    let clean = run_in(&mut interpreter, look, &[]);
+    assert!(clean.starts_with(r#"[["false", 0, 0, "function", "A", "0string", "0nil""#), "{clean}");
+    for source in [
+        "select = 1 return select",
+        "string.x = function() return 1 end return ('a'):x()",
+        "string.upper = nil return string.upper == nil",
+        "_G.KEYS = {1} table.x = 1 math.x = 1 return KEYS[1]",
+        "KEYS[1] = 1 ARGV[1] = 1 return KEYS[1]",
+        "table.insert(math, 1) table.insert(_G, 1) return math[1]",
+        "table.insert(redis, 1) return redis[1]",
+        "rawset(_G, 'x', 1) return x",
+        "rawset(cjson, 'x', 1) return cjson.x",
+        "setmetatable(_G, nil) x = 1 return x",
+        "getmetatable('').__index = {x = 1} return ('a').x",
+        "getmetatable(redis).__index.x = 1 return redis.x",
+        "getmetatable(_G).__index = function() return 1 end return x",
+        "return rawget(_G, 'cjson') ~= nil and next(math) ~= nil and rawget(string, 'rep') ~= nil",
+        "for name in pairs(table) do return 1 end",
+        "local all, pairs = {string, table, math, _G}, pairs
+         for _, t in pairs(all) do for name in pairs(t) do t[name] = nil end end return 1",
+    ] {
+        assert_eq!(run_in(&mut interpreter, source, &[]), "1", "{source}");
+        assert_eq!(run_in(&mut interpreter, look, &[]), clean, "after {source}");
+    }
+}
+
+#[test]
+fn earlier_scripts_leave_the_next_one_its_memory() {
+    let mut interpreter = Interpreter::default();
+    for bytes in ["9e5", "3e6", "9e5", "3e6", "3e6"] {
+        assert_eq!(run_in(&mut interpreter, &format!("return #('x'):rep({bytes}) > 0"), &[]), "1");
+    }
+    assert!(run_in(&mut interpreter, "return ('x'):rep(3e6) .. 'y'", &[]).contains("4 MiB of memory"));
 }
 
 /// The list `t` has 30 members, but Lua finds that its length is 2^29.
@@ -196,7 +265,7 @@ fn calls_that_would_crash_or_stall_the_node_are_refused() {
         (digits, "string.format(('%d'):rep(2000), unpack(t))", "too long"),
     ] {
         let reply = run_to_end(&format!("{before} {source}"), &[]);
-        assert!(reply.starts_with("ERR ") && reply.contains(expected), "{source}: {reply}");
+        assert!(reply.starts_with("-ERR ") && reply.contains(expected), "{source}: {reply}");
     }
 }
 

@@ -223,7 +223,7 @@ impl Group {
     /// Does the work that the events since the last turn have left, and one slice of each long task.
     pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         let round_skips_group = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
-        if plan.may_propose && self.writes.has_queued() {
+        if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
             self.advance(Input::Proposals, io);
         } else if (plan.is_late || round_skips_group) && self.core().leaves_out_any() {
             self.replication.core.send_to_all(); // no new entry brings the followers that were left out up to date

@@ -63,6 +63,8 @@ pub(crate) struct Writes {
     proposals: Proposals,
     pub(super) waiters: Waiters,
     clock: ClockOperation,
+    /// No entry is made until all earlier ones are applied.
+    is_paused: bool,
     /// The most bytes of requests in one entry. A longer request gets an entry of its own.
     pub(super) entry_bytes_max: usize,
 }
@@ -70,7 +72,7 @@ pub(crate) struct Writes {
 impl Writes {
     pub(super) fn new(entry_bytes_max: usize) -> Self {
         let (proposals, waiters) = (Proposals::default(), Waiters::default());
-        Self { proposals, waiters, clock: ClockOperation::default(), entry_bytes_max }
+        Self { proposals, waiters, clock: ClockOperation::default(), is_paused: false, entry_bytes_max }
     }
 
     /// Queues an admitted write. It becomes part of an entry in the next commit round.
@@ -85,8 +87,27 @@ impl Writes {
         self.push(Proposal { cost_bytes: u32::try_from(cost).unwrap_or(u32::MAX), ..proposal });
     }
 
-    /// The writes that are queued, and those that are proposed but not applied.
+    /// Makes no entry until the proposed writes are applied. The state is then the one that the next entry will find.
+    pub(crate) fn pause(&mut self) {
+        self.is_paused = true;
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused && self.waiters.len() > 0
+    }
+
+    /// Moves the write that was queued last before those of all other clients, if it is this requester's.
+    pub(crate) fn prefer(&mut self, requester: Requester) {
+        if let Some(last) = self.proposals.queue.pop_back_if(|last| last.requester == requester) {
+            self.proposals.queue.insert(usize::from(self.clock.is_queued), last);
+        }
+    }
+
+    /// The writes that could become entries now, and those that are proposed but not applied.
     pub(crate) fn open(&self) -> Open {
+        if self.is_paused() {
+            return Open { queued: 0, queued_bytes: 0, proposed: self.waiters.len() };
+        }
         let Proposals { queue, payload_bytes, .. } = &self.proposals;
         Open { queued: queue.len(), queued_bytes: *payload_bytes, proposed: self.waiters.len() }
     }
@@ -165,6 +186,7 @@ impl Writes {
         replication: &mut Replication,
         port: &mut AppendPort<'_, D>,
     ) -> Result<(), LogFull> {
+        self.is_paused = false;
         while let Some(oldest) = self.proposals.queue.front() {
             let size = self.proposals.next_entry(self.entry_bytes_max);
             let (length, wal) = (record::padded_length(size.payload_bytes), &port.storage.wal);

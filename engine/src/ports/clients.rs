@@ -30,7 +30,7 @@ use ringraft_raft::GroupId;
 
 use self::audit::Audit;
 
-pub(crate) use self::redis::{Blocked, OpenRequest, Path, RedisClient, Running, ScanCursor, Then, Transaction, Whole};
+pub(crate) use self::redis::{Blocked, OpenRequest, Path, RedisClient, ScanCursor, Then, Transaction, Whole};
 
 /// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
 const KEPT_PLACES: usize = 64;
@@ -52,6 +52,11 @@ pub struct ConnectionId {
     pub slot: u32,
     /// Distinguishes successive connections in the same slot.
     pub generation: u32,
+}
+
+impl ConnectionId {
+    /// Sends the writes of scripts, whose rights were checked command by command. The correlation is their slot.
+    pub(crate) const SCRIPTS: Self = Self { slot: u32::MAX, generation: 1 };
 }
 
 /// The requester: a connection, and the correlation number of its request.
@@ -128,8 +133,10 @@ pub struct Clients {
     slice_bytes: usize,
     /// Connections with a blocking command that waits for its keys to have members, in order of arrival.
     pub(crate) blocked: Vec<ConnectionId>,
-    /// Connections whose script must run again.
-    pub(crate) outrun: Vec<ConnectionId>,
+    /// The replies to [`ConnectionId::SCRIPTS`], as those to a transaction, by slot.
+    pub(crate) script_results: Vec<(u16, Vec<u8>)>,
+    /// The number of connections that were opened since a client last reset the statistics.
+    pub(crate) opened: u64,
     /// The number of connections closed because the client did not read its replies.
     overflowed: u64,
     outgoing_bytes_max: usize,
@@ -160,7 +167,8 @@ impl Clients {
             late: Vec::new(),
             slice_bytes: 0,
             blocked: Vec::new(),
-            outrun: Vec::new(),
+            script_results: Vec::new(),
+            opened: 0,
             overflowed: 0,
             outgoing_bytes_max,
             connections_max,
@@ -188,6 +196,7 @@ impl Clients {
             self.slots.push(ClientState::default());
             (self.slots.len() - 1) as u32
         });
+        self.opened += 1;
         let client = &mut self.slots[slot as usize];
         client.generation = client.generation.wrapping_add(1);
         client.open = true;

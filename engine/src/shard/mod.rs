@@ -84,9 +84,8 @@ pub struct Shard<D: Disk> {
     /// The arguments of the Redis command that is being parsed.
     arguments: Arguments,
     /// Scripts of Redis clients.
-    scripts: redis::Known,
-    /// Run time of scripts that the per-tick budget has not paid off yet.
-    scripts_us: u64,
+    scripts: redis::Scripts,
+    told_time: redis::ToldTime,
     buffers: RequestBuffers,
     gauges: Gauges,
     shrinking: Shrinking,
@@ -136,8 +135,8 @@ impl<D: Disk> Shard<D> {
             },
             durables: Vec::new(),
             arguments: Arguments::default(),
-            scripts: redis::Known::default(),
-            scripts_us: 0,
+            scripts: redis::Scripts::default(),
+            told_time: redis::ToldTime::default(),
             buffers: RequestBuffers::default(),
             gauges: Gauges::default(),
             shrinking: Shrinking::default(),
@@ -197,7 +196,6 @@ impl<D: Disk> Shard<D> {
         self.io.clients.forget_usages(self.io.now_us);
         self.io.clients.send_late();
         self.tick_blocked();
-        self.tick_scripts();
         self.io.storage.wal.tick(&mut self.io.storage.disk);
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
@@ -437,6 +435,7 @@ impl<D: Disk> Shard<D> {
         }
         self.io.clients.begin_slice();
         self.answer_held();
+        self.run_scripts();
         // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let is_late = self.io.rounds.is_late(self.io.now_us);
@@ -447,7 +446,7 @@ impl<D: Disk> Shard<D> {
         let plan = TurnPlan { may_propose, is_late, keeps_quorum, flushes_first };
         self.groups.turn(|group| group.turn(plan, &mut self.io));
         self.wake_blocked(false);
-        self.repeat_scripts();
+        self.end_script_turn();
         self.io.peers.end_turn();
         if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
             self.submit();
@@ -475,7 +474,7 @@ impl<D: Disk> Shard<D> {
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
         let rounds = &self.io.rounds;
         let next_look_us = rounds.next_look_us().filter(|_| unread);
-        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us]
+        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us, self.script_alarm_us()]
             .into_iter()
             .flatten()
             .min()

@@ -1,10 +1,11 @@
-//! Runs a script's commands on copies of the keys, to find its effect before anything is logged.
+//! Runs the commands of scripts on copies of the keys, to find their effect before anything is logged.
 //!
 //! ```text
 //!   command ──▶ its keys are copied ──▶ carried out on the copies ──▶ ... ──▶ check the versions that were copied, set what changed
 //! ```
-//! Invariant: a request built from [`Trial::finish`] has the effect of the commands, or no effect: it first checks the
-//! version of every key that they touched.
+//! Several scripts can share a trial. Each sees what those before it have kept.
+//! Invariant: a request built from [`Trial::finish`] has the effect of the kept commands, or no effect: it first checks
+//! the version of every key that any command touched.
 
 use std::collections::BTreeMap;
 
@@ -14,19 +15,36 @@ use ringraft_net::slots;
 use ringraft_net::wire::Operation;
 
 use super::commands::{self as carried, Keyspace};
-use super::store::Store;
+use super::store::{Content, Store};
 use super::{AHEAD_KEY, RESERVED, StateMachine};
 
 /// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
+/// No further script joins a trial that writes this many bytes of values.
+const FULL_BYTES: usize = 256 << 10;
 
-/// Commands of one script.
+/// What a copy was before the present script could change it.
+#[derive(Debug)]
+struct Earlier {
+    value: Vec<u8>,
+    expires_ms: Option<u64>,
+    /// 0 if the key was absent.
+    version: u64,
+}
+
+/// Commands of one or several scripts.
 #[derive(Debug)]
 pub struct Trial<'a> {
     machine: &'a StateMachine,
     copies: Store,
     /// The keys that were touched, with their versions.
     seen: BTreeMap<Vec<u8>, u64>,
+    /// The keys that the present script may have changed.
+    earlier: BTreeMap<Vec<u8>, Earlier>,
+    /// The changes of the scripts before it.
+    writes: Vec<Operation>,
+    /// The bytes of the values in `writes`.
+    value_bytes: usize,
     slot: u16,
     changes: u64,
     written_bytes: usize,
@@ -41,7 +59,8 @@ impl StateMachine {
         if let Some(ahead) = self.store.get(AHEAD_KEY) {
             copies.put(AHEAD_KEY, ahead, 0);
         }
-        Trial { machine: self, copies, seen: BTreeMap::new(), slot, changes: 0, written_bytes: 0 }
+        let (seen, earlier, writes) = Default::default();
+        Trial { machine: self, copies, seen, earlier, writes, value_bytes: 0, slot, changes: 0, written_bytes: 0 }
     }
 }
 
@@ -71,11 +90,16 @@ impl Trial<'_> {
                 return Err("ERR a script used a key that no client can use");
             }
             if !self.seen.contains_key(key) {
-                let (store, version) = (&self.machine.store, self.machine.store.version(key));
-                self.seen.insert(key.to_vec(), version);
-                if let Some(item) = store.item(key) {
-                    self.copies.set(key, item.content(), version);
+                if let Some(item) = self.machine.store.item(key) {
+                    self.copies.set(key, item.content(), self.machine.store.version(key));
                 }
+                // A key that is due has no version: the log gets the time before it gets this request.
+                self.seen.insert(key.to_vec(), self.copies.version(key));
+            }
+            if !command.reads() && !self.earlier.contains_key(key) {
+                let content = self.copies.item(key).map_or(Content::lasting(&[]), |item| item.content());
+                let (value, version) = (content.value.to_vec(), self.copies.version(key));
+                self.earlier.insert(key.to_vec(), Earlier { value, expires_ms: content.expires_ms, version });
             }
         }
         self.changes += 1;
@@ -94,26 +118,56 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// The number of keys that the present script may have changed, and the bytes of those keys and their values.
+    pub(crate) fn pending(&self) -> (usize, usize) {
+        let bytes = self.earlier.keys().map(|key| key.len() + self.copies.get(key).map_or(0, <[u8]>::len));
+        (self.earlier.len(), bytes.sum())
+    }
+
+    /// Ends the present script, and takes its changes back.
+    pub(crate) fn undo(&mut self) {
+        for (key, Earlier { value, expires_ms, version }) in std::mem::take(&mut self.earlier) {
+            match version {
+                0 => self.copies.delete(&key),
+                _ => self.copies.set(&key, Content { value: &value, expires_ms }, version),
+            };
+        }
+    }
+
+    /// Ends the present script, and keeps its changes. They stay apart from those of the next one, for watches.
+    pub(crate) fn keep(&mut self) {
+        let (copies, earlier) = (&self.copies, std::mem::take(&mut self.earlier));
+        for (key, _) in earlier.iter().filter(|(key, earlier)| copies.version(key) != earlier.version) {
+            let Some(Content { value, expires_ms }) = copies.item(key).map(|item| item.content()) else {
+                self.writes.push(Operation::command(&[b"DEL", key]));
+                continue;
+            };
+            self.value_bytes += value.len();
+            self.writes.push(match expires_ms.map(|time| time.saturating_sub(copies.ahead_ms()).max(1)) {
+                None => Operation::command(&[b"SET", key, value]),
+                Some(time) => Operation::command(&[b"SET", key, value, b"PXAT", time.to_string().as_bytes()]),
+            });
+        }
+    }
+
+    /// Whether the request is so large that the next script should get another one.
+    pub(crate) fn is_full(&self) -> bool {
+        self.seen.len() + self.writes.len() >= self.machine.wire_limits.operations_max / 4
+            || self.value_bytes >= FULL_BYTES
+    }
+
     /// The operations that reproduce the commands' effect, provided that no touched key has changed since. Empty if no
     /// key was touched.
     ///
     /// # Errors
     /// They write more than one request may.
-    pub fn finish(self) -> Result<Vec<Operation>, &'static str> {
-        let checks = self.seen.iter().map(|(key, version)| Operation::Check { key: key.clone(), version: *version });
-        let changed = self.seen.iter().filter(|(key, version)| self.copies.version(key) != **version);
-        let bytes: usize = changed.clone().filter_map(|(key, _)| self.copies.get(key)).map(<[u8]>::len).sum();
-        if bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {
+    pub fn finish(mut self) -> Result<Vec<Operation>, &'static str> {
+        self.keep();
+        if self.value_bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {
             return Err("ERR not done: the script changes too many bytes at once");
         }
-        let writes = changed.map(|(key, _)| match self.copies.item(key).map(|item| item.content()) {
-            None => Operation::command(&[b"DEL", key]),
-            Some(content) => match content.expires_ms.map(|time| time.saturating_sub(self.copies.ahead_ms()).max(1)) {
-                None => Operation::command(&[b"SET", key, content.value]),
-                Some(time) => Operation::command(&[b"SET", key, content.value, b"PXAT", time.to_string().as_bytes()]),
-            },
-        });
-        Ok(checks.chain(writes).collect())
+        let checks = self.seen.into_iter().map(|(key, version)| Operation::Check { key, version });
+        Ok(checks.chain(self.writes).collect())
     }
 }
 

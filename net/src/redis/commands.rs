@@ -1,8 +1,8 @@
 //! The key commands that replicas execute: their names, key positions, and whether their replies reveal values.
 //!
 //! The log stores such a command as the client sent it. Its behaviour is therefore part of the log format: replicas of
-//! two releases must execute it identically. Changing a command needs a new peer protocol version, and a leader accepts
-//! the new form only when all members understand it.
+//! two releases must execute it identically. A new command needs a new peer protocol version, and a leader accepts
+//! it only when all members understand it. A wrong result is corrected before the log, in [`super::respell`].
 
 use super::command::{Strings, Words, strings};
 

@@ -15,6 +15,7 @@ pub mod collection;
 mod command;
 pub mod commands;
 pub mod reply;
+pub mod respell;
 mod value;
 
 use crate::tls::{Token, TokenError};
@@ -24,6 +25,8 @@ pub use command::{ARGUMENTS_MAX, Arguments, ProtocolError, Read, Strings, Words,
 pub use reply::Version;
 pub use value::Value;
 
+/// The version of Redis whose commands and replies clients and scripts may expect.
+pub const REDIS_VERSION: &str = "7.2.4";
 /// First byte of each command.
 pub const FIRST_BYTE: u8 = b'*';
 /// Maximum size of a first command that authenticates the client.

@@ -70,7 +70,8 @@ pub fn translated(out: &mut Vec<u8>, mut replies: &[u8], version: Version) {
             array(out, 2);
         }
         paired = paired.saturating_sub(1);
-        let end = if replies[0] == b'$' { replies.len().min(end + count(b'$') + 2) } else { end };
+        let (start, has_body) = (end, matches!(replies[0], b'$' | b'='));
+        let end = if has_body { replies.len().min(start + count(replies[0]) + 2) } else { start };
         match (replies[0], version) {
             (PAIRS, _) => {
                 let pairs = count(PAIRS);
@@ -81,7 +82,8 @@ pub fn translated(out: &mut Vec<u8>, mut replies: &[u8], version: Version) {
             (b'_', _) => null(out, version),
             (b'%', _) => array(out, 2 * count(b'%')),
             (b'~', _) => array(out, count(b'~')),
-            (b',', _) => bulk(out, line),
+            (b',' | b'(', _) => bulk(out, line),
+            (b'=', _) => bulk(out, replies.get(start + FORMAT_BYTES + 1..end - 2).unwrap_or_default()),
             _ => out.extend_from_slice(&replies[..end]),
         }
         replies = &replies[end..];
@@ -104,14 +106,29 @@ pub fn double(out: &mut Vec<u8>, number: f64) {
     line(out, b',', &decimal(number));
 }
 
+/// A RESP3 integer of any size, given as its digits.
+pub fn big_number(out: &mut Vec<u8>, digits: &str) {
+    line(out, b'(', digits);
+}
+
+/// The length of the format of a verbatim string.
+const FORMAT_BYTES: usize = 3;
+
+/// A RESP3 text with the name of its format, such as `txt`. The name is cut or padded to three bytes.
+pub fn verbatim(out: &mut Vec<u8>, format: &[u8], text: &[u8]) {
+    numbered(out, b'=', (FORMAT_BYTES + 1 + text.len()) as i64);
+    out.extend(format.iter().chain(&[b' '; FORMAT_BYTES]).take(FORMAT_BYTES));
+    out.extend_from_slice(&[b":", text, b"\r\n"].concat());
+}
+
 /// Whole numbers below this magnitude are formatted as integers.
 const INTEGER_MAX: f64 = 9e18;
 
 /// Formats a number as Redis does, with the fewest digits that round-trip.
 #[must_use]
 pub fn decimal(number: f64) -> String {
-    if number.is_infinite() {
-        return String::from(if number > 0.0 { "inf" } else { "-inf" });
+    if !number.is_finite() {
+        return number.to_string().to_lowercase();
     }
     if number.fract() == 0.0 && number.abs() < INTEGER_MAX {
         return (number as i64).to_string();

@@ -11,7 +11,7 @@ use super::archive::{self, AsVec, WireError};
 use super::session::PROTOCOL_VERSION;
 use crate::{
     frame::{self, FrameKind},
-    redis::{commands, reply},
+    redis::{commands, respell},
 };
 use rkyv::{
     Archive, Deserialize, Serialize,
@@ -282,7 +282,7 @@ impl Operation {
     /// Builds a key command from its words, such as `SET`, `lock`, `me`, `NX`, `PX`, `30000`.
     #[must_use]
     pub fn command(words: &[&[u8]]) -> Self {
-        Self::Command { group: None, text: reply::command(words) }
+        Self::Command { group: None, text: respell::command(words) }
     }
 
     /// The borrowed form.

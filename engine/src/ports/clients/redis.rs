@@ -10,7 +10,6 @@
 
 mod gathered;
 mod kept;
-mod running;
 
 use std::collections::VecDeque;
 
@@ -22,7 +21,6 @@ use ringraft_raft::GroupId;
 use self::gathered::Gathered;
 pub(crate) use self::gathered::{ScanCursor, Then, Whole};
 pub(crate) use self::kept::Transaction;
-pub(crate) use self::running::Running;
 use super::{ClientState, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
@@ -66,10 +64,8 @@ pub(crate) struct RedisClient {
     pub(crate) watched: Vec<(Vec<u8>, Option<u64>)>,
     /// The command that waits until its keys have members.
     pub(crate) blocked: Option<Blocked>,
-    /// The client's script, until its writes have taken effect.
-    pub(crate) running: Option<Running>,
-    /// The keys that the script read have changed, so it must run again.
-    is_outrun: bool,
+    /// The client's script is queued, or its writes are on their way. It has no other command in flight.
+    pub(crate) awaits_script: bool,
     /// Bytes of commands in the receive buffer. Limits how much a blocked client may send.
     pub(crate) unread_bytes: usize,
     /// Partial results of a command that spans several groups.
@@ -144,7 +140,7 @@ impl RedisClient {
 
     /// Whether all its commands are answered.
     pub(crate) fn is_idle(&self) -> bool {
-        self.places.is_empty()
+        self.places.is_empty() && !self.awaits_script
     }
 
     /// The path that a request to `group` may take now; `None` if it must wait for earlier replies.
@@ -220,7 +216,6 @@ impl RedisClient {
             match then {
                 Then::Reply => out.extend_from_slice(&reply),
                 Then::Block => self.unblock(&reply, out),
-                Then::Script => self.end_script(&reply, out),
                 Then::Watch => self.note_versions(&reply, out),
                 Then::Scan { cursor, next } => gathered::scanned(&reply, cursor, next, self.version, out),
                 Then::Part(_) => self.gathered.add(&reply),
@@ -239,25 +234,6 @@ impl RedisClient {
             _ => {
                 self.blocked = None;
                 reply::translated(out, text, self.version);
-            }
-        }
-    }
-
-    /// Handles the result of a script's writes.
-    fn end_script(&mut self, text: &[u8], out: &mut Vec<u8>) {
-        match Value::parse(text) {
-            Some(Value::Null) => self.is_outrun = true,
-            Some(Value::Error(_)) => {
-                self.running = None;
-                reply::translated(out, text, self.version);
-            }
-            Some(Value::List(results)) if results.iter().any(|result| matches!(result, Value::Error(_))) => {
-                self.running = None;
-                reply::error(out, "TIMEOUT the script may have taken effect in part: read its keys");
-            }
-            _ => {
-                let reply = self.running.take().map(|running| running.reply).unwrap_or_default();
-                reply::translated(out, &reply, self.version);
             }
         }
     }
@@ -332,9 +308,15 @@ impl Clients {
         });
     }
 
-    /// Answers a request if its client speaks the Redis protocol. Returns whether it does.
+    /// Answers a request if it was made for Redis clients. Returns whether it was.
     #[inline]
     pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
+        if requester.connection == ConnectionId::SCRIPTS {
+            let (slot, mut reply) = (requester.correlation as u16, Vec::new());
+            Answer::Transaction.append(outcome, slot, Version::Three, &mut reply);
+            self.script_results.push((slot, reply));
+            return true;
+        }
         self.speaks_redis(requester.connection)
             && self.with_redis(requester.connection, |redis, out| redis.answer(requester.correlation, outcome, out))
     }
@@ -360,9 +342,6 @@ impl Clients {
         let Some(mut redis) = client.redis.take() else { return false };
         // Keep the order: replies that are delayed until the next tick come first.
         change(&mut redis, if has_late { self.late(id) } else { self.outgoing(id) });
-        if std::mem::take(&mut redis.is_outrun) {
-            self.outrun.push(id);
-        }
         self.slots[id.slot as usize].redis = Some(redis);
         true
     }

@@ -16,7 +16,11 @@ impl Clients {
     #[inline]
     pub(crate) fn caller(&self, id: ConnectionId) -> &Caller {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
-        client.map_or(&self.nobody, |client| &client.caller)
+        match client {
+            Some(client) => &client.caller,
+            None if id == ConnectionId::SCRIPTS => const { &Caller::UNBOUND },
+            None => &self.nobody,
+        }
     }
 
     /// Checks that a connection may run these operations. The error is the reply to send.

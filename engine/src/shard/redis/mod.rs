@@ -11,9 +11,12 @@ mod blocking;
 mod cluster;
 mod data;
 mod groups;
+mod lanes;
+mod script_runs;
 mod scripts;
 mod server;
 mod table;
+mod time;
 mod transaction;
 
 use std::rc::Rc;
@@ -21,15 +24,16 @@ use std::rc::Rc;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{Frame, FrameKind};
 use ringraft_net::redis::commands::Class;
-use ringraft_net::redis::{Arguments, ProtocolError, Read, Words, reply};
+use ringraft_net::redis::{Arguments, ProtocolError, Read, Words, reply, respell};
 use ringraft_net::slots;
 use ringraft_net::wire::{Consistency, RequestRef};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
 use self::data::DataRequest;
-pub(super) use self::scripts::Known;
+pub(super) use self::scripts::Scripts;
 use self::table::CommandAction;
+pub(super) use self::time::ToldTime;
 use self::transaction::TransactionCommand;
 use super::Shard;
 use crate::group::Group;
@@ -163,7 +167,7 @@ impl<D: Disk> Shard<D> {
     fn command(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut RequestBatch) -> Next {
         match self.io.clients.redis(connection) {
             Some(client) if client.blocked.is_some() => return Next::WaitsForTick,
-            Some(client) if client.running.is_some() => return Next::Waits,
+            Some(client) if client.awaits_script => return Next::Waits,
             _ => {}
         }
         let Some(name) = words.get(0) else { return Next::Taken };
@@ -179,6 +183,15 @@ impl<D: Disk> Shard<D> {
             self.refuse_command(connection, &format!("ERR wrong number of arguments for '{name}' command"));
             return Next::Taken;
         }
+        let (text, mut arguments);
+        let words = match command.action {
+            CommandAction::Keys(command) if respell::may_change(command.verb) => {
+                (text, arguments) = (respell::command(&words.from(0).collect::<Vec<_>>()), Arguments::default());
+                _ = arguments.read(&text, text.len());
+                &arguments.words(&text)
+            }
+            _ => words,
+        };
         let is_kept = self.io.clients.redis(connection).is_some_and(|client| client.transaction.is_some());
         match command.action {
             CommandAction::Transaction(step) => self.transact(connection, step, words, batch),
@@ -198,7 +211,7 @@ impl<D: Disk> Shard<D> {
             }
             CommandAction::Script(eval) => {
                 let is_read_only = command.name.ends_with("_ro");
-                self.eval(connection, eval, is_read_only, words, batch)
+                self.eval(connection, eval, is_read_only, words)
             }
             CommandAction::Here(action) if is_kept && !action.ends_transaction() => {
                 self.refuse_command(connection, "ERR a transaction has only commands about keys");

@@ -1,7 +1,8 @@
 //! Commands about the server and the connection. The replies imitate a Redis server, and are accurate wherever clients
 //! base decisions on them.
 
-use ringraft_net::redis::{Arguments, Version, Words, commands, reply, token_in};
+use ringraft_access::ClusterRight;
+use ringraft_net::redis::{Arguments, REDIS_VERSION, Version, Words, commands, reply, token_in};
 use ringraft_net::tls::name_of_token;
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{GroupId, NodeId};
@@ -13,11 +14,8 @@ use super::data::script_keys;
 use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
-use crate::ports::io::Io;
 use crate::shard::Shard;
 
-/// The version of Redis whose commands and replies clients may expect.
-const REDIS_VERSION: &str = "7.2.4";
 /// Longest name that a client may give itself.
 const NAME_BYTES_MAX: usize = 256;
 /// The fixed settings that `CONFIG GET` reports.
@@ -75,15 +73,15 @@ impl<D: Disk> Shard<D> {
             }
             Here::Command => tell_commands(words, version, &mut out),
             Here::Config if words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"RESETSTAT")) => {
-                self.io.clients.counted_from = self.io.counters.replies;
-                reply::simple(&mut out, "OK");
+                if self.confirm_operator(connection, "reset the statistics", &mut out) {
+                    (self.io.clients.counted_from, self.io.clients.opened) = (self.io.counters.replies, 0);
+                }
             }
             Here::Config => tell_settings(words, self.io.room.own.memory_budget_bytes, version, &mut out),
-            Here::Time => tell_time(&self.io, &mut out),
+            Here::Time => self.told_time.tell(self.io.now(), &mut out),
             Here::Role => self.tell_role(&mut out),
-            Here::Script => self.tell_scripts(words, &mut out),
-            // Every acknowledged write is already on the disks of a majority.
-            Here::Wait => reply::integer(&mut out, (self.settings.topology.nodes().len() / 2) as i64),
+            Here::Script => self.tell_scripts(connection, words, &mut out),
+            Here::Wait => reply::integer(&mut out, self.sure_replicas() as i64),
             Here::Info => {
                 let text = sections(&self.info(connection), words);
                 reply::bulk(&mut out, text.as_bytes());
@@ -91,6 +89,33 @@ impl<D: Disk> Shard<D> {
         }
         self.io.clients.reply_redis(connection, out);
         if action == Here::Quit { Next::Ends(String::from("the client said goodbye")) } else { Next::Taken }
+    }
+
+    /// Replies to a command that affects all clients of this address. Returns whether the client has the right to it.
+    pub(super) fn confirm_operator(
+        &mut self,
+        connection: ConnectionId,
+        action: &'static str,
+        out: &mut Vec<u8>,
+    ) -> bool {
+        let allowed = self.io.clients.caller(connection).check_cluster(ClusterRight::Operate);
+        match &allowed {
+            Ok(()) => reply::simple(out, "OK"),
+            Err(denied) => {
+                self.io.clients.note_denied(connection, action, &denied.to_string(), self.io.now_us);
+                reply::error(out, &format!("NOPERM {denied}"));
+            }
+        }
+        allowed.is_ok()
+    }
+
+    /// `WAIT`: every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
+    fn sure_replicas(&self) -> usize {
+        let sure = |group: &Group| {
+            let members = group.core().membership();
+            [members.voters().len(), members.outgoing().len()].into_iter().filter(|count| *count > 0).min()
+        };
+        self.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
     }
 
     /// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
@@ -207,12 +232,15 @@ impl<D: Disk> Shard<D> {
         let count_keys = OperationRef::Command { group: Some(0), text: &reply::command(&[b"DBSIZE"]) };
         let may_count = self.io.clients.check(connection, [count_keys]).is_ok();
         let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
+        let (blocked, opened) = (self.io.clients.blocked.len(), self.io.clients.opened);
         let (used, budget) = (self.io.room.own.memory_bytes, self.io.room.own.memory_budget_bytes);
         format!(
             "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
-             arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\n\r\n# Memory\r\nused_memory:{used}\r\n\
+             arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\nblocked_clients:{blocked}\r\n\r\n\
+             # Memory\r\nused_memory:{used}\r\n\
              maxmemory:{budget}\r\nmaxmemory_policy:noeviction\r\n\r\n# Persistence\r\nloading:0\r\naof_enabled:1\r\n\
-             \r\n# Stats\r\ntotal_commands_processed:{commands}\r\n\r\n# Replication\r\nrole:{role}\r\n\r\n# Cluster\r\n\
+             \r\n# Stats\r\ntotal_connections_received:{opened}\r\ntotal_commands_processed:{commands}\r\n\r\n\
+             # Replication\r\nrole:{role}\r\n\r\n# Cluster\r\n\
              cluster_enabled:1\r\n\r\n# Keyspace\r\n{keyspace}",
             env!("CARGO_PKG_VERSION")
         )
@@ -227,15 +255,6 @@ fn sections(text: &str, words: &Words<'_>) -> String {
     };
     let wanted: Vec<&str> = text.split_inclusive("\r\n\r\n").filter(is_wanted).collect();
     if wanted.is_empty() { text.to_owned() } else { wanted.concat() }
-}
-
-/// `TIME`: seconds since 1970, and microseconds.
-pub(super) fn tell_time<D: Disk>(io: &Io<D>, out: &mut Vec<u8>) {
-    let unix_us = io.unix_ms * 1_000 + io.now_us % 1_000;
-    reply::array(out, 2);
-    for number in [unix_us / 1_000_000, unix_us % 1_000_000] {
-        reply::bulk(out, number.to_string().as_bytes());
-    }
 }
 
 /// The Redis client id, never 0.

@@ -159,7 +159,7 @@ pub(super) fn range(value: &[u8], words: &Words<'_>, view: KeyspaceView<'_>, out
     let number = |word: usize| numbers::integer(words.get(word).unwrap_or_default());
     let (start, end) = (number(2)?, number(3)?);
     let place = |number: i64| if number < 0 { number.saturating_add(length) } else { number };
-    // A logged command compares the resolved indexes, as release 22220e2 does: all replicas must agree.
+    // A logged command compares the resolved indexes: that is part of the log's format (`redis::respell`).
     let compared = if view.is_logged { (place(start), place(end)) } else { (start, end) };
     if compared.0 < 0 && compared.1 < 0 && compared.0 > compared.1 {
         return bulk_or_null(Some(&[]), view, out);

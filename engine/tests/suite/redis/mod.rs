@@ -5,6 +5,8 @@ mod clocks;
 mod costs;
 mod expiry;
 mod masters;
+mod replies;
+mod scripts;
 
 use std::collections::BTreeMap;
 
@@ -76,6 +78,30 @@ impl Client {
     fn ask(&mut self, cluster: &mut Cluster, line: &str) -> String {
         self.send(cluster, &command(line)).expect("it goes on");
         self.replied()
+    }
+
+    /// Sends a command, and lets time pass until it is answered. Returns the reply in one line.
+    fn answer(&mut self, cluster: &mut Cluster, words: &[&str]) -> String {
+        self.queue(cluster, words);
+        self.await_reply(cluster)
+    }
+
+    /// Hands a command to the shard, which has no turn yet.
+    fn queue(&mut self, cluster: &mut Cluster, words: &[&str]) {
+        self.received.extend(&reply::command(&words.iter().map(|word| word.as_bytes()).collect::<Vec<_>>()));
+        let shard = &mut cluster.nodes[self.node as usize - 1].shard;
+        shard.client_bytes(self.id, &mut self.received).expect("it goes on");
+    }
+
+    fn await_reply(&mut self, cluster: &mut Cluster) -> String {
+        self.takes(cluster);
+        for _ in 0..10_000 {
+            if !self.replies.is_empty() {
+                return self.replied().trim_end().replace("\r\n", " ");
+            }
+            self.tick(cluster);
+        }
+        panic!("no reply");
     }
 
     fn replied(&mut self) -> String {

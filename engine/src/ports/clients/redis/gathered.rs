@@ -9,8 +9,6 @@ pub(crate) enum Then {
     Reply,
     /// Send it as the reply, or keep the client blocked if it is null.
     Block,
-    /// It says whether a script took effect.
-    Script,
     /// It holds the versions of watched keys.
     Watch,
     /// It is a page of a scan of the group at `cursor`. The following group starts at `next`.

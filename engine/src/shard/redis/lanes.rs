@@ -1,0 +1,154 @@
+//! The order in which scripts run, and the time that they may take.
+//!
+//! ```text
+//!   slot 7   in flight: [a b c] ──▶ one request      queued: d e f      they run when that request has ended
+//!   slot 9                                           queued: g h        ready
+//! ```
+//! All keys of a script are in one slot. So the scripts of a slot form a lane, and no script undoes the work of another.
+//! Invariants: a lane runs its scripts in order of arrival, and has at most one request in flight. Lanes take turns.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+use std::time::Duration;
+
+use crate::ports::clients::ConnectionId;
+
+/// Time for scripts per tick, so that heartbeats and other clients get to run.
+const TICK_US: u64 = 4_000;
+/// When that time is used up, scripts wait this much longer than they must, so that one wake-up serves many.
+const REST_US: u64 = 500;
+/// Further scripts stay in their connections' buffers while those in the lanes take this many bytes.
+const BYTES_MAX: usize = 4 << 20;
+
+/// The slot of a script's keys; `None` for a script without keys.
+pub(super) type LaneId = Option<u16>;
+
+/// A script that a client waits for.
+#[derive(Debug)]
+pub(super) struct ScriptCall {
+    pub(super) connection: ConnectionId,
+    pub(super) source: Rc<[u8]>,
+    /// Its keys, then its arguments.
+    pub(super) words: Vec<Vec<u8>>,
+    /// How many of them are keys.
+    pub(super) keys: usize,
+    pub(super) is_read_only: bool,
+    /// The length of the command and of the source.
+    pub(super) bytes: usize,
+    /// The result of the last run. The client receives it if that run takes effect.
+    pub(super) reply: Vec<u8>,
+    /// How often a write of another client has changed one of the keys after a run.
+    pub(super) losses: u32,
+    /// It gets a request of its own, because one that it shared was refused.
+    pub(super) is_alone: bool,
+}
+
+#[derive(Debug, Default)]
+struct Lane {
+    queued: VecDeque<ScriptCall>,
+    in_flight: Vec<ScriptCall>,
+}
+
+/// The scripts of one shard that are not answered yet.
+#[derive(Debug, Default)]
+pub(super) struct Lanes {
+    lanes: BTreeMap<LaneId, Lane>,
+    /// The lanes that have queued scripts and no request in flight, next first.
+    pub(super) ready: VecDeque<LaneId>,
+    /// The bytes of the scripts, and of the replies of those in flight.
+    bytes: usize,
+    /// The time at which all work of scripts is paid off, on the host's clock.
+    paid_at_us: u64,
+}
+
+impl Lanes {
+    pub(super) fn is_full(&self) -> bool {
+        self.bytes >= BYTES_MAX
+    }
+
+    pub(super) fn push(&mut self, id: LaneId, call: ScriptCall) {
+        if !self.lanes.contains_key(&id) {
+            self.ready.push_back(id);
+        }
+        self.bytes += call.bytes;
+        self.lanes.entry(id).or_default().queued.push_back(call);
+    }
+
+    /// The script of a lane that runs next.
+    pub(super) fn first(&self, id: LaneId) -> Option<&ScriptCall> {
+        self.lanes.get(&id)?.queued.front()
+    }
+
+    pub(super) fn pop(&mut self, id: LaneId) -> Option<ScriptCall> {
+        let call = self.lanes.get_mut(&id)?.queued.pop_front()?;
+        self.bytes -= call.bytes;
+        Some(call)
+    }
+
+    /// Keeps scripts that have run until their request has ended.
+    pub(super) fn begin_flight(&mut self, id: LaneId, calls: Vec<ScriptCall>) {
+        self.bytes += flight_bytes(&calls);
+        self.lanes.entry(id).or_default().in_flight = calls;
+    }
+
+    /// Takes the scripts whose request has ended. [`Lanes::release`] must follow.
+    pub(super) fn end_flight(&mut self, id: LaneId) -> Vec<ScriptCall> {
+        let calls = self.lanes.get_mut(&id).map(|lane| std::mem::take(&mut lane.in_flight)).unwrap_or_default();
+        self.bytes -= flight_bytes(&calls);
+        calls
+    }
+
+    /// Ends the turn of a lane. The scripts of `again` go back to its head.
+    pub(super) fn release(&mut self, id: LaneId, again: Vec<ScriptCall>) {
+        let queued = &mut self.lanes.entry(id).or_default().queued;
+        for call in again.into_iter().rev() {
+            self.bytes += call.bytes;
+            queued.push_front(ScriptCall { reply: Vec::new(), ..call });
+        }
+        if queued.is_empty() {
+            self.lanes.remove(&id);
+        } else {
+            self.ready.push_back(id);
+        }
+    }
+
+    /// Charges the time of a script. The time for scripts comes back evenly, so nobody waits for the end of a tick.
+    pub(super) fn spend(&mut self, time: Duration, now_us: u64, tick_us: u64) {
+        self.paid_at_us = self.paid_at_us.max(now_us) + (time.as_nanos() as u64 * tick_us).div_ceil(1_000 * TICK_US);
+    }
+
+    /// Whether scripts owe no more than the time of one tick.
+    pub(super) fn has_time(&self, now_us: u64, tick_us: u64) -> bool {
+        self.paid_at_us <= now_us + tick_us
+    }
+
+    /// When scripts that wait for time should run.
+    pub(super) fn alarm_us(&self, now_us: u64, tick_us: u64) -> Option<u64> {
+        (!self.ready.is_empty() && !self.has_time(now_us, tick_us)).then(|| self.paid_at_us - tick_us + REST_US)
+    }
+}
+
+fn flight_bytes(calls: &[ScriptCall]) -> usize {
+    calls.iter().map(|call| call.bytes + call.reply.len()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scripts_get_their_share_of_any_stretch_of_time() {
+        let (mut lanes, mut now_us, mut ran_us) = (Lanes::default(), 1_000_000, 0);
+        lanes.ready.push_back(None);
+        while now_us < 2_000_000 {
+            while lanes.has_time(now_us, 25_000) {
+                lanes.spend(Duration::from_micros(10), now_us, 25_000);
+                ran_us += 10;
+            }
+            let alarm_us = lanes.alarm_us(now_us, 25_000).expect("a script waits");
+            assert!(alarm_us - now_us < 2 * REST_US, "nobody waits for a tick");
+            now_us = alarm_us;
+        }
+        assert!((160_000..=160_000 + TICK_US).contains(&ran_us), "{ran_us}");
+    }
+}

@@ -122,7 +122,10 @@ impl Sandbox {
                 if bytes > MEMORY_BYTES_MAX {
                     return Err(mlua::Error::runtime("the command is too long"));
                 }
-                let words = words.iter().map(word).collect::<mlua::Result<Vec<_>>>()?;
+                let Ok(words) = words.iter().map(word).collect::<mlua::Result<Vec<_>>>() else {
+                    let text = String::from("ERR Lua redis lib command arguments must be strings or integers");
+                    return value_of(lua, redis::Value::Error(text), deadline);
+                };
                 let mut answer = Vec::new();
                 call(&words.iter().map(Vec::as_slice).collect::<Vec<_>>(), &mut answer);
                 value_of(lua, redis::Value::parse(&answer).unwrap_or(redis::Value::Null), deadline)

@@ -68,6 +68,7 @@ fn what_scripts_return_becomes_a_reply() {
             "return select(2, xpcall(function() redis.call('BAD') end, function(e) return e.err end))",
             r#""WRONGTYPE no""#,
         ),
+        ("return #redis.pcall('SET', 'a', {}).err > 0", "1"),
         ("return redis.error_reply('bad')", "-ERR bad"),
         ("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", r#"["7.2.4", 459268]"#),
         ("return cjson.encode(cjson.decode('111.36231012689191'))", r#""111.36231012689191""#),

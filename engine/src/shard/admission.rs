@@ -128,6 +128,9 @@ impl<D: Disk> Shard<D> {
         path: Path,
     ) {
         let requester = Requester { connection, correlation: parsed.correlation };
+        if connection != ConnectionId::SCRIPTS {
+            self.scripts.note_others(self.io.now_us);
+        }
         if let Err(NotAdmitted { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
             let position = Position { group: 0, index: 0, position: u32::MAX };
             self.note_rejected(parsed, reason);

@@ -292,6 +292,7 @@ impl<D: Disk> Shard<D> {
                 self.with_replica(group, |replica, io| replica.on_message(from, message, io))
             }
             FrameKind::Append => {
+                self.scripts.note_others(self.io.now_us);
                 let message = wire::view_peer_message(parsed.head).map_err(|error| error.to_string())?;
                 let (group, append): (GroupId, Append) = convert::append_from_wire(&message)?;
                 let taken = |replica: &mut Group, io: &mut Io<D>| replica.on_append(from, &append, parsed.tail, io);

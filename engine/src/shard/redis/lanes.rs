@@ -1,4 +1,4 @@
-//! The order in which scripts run, and the time that they may take.
+//! The order in which scripts run.
 //!
 //! ```text
 //!   slot 7   in flight: [a b c] ──▶ one request      queued: d e f      they run when that request has ended
@@ -9,14 +9,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
-use std::time::Duration;
 
 use crate::ports::clients::ConnectionId;
 
-/// Time for scripts per tick, so that heartbeats and other clients get to run.
-const TICK_US: u64 = 4_000;
-/// When that time is used up, scripts wait this much longer than they must, so that one wake-up serves many.
-const REST_US: u64 = 500;
 /// Further scripts stay in their connections' buffers while those in the lanes take this many bytes.
 const BYTES_MAX: usize = 4 << 20;
 
@@ -57,8 +52,6 @@ pub(super) struct Lanes {
     pub(super) ready: VecDeque<LaneId>,
     /// The bytes of the scripts, and of the replies of those in flight.
     bytes: usize,
-    /// The time at which all work of scripts is paid off, on the host's clock.
-    paid_at_us: u64,
 }
 
 impl Lanes {
@@ -111,44 +104,8 @@ impl Lanes {
             self.ready.push_back(id);
         }
     }
-
-    /// Charges the time of a script. The time for scripts comes back evenly, so nobody waits for the end of a tick.
-    pub(super) fn spend(&mut self, time: Duration, now_us: u64, tick_us: u64) {
-        self.paid_at_us = self.paid_at_us.max(now_us) + (time.as_nanos() as u64 * tick_us).div_ceil(1_000 * TICK_US);
-    }
-
-    /// Whether scripts owe no more than the time of one tick.
-    pub(super) fn has_time(&self, now_us: u64, tick_us: u64) -> bool {
-        self.paid_at_us <= now_us + tick_us
-    }
-
-    /// When scripts that wait for time should run.
-    pub(super) fn alarm_us(&self, now_us: u64, tick_us: u64) -> Option<u64> {
-        (!self.ready.is_empty() && !self.has_time(now_us, tick_us)).then(|| self.paid_at_us - tick_us + REST_US)
-    }
 }
 
 fn flight_bytes(calls: &[ScriptCall]) -> usize {
     calls.iter().map(|call| call.bytes + call.reply.len()).sum()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn scripts_get_their_share_of_any_stretch_of_time() {
-        let (mut lanes, mut now_us, mut ran_us) = (Lanes::default(), 1_000_000, 0);
-        lanes.ready.push_back(None);
-        while now_us < 2_000_000 {
-            while lanes.has_time(now_us, 25_000) {
-                lanes.spend(Duration::from_micros(10), now_us, 25_000);
-                ran_us += 10;
-            }
-            let alarm_us = lanes.alarm_us(now_us, 25_000).expect("a script waits");
-            assert!(alarm_us - now_us < 2 * REST_US, "nobody waits for a tick");
-            now_us = alarm_us;
-        }
-        assert!((160_000..=160_000 + TICK_US).contains(&ran_us), "{ran_us}");
-    }
 }

@@ -13,6 +13,7 @@ mod data;
 mod groups;
 mod lanes;
 mod script_runs;
+mod script_time;
 mod scripts;
 mod server;
 mod table;

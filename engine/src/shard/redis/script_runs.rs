@@ -36,9 +36,13 @@ impl<D: Disk> Shard<D> {
     /// At the start of a turn, runs scripts while there is time for them. Their requests join the turn's commit round.
     pub(in crate::shard) fn run_scripts(&mut self) {
         self.answer_scripts();
+        if self.scripts.lanes.ready.is_empty() {
+            return;
+        }
+        self.scripts.time.pay(self.io.now_us, self.settings.consensus.tick_us);
         // A lane that has paused its group goes on in any case: otherwise busy lanes could keep it waiting for ever.
         let (mut is_owed, mut pausing) = (std::mem::take(&mut self.scripts.pausing) > 0, Vec::new());
-        while (std::mem::take(&mut is_owed) || self.has_time_for_scripts())
+        while (std::mem::take(&mut is_owed) || self.scripts.time.is_left())
             && let Some(lane) = self.scripts.lanes.ready.pop_front()
         {
             let has_lost = self.scripts.lanes.first(lane).is_some_and(|call| call.losses > 0);
@@ -64,16 +68,12 @@ impl<D: Disk> Shard<D> {
             replica.is_none_or(|replica| replica.writes.open().proposed == 0)
         };
         self.io.more_work |=
-            ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.has_time_for_scripts();
+            ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.scripts.time.is_left();
     }
 
     /// When scripts that have used up their time go on.
     pub(in crate::shard) fn script_alarm_us(&self) -> Option<u64> {
-        self.scripts.lanes.alarm_us(self.io.now_us, self.settings.consensus.tick_us)
-    }
-
-    fn has_time_for_scripts(&self) -> bool {
-        self.scripts.lanes.has_time(self.io.now_us, self.settings.consensus.tick_us)
+        self.scripts.time.alarm_us().filter(|_| !self.scripts.lanes.ready.is_empty())
     }
 
     fn group_of(&self, lane: LaneId) -> Option<GroupId> {
@@ -103,7 +103,7 @@ impl<D: Disk> Shard<D> {
 
     /// Runs as many scripts of a lane as one request and the time allow, at least one. Returns them and their effects.
     fn try_scripts(&mut self, lane: LaneId) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
-        let (now, tick_us) = (self.io.now(), self.settings.consensus.tick_us);
+        let now = self.io.now();
         let replica = self.group_of(lane).and_then(|group| self.groups.get(group));
         let state = replica.filter(|replica| replica.has_taken_over()).map(|replica| &replica.state);
         let mut trial = lane.zip(state).map(|(slot, state)| state.machine().try_out(slot, state.clock_ms(now)));
@@ -115,14 +115,14 @@ impl<D: Disk> Shard<D> {
             let is_alone = call.is_alone;
             if self.io.clients.is_open(call.connection) {
                 let mut host = ScriptHost { io: &mut self.io, time: &mut self.told_time, trial: trial.as_mut() };
-                lanes.spend(host.run(&mut self.scripts.interpreter, &mut call), now.clock_us, tick_us);
+                self.scripts.time.spend(host.run(&mut self.scripts.interpreter, &mut call));
                 if host.settle(&call) {
                     reply_bytes += call.reply.len();
                     calls.push(call);
                 }
             }
             let is_full = reply_bytes >= REPLY_BYTES_MAX || trial.as_ref().is_some_and(Trial::is_full);
-            if is_alone || is_full || !lanes.has_time(now.clock_us, tick_us) {
+            if is_alone || is_full || !self.scripts.time.is_left() {
                 break;
             }
         }

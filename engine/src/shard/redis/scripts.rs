@@ -12,6 +12,7 @@ use ringraft_wal::Disk;
 use super::Next;
 use super::data::script_keys;
 use super::lanes::{Lanes, ScriptCall};
+use super::script_time::ScriptTime;
 use super::table::{Eval, refuse_part};
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
@@ -27,9 +28,18 @@ const KNOWN_BYTES_MAX: usize = 4 << 20;
 pub(in crate::shard) struct Scripts {
     known: Known,
     pub(super) lanes: Lanes,
+    pub(super) time: ScriptTime,
     pub(super) interpreter: Interpreter,
     /// This many lanes at the head of `lanes.ready` have paused their groups.
     pub(super) pausing: usize,
+}
+
+impl Scripts {
+    /// Notes that the shard works for a client that runs no script.
+    #[inline]
+    pub(in crate::shard) fn note_others(&mut self, now_us: u64) {
+        self.time.others_at_us = now_us;
+    }
 }
 
 /// The cache of scripts that clients have sent to this address. Clients resend a script that was evicted.

@@ -39,6 +39,9 @@ impl<D: Disk> Shard<D> {
         if matches!(action, Here::Hello | Here::Reset | Here::Quit | Here::Wait) && !client.is_idle() {
             return Next::Waits; // send earlier replies first, in the old protocol version
         }
+        if action != Here::Script {
+            self.scripts.note_others(self.io.now_us);
+        }
         let (version, mut out) = (client.version, Vec::new());
         match action {
             Here::Ping if words.len() > 2 => {

@@ -21,7 +21,7 @@ local function guarded_call(...) return finish(catch(...)) end
 local function as_text(ok, ...)
     if ok then return ok, ... end
     local caught = ...
-    return false, type(caught) == "table" and caught.err or caught
+    return false, type(caught) == "table" and type(caught.err) == "string" and caught.err or caught
 end
 function pcall(...) return as_text(guarded_call(...)) end
 
@@ -81,6 +81,18 @@ function math.max(...) limit_strings(...) return max(...) end
 function math.min(...) limit_strings(...) return min(...) end
 function string.char(...) limit_strings(...) return char(...) end
 function string.format(...) limit_strings(...) return format(...) end
+
+-- The state of an iterator stays in Lua: Rust can hold only 8,000 Lua values, also those of earlier scripts.
+local step = string.gmatch
+function string.gmatch(text, pattern)
+    local start = 0
+    local function advance(next_start, ...)
+        start = next_start
+        return ...
+    end
+    step(text, pattern, 2^31) -- checks the types
+    return function() return advance(step(text, pattern, start)) end
+end
 
 -- A merge sort.
 local function less(a, b) return a < b end

@@ -4,9 +4,9 @@
 //!   source, KEYS, ARGV ──▶ run ──▶ redis.call("GET", ...) ──▶ the host ──▶ the reply, as RESP2
 //!                           └────▶ the script's return value, as RESP3
 //! ```
-//! Invariants: a script can only reach the commands that its host executes; no script sees a trace of an earlier one
-//! (`views.lua`); every script stops soon after its deadline, because the clock is checked at every call, every few
-//! instructions and in the loops here, and `guards.lua` keeps calls into C short.
+//! Invariants: a script can only reach the commands that its host executes; no script can change what the next one sees
+//! (`views.lua`), but for the seed of `math.random`; every script stops soon after its deadline, because the clock is
+//! checked at every call, every few instructions and in the loops here, and `guards.lua` keeps calls into C short.
 //!
 //! The host decides what a script may do to the keys.
 
@@ -63,7 +63,7 @@ impl Interpreter {
         call: impl FnMut(&[&[u8]], &mut Vec<u8>),
     ) -> (Vec<u8>, Duration) {
         let (deadline, mut out) = (Deadline::after(time_max), Vec::new());
-        let ended = self.sandbox.take().map_or_else(Sandbox::new, Ok).and_then(|mut sandbox| {
+        let ended = self.sandbox.take().map_or_else(Sandbox::new, Ok).and_then(|sandbox| {
             let result = sandbox.run(script.source, [script.keys, script.arguments], deadline, call)?;
             values::append(&mut out, &result, 0, deadline)?;
             Ok(sandbox)

@@ -1,6 +1,5 @@
 //! A Lua state for scripts: the safe part of Lua's libraries, `redis` and `cjson`.
 
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use aws_lc_rs::digest;
@@ -33,7 +32,7 @@ const GONE: [&str; 15] = [
 /// Instructions between deadline checks. A single instruction may copy a string as large as the memory limit.
 const INSTRUCTIONS: u32 = 25;
 /// A sandbox is given up when compiled scripts and garbage take this much memory.
-const KEPT_BYTES_MAX: usize = 1 << 20;
+const KEPT_BYTES_MAX: usize = 512 << 10;
 /// The script's name in error messages.
 const NAME: &str = "@user_script";
 
@@ -67,10 +66,8 @@ static VIEWS: SandboxCode = SandboxCode::new(include_str!("views.lua"));
 /// A Lua state that is set up for scripts.
 #[derive(Debug)]
 pub(super) struct Sandbox {
-    /// By source.
-    compiled: BTreeMap<Vec<u8>, Function>,
-    /// The length of those sources.
-    source_bytes: usize,
+    /// The compiled scripts, by source.
+    compiled: Table,
     /// The globals as scripts see them.
     globals: Table,
     /// Runs a compiled script.
@@ -91,20 +88,20 @@ impl Sandbox {
             Value::Error(error) => lua.create_string(error_text(&error).trim_start_matches("ERR ")).map(Value::String),
             other => Ok(other),
         })?;
-        let catch: Function = GUARDS.load(&lua)?.call((explain, MEMORY_BYTES_MAX))?;
         strings::replace(&lua, &real.get("string")?)?;
+        let catch: Function = GUARDS.load(&lua)?.call((explain, MEMORY_BYTES_MAX))?;
         let (globals, main, witnesses) = VIEWS.load(&lua)?.call((redis_library(&lua)?, json::library(&lua)?, catch))?;
         // For each error, mlua searches the globals for names of functions, and a script could make that take minutes.
         lua.set_globals(lua.create_table()?)?;
         // One instruction or C function can call many C functions, for example as metamethods.
         let triggers = HookTriggers::new().on_calls().every_nth_instruction(INSTRUCTIONS);
         lua.set_hook(triggers, |lua, _| Deadline::of(lua).check().map(|()| VmState::Continue))?;
-        Ok(Self { compiled: BTreeMap::new(), source_bytes: 0, globals, main, witnesses, lua })
+        Ok(Self { compiled: lua.create_table()?, globals, main, witnesses, lua })
     }
 
     /// Runs a script with `KEYS` and `ARGV`, and returns its value.
     pub(super) fn run(
-        &mut self,
+        &self,
         source: &[u8],
         inputs: [&[&[u8]]; 2],
         deadline: Deadline,
@@ -134,27 +131,23 @@ impl Sandbox {
         })
     }
 
-    fn compile(&mut self, source: &[u8]) -> mlua::Result<Function> {
+    fn compile(&self, source: &[u8]) -> mlua::Result<Function> {
         if source.len() > SOURCE_BYTES_MAX {
             return Err(mlua::Error::runtime(format!("a script has at most {} KiB", SOURCE_BYTES_MAX >> 10)));
         }
-        if let Some(script) = self.compiled.get(source) {
-            return Ok(script.clone());
+        let text = self.lua.create_string(source)?;
+        if let Some(script) = self.compiled.raw_get(&text)? {
+            return Ok(script);
         }
         let chunk = self.lua.load(source).set_name(NAME).set_mode(ChunkMode::Text);
         let script = chunk.set_environment(self.globals.clone()).into_function()?;
-        self.compiled.insert(source.to_vec(), script.clone());
-        self.source_bytes += source.len();
+        self.compiled.raw_set(text, &script)?;
         Ok(script)
     }
 
     /// Whether the next script may run here too.
     pub(super) fn is_reusable(&self) -> bool {
-        /// Rust can hold only 8,000 Lua values at once.
-        const COMPILED_MAX: usize = 1_024;
-        self.compiled.len() < COMPILED_MAX
-            && self.lua.used_memory() + self.source_bytes < KEPT_BYTES_MAX
-            && self.witnesses.iter().all(Table::is_empty)
+        self.lua.used_memory() < KEPT_BYTES_MAX && self.witnesses.iter().all(Table::is_empty)
     }
 }
 

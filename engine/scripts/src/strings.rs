@@ -19,16 +19,13 @@ pub(super) fn replace(lua: &Lua, string: &Table) -> mlua::Result<()> {
     let match_ = |lua: &Lua, (text, pattern, start): (LuaString, LuaString, Option<f64>)| {
         find(lua, &text.as_bytes(), &pattern.as_bytes(), start, FindMode::Captures, Deadline::of(lua))
     };
-    let gmatch = |lua: &Lua, (text, pattern): (LuaString, LuaString)| {
-        let mut start = 0;
-        lua.create_function_mut(move |lua, ()| {
-            let (text, pattern) = (text.as_bytes(), pattern.as_bytes());
-            let mut search = Search::unanchored(&text, &pattern, Deadline::of(lua));
-            let found = if start <= text.len() { search.find(start)? } else { None };
-            let Some((first, end)) = found else { return Ok(MultiValue::new()) };
-            start = end + usize::from(first == end);
-            captures(lua, &search, first, end)
-        })
+    // One step of `gmatch`: where the next one starts, and the captures. `guards.lua` makes the iterator.
+    let gmatch = |lua: &Lua, (text, pattern, start): (LuaString, LuaString, usize)| {
+        let (text, pattern) = (text.as_bytes(), pattern.as_bytes());
+        let mut search = Search::unanchored(&text, &pattern, Deadline::of(lua));
+        let found = if start <= text.len() { search.find(start)? } else { None };
+        let Some((first, end)) = found else { return Ok((start, MultiValue::new())) };
+        Ok((end + usize::from(first == end), captures(lua, &search, first, end)?))
     };
     let gsub = |lua: &Lua, (text, pattern, by, count): (LuaString, LuaString, Value, Option<f64>)| {
         let (changed, done) = replace_all(lua, &text.as_bytes(), &pattern.as_bytes(), &by, count, Deadline::of(lua))?;

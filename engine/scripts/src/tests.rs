@@ -63,7 +63,7 @@ fn what_scripts_return_becomes_a_reply() {
         ("return #redis.call('LRANGE', 'a', 0, -1)", "2"),
         ("return redis.call('BAD')", "-WRONGTYPE no"),
         ("return select(2, pcall(redis.call, 'BAD'))", r#""WRONGTYPE no""#),
-        ("return select(2, pcall(error, {code=7})).code", "7"),
+        ("return select(2, pcall(error, {err={}, code=7})).code", "7"),
         (
             "return select(2, xpcall(function() redis.call('BAD') end, function(e) return e.err end))",
             r#""WRONGTYPE no""#,
@@ -236,7 +236,10 @@ fn a_script_may_change_its_libraries_and_the_next_one_finds_no_trace() {
 #[test]
 fn earlier_scripts_leave_the_next_one_its_memory() {
     let mut interpreter = Interpreter::default();
-    for bytes in ["9e5", "3e6", "9e5", "3e6", "3e6"] {
+    let iterators = "local t = {} for i = 1, 1500 do t[i] = ('a'):gmatch('a') end return #t";
+    assert_eq!(run_in(&mut interpreter, iterators, &[]), "1500");
+    assert_eq!(run_in(&mut interpreter, "return #redis.call(unpack(ARGV))", &[&b"a"[..]; 7_000]), "8100");
+    for bytes in ["4e5", "3e6", "4e5", "3e6", "3e6"] {
         assert_eq!(run_in(&mut interpreter, &format!("return #('x'):rep({bytes}) > 0"), &[]), "1");
     }
     assert!(run_in(&mut interpreter, "return ('x'):rep(3e6) .. 'y'", &[]).contains("4 MiB of memory"));

@@ -39,8 +39,8 @@ pub struct Trial<'a> {
     copies: Store,
     /// The keys that were touched, with their versions.
     seen: BTreeMap<Vec<u8>, u64>,
-    /// The keys that the present script may have changed.
-    earlier: BTreeMap<Vec<u8>, Earlier>,
+    /// The keys that the present script has touched, and what those were that it may have changed.
+    earlier: BTreeMap<Vec<u8>, Option<Earlier>>,
     /// The changes of the scripts before it.
     writes: Vec<Operation>,
     /// The bytes of the values in `writes`.
@@ -96,10 +96,11 @@ impl Trial<'_> {
                 // A key that is due has no version: the log gets the time before it gets this request.
                 self.seen.insert(key.to_vec(), self.copies.version(key));
             }
-            if !command.reads() && !self.earlier.contains_key(key) {
+            let earlier = self.earlier.entry(key.to_vec()).or_default();
+            if !command.reads() && earlier.is_none() {
                 let content = self.copies.item(key).map_or(Content::lasting(&[]), |item| item.content());
                 let (value, version) = (content.value.to_vec(), self.copies.version(key));
-                self.earlier.insert(key.to_vec(), Earlier { value, expires_ms: content.expires_ms, version });
+                *earlier = Some(Earlier { value, expires_ms: content.expires_ms, version });
             }
         }
         self.changes += 1;
@@ -118,36 +119,48 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// The number of keys that the present script may have changed, and the bytes of those keys and their values.
-    pub(crate) fn pending(&self) -> (usize, usize) {
-        let bytes = self.earlier.keys().map(|key| key.len() + self.copies.get(key).map_or(0, <[u8]>::len));
-        (self.earlier.len(), bytes.sum())
+    /// The keys that the present script has changed.
+    fn changed(&self) -> impl Iterator<Item = &Vec<u8>> {
+        let earlier = self.earlier.iter().filter_map(|(key, earlier)| Some((key, earlier.as_ref()?.version)));
+        earlier.filter(|(key, version)| self.copies.version(key) != *version).map(|(key, _)| key)
     }
 
-    /// Ends the present script, and takes its changes back.
+    /// The operations that the present script would need in a request of its own, and their bytes.
+    pub(crate) fn cost(&self) -> (usize, usize) {
+        let checks = self.earlier.keys().map(Vec::len);
+        let writes = self.changed().map(|key| key.len() + self.copies.get(key).map_or(0, <[u8]>::len));
+        checks.chain(writes).fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes))
+    }
+
+    /// Takes back the changes of the present script.
     pub(crate) fn undo(&mut self) {
-        for (key, Earlier { value, expires_ms, version }) in std::mem::take(&mut self.earlier) {
-            match version {
-                0 => self.copies.delete(&key),
-                _ => self.copies.set(&key, Content { value: &value, expires_ms }, version),
+        for (key, earlier) in &mut self.earlier {
+            _ = match earlier.take() {
+                None => false,
+                Some(Earlier { version: 0, .. }) => self.copies.delete(key),
+                Some(Earlier { value, expires_ms, version }) => {
+                    self.copies.set(key, Content { value: &value, expires_ms }, version)
+                }
             };
         }
     }
 
     /// Ends the present script, and keeps its changes. They stay apart from those of the next one, for watches.
     pub(crate) fn keep(&mut self) {
-        let (copies, earlier) = (&self.copies, std::mem::take(&mut self.earlier));
-        for (key, _) in earlier.iter().filter(|(key, earlier)| copies.version(key) != earlier.version) {
-            let Some(Content { value, expires_ms }) = copies.item(key).map(|item| item.content()) else {
-                self.writes.push(Operation::command(&[b"DEL", key]));
+        let (mut writes, mut value_bytes) = (std::mem::take(&mut self.writes), self.value_bytes);
+        for key in self.changed() {
+            let Some(Content { value, expires_ms }) = self.copies.item(key).map(|item| item.content()) else {
+                writes.push(Operation::command(&[b"DEL", key]));
                 continue;
             };
-            self.value_bytes += value.len();
-            self.writes.push(match expires_ms.map(|time| time.saturating_sub(copies.ahead_ms()).max(1)) {
+            value_bytes += value.len();
+            writes.push(match expires_ms.map(|time| time.saturating_sub(self.copies.ahead_ms()).max(1)) {
                 None => Operation::command(&[b"SET", key, value]),
                 Some(time) => Operation::command(&[b"SET", key, value, b"PXAT", time.to_string().as_bytes()]),
             });
         }
+        (self.writes, self.value_bytes) = (writes, value_bytes);
+        self.earlier.clear();
     }
 
     /// Whether the request is so large that the next script should get another one.

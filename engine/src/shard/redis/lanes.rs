@@ -55,6 +55,10 @@ pub(super) struct Lanes {
 }
 
 impl Lanes {
+    pub(super) fn is_empty(&self) -> bool {
+        self.lanes.is_empty()
+    }
+
     pub(super) fn is_full(&self) -> bool {
         self.bytes >= BYTES_MAX
     }

@@ -201,16 +201,18 @@ impl<D: Disk> ScriptHost<'_, '_, D> {
     /// Keeps the changes of a script, unless it has failed. Returns `false` if it is refused for its user's limits.
     fn settle(&mut self, call: &ScriptCall) -> bool {
         let Some(trial) = &mut self.trial else { return true };
-        let (keys, bytes) = trial.pending();
-        let is_charged = call.losses > 0 || call.is_alone;
-        let taken =
-            if is_charged { Ok(()) } else { self.io.clients.take(call.connection, 1 + keys, bytes, self.io.now_us) };
-        if taken.is_err() || call.reply.starts_with(b"-") {
+        if call.reply.starts_with(b"-") {
+            trial.undo();
+        }
+        let (operations, bytes) = trial.cost();
+        let taken = self.io.clients.take(call.connection, operations, bytes, self.io.now_us);
+        if taken.is_err() {
             trial.undo();
         }
         trial.keep();
         let Err(retry_after_us) = taken else { return true };
         self.io.metrics.tally.reject(Rejection::Limited);
+        self.io.counters.replies += 1;
         let refusal = error(&error_of(&OutcomeRef::Overloaded { retry_after_us }, 0));
         let out = end_wait(&mut self.io.clients, call.connection, &refusal).unwrap_or_default();
         self.io.clients.late(call.connection).extend_from_slice(&out);

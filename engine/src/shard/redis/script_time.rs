@@ -1,7 +1,7 @@
 //! The processor time that scripts may take, so that heartbeats and other clients get to run.
 //!
-//! Invariant: no script begins while scripts owe more than [`TICK_US`]. They pay that much per tick, evenly, so nobody
-//! waits for the end of a tick. They pay faster only while the shard has no other client.
+//! Scripts may owe [`TICK_US`]. They pay that much per tick, evenly, so nobody waits for the end of a tick.
+//! They pay faster only while the shard works for no other client, also not as a follower.
 
 use std::time::Duration;
 

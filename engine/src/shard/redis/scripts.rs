@@ -35,6 +35,10 @@ pub(in crate::shard) struct Scripts {
 }
 
 impl Scripts {
+    pub(in crate::shard) fn are_answered(&self) -> bool {
+        self.lanes.is_empty()
+    }
+
     /// Notes that the shard works for a client that runs no script.
     #[inline]
     pub(in crate::shard) fn note_others(&mut self, now_us: u64) {

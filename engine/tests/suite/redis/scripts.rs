@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use ringraft_access::Access;
 
 use super::{Client, key};
 use crate::cluster::{Cluster, settings, with};
@@ -11,7 +12,10 @@ const LIMITER: &str =
 const FAILING: &str = "redis.call('INCRBY', KEYS[1], 1000) redis.call('SET', KEYS[1] .. 'x', 1) error({err='NO no'})";
 
 fn cluster_and_clients(count: usize) -> (Cluster, Vec<Client>) {
-    let roomy = |node| with(settings(node, 3), |settings| settings.live.connections_max = 100);
+    // With so short a tick, the time for scripts is back after any step of the clock, however slow the machine is.
+    let roomy = |node| {
+        with(settings(node, 3), |settings| (settings.live.connections_max, settings.consensus.tick_us) = (100, 1))
+    };
     let mut cluster = Cluster::of((1..=3).map(roomy));
     let leader = cluster.leader(0);
     cluster.tick(4);
@@ -28,7 +32,7 @@ fn scripts_on_one_key_run_in_order_of_arrival_and_share_entries() {
         assert_eq!(client.await_reply(&mut cluster), format!(":{number}"));
     }
     let entries = cluster.status(clients[0].node, 0).commit_index - before;
-    assert!(entries < 64, "{entries} entries");
+    assert!(entries <= 16, "{entries} entries");
     assert_eq!(clients[0].answer(&mut cluster, &["GET", &key]), "$2 64");
     assert_ne!(clients[0].answer(&mut cluster, &["TTL", &key]), ":-1");
 }
@@ -63,7 +67,7 @@ fn a_stream_of_other_writes_does_not_starve_a_script() {
             cluster.turn(place);
         }
         cluster.nodes[scripted.node as usize - 1].shard.clients().take_outgoing(scripted.id, &mut reply);
-        assert!(writes < 1_000, "the script still waits");
+        assert!(writes < 30, "the script still waits");
     }
     assert!(reply.starts_with(b":"), "{}", reply.escape_ascii());
     cluster.tick(2);
@@ -80,6 +84,27 @@ fn a_client_that_has_gone_holds_up_no_other() {
     clients[1..].iter_mut().for_each(|client| client.queue(&mut cluster, &["EVAL", LIMITER, "1", &key]));
     clients[..2].iter().for_each(|client| cluster.nodes[place].shard.clients().close(client.id));
     assert_eq!(clients[2].await_reply(&mut cluster), ":2", "the first one ran, the second one was only queued");
+}
+
+#[test]
+fn scripts_that_share_a_request_have_the_rights_and_limits_of_their_own_users() {
+    let document = br#"{"format":1,"epoch":1,"enforced":true,"roles":{"reader":{"keys":{"":["read"]}}},"users":{
+        "ada":{"roles":["admin"],"certificates":["ada.example"]},
+        "rita":{"roles":["reader"],"certificates":["rita.example"]},
+        "slow":{"roles":["admin"],"certificates":["slow.example"],"limits":{"operations":1}}}}"#;
+    let ((mut cluster, mut clients), key) = (cluster_and_clients(5), key(0, 0));
+    for (client, user) in clients.iter_mut().zip(["ada", "rita", "slow", "slow", "ada"]) {
+        let names = [format!("{user}.example")];
+        let caller = Access::read(document, [7; 16]).caller(&names).expect("a user");
+        let connections = cluster.nodes[client.node as usize - 1].shard.clients();
+        client.id = connections.open_for(names.into(), caller).expect("room");
+        connections.speak_redis(client.id);
+        client.queue(&mut cluster, &["EVAL", LIMITER, "1", &key]);
+    }
+    let replies: Vec<_> = clients.iter_mut().map(|client| client.await_reply(&mut cluster)).collect();
+    let first_words: Vec<_> = replies.iter().filter_map(|reply| reply.split(' ').next()).collect();
+    assert_eq!(first_words, [":1", "-NOPERM", ":2", "-TRYAGAIN", ":3"], "{replies:?}");
+    assert_eq!(clients[1].answer(&mut cluster, &["EVAL", "return redis.call('GET', KEYS[1])", "1", &key]), "$1 3");
 }
 
 proptest! {

@@ -8,7 +8,7 @@
 //! handshake ── who talks to whom                  link ──── outgoing queue and backoff of a peer
 //! buffer ─── bytes of a connection                socket, glommio ── options, connections
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
-//! pending ── connections in their handshake
+//! pending ── connections in their handshake       text ──── files that people save, as text
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -31,5 +31,6 @@ pub mod redis;
 mod rules;
 pub mod slots;
 pub mod socket;
+pub mod text;
 pub mod tls;
 pub mod wire;

@@ -27,7 +27,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use self::names::name_of;
 pub use self::{
-    keys::{Dialing, Files, GRACE, Keys, KeysError, check_private},
+    keys::{Dialing, Files, GRACE, Keys, KeysError, check_private, read_key},
     names::{Proven, is_host, name},
     session::{Session, explained},
     token::{Token, TokenError, name_of_token, token_of_name},
@@ -36,6 +36,7 @@ pub use self::{
 mod chain;
 mod keys;
 mod names;
+mod pem;
 mod session;
 mod token;
 

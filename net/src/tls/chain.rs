@@ -32,6 +32,20 @@ pub(super) fn examine(
     authorities: &[CertificateDer<'_>],
     algorithms: &[&dyn SignatureVerificationAlgorithm],
 ) -> Result<Examined, String> {
+    examine_in_order(chain, authorities, algorithms).map_err(|problem| {
+        let is_own =
+            |at: &usize| examine_in_order(&[&chain[*at..], &chain[..*at]].concat(), authorities, algorithms).is_ok();
+        (1..chain.len()).find(is_own).map_or(problem, |at| {
+            format!("its chain is in the wrong order: the own certificate is number {}, but must come first", at + 1)
+        })
+    })
+}
+
+fn examine_in_order(
+    chain: &[CertificateDer<'_>],
+    authorities: &[CertificateDer<'_>],
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+) -> Result<Examined, String> {
     let own = EndEntityCert::try_from(&chain[0]).map_err(|error| problem(&error))?;
     let anchors: Vec<TrustAnchor<'_>> = authorities.iter().flat_map(anchor_from_trusted_cert).collect();
     // A file may hold an intermediate that is not needed, so the chain ends at the latest time at which it verifies.

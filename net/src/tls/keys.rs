@@ -23,7 +23,7 @@ use rustls::{
         verify_server_name,
     },
     crypto::{CryptoProvider, aws_lc_rs},
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject},
+    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime},
     server::{
         NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier,
         danger::{ClientCertVerified, ClientCertVerifier},
@@ -34,8 +34,10 @@ use rustls::{
 use super::{
     chain::{Examined, examine},
     names::{Proven, name_of},
+    pem,
     token::Token,
 };
+use crate::text;
 
 /// HTTP/2, and HTTP/1.1.
 const HTTP_PROTOCOLS: [&[u8]; 2] = [b"h2", b"http/1.1"];
@@ -148,14 +150,13 @@ impl Keys {
     /// [`KeysError`], also if the key does not match the certificate or no trusted authority signed it.
     pub fn read(cluster: [u8; 16], files: &Files) -> Result<Self, KeysError> {
         let (authorities, mut known) = read_authorities(&files.authorities)?;
-        let chain = read_certificates(&files.certificate)?;
+        let chain = read(&files.certificate, pem::certificates)?;
         if chain.len() > 1 + BETWEEN_MAX {
             let problem = format!("there are more than {} certificates in it", 1 + BETWEEN_MAX);
             return Err(content(&files.certificate, problem));
         }
         check_private(&files.key)?;
-        let key = PrivateKeyDer::from_pem_slice(&read(&files.key)?)
-            .map_err(|_| content(&files.key, "there is no key in it, or it is not whole"))?;
+        let key = read_key(&files.key)?;
         let examined = examine(&chain, &known, provider().signature_verification_algorithms.all)
             .map_err(|problem| content(&files.certificate, problem))?;
         let own = chain[0].clone();
@@ -257,19 +258,23 @@ pub fn check_private(path: &Path) -> Result<(), KeysError> {
     }
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, KeysError> {
-    fs::read(path).map_err(|error| KeysError::Read { path: path.to_owned(), error })
+fn read<T>(path: &Path, parse: fn(&[u8]) -> Result<T, String>) -> Result<T, KeysError> {
+    let bytes = fs::File::open(path).and_then(|file| text::bytes(file, text::FILE_BYTES_MAX));
+    let bytes = bytes.map_err(|error| KeysError::Read { path: path.to_owned(), error })?;
+    parse(&bytes).map_err(|problem| content(path, problem))
 }
 
-fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, KeysError> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(path)?).collect();
-    let found = found.map_err(|_| content(path, "it is not whole, or no PEM file"))?;
-    if found.is_empty() { Err(content(path, "there is no certificate in it")) } else { Ok(found) }
+/// Reads a private key from a PEM file.
+///
+/// # Errors
+/// The file cannot be read, or the error says what it holds instead.
+pub fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, KeysError> {
+    read(path, pem::key)
 }
 
 /// The authorities in a file, and their certificates.
 fn read_authorities(path: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer<'static>>), KeysError> {
-    let (mut authorities, known) = (RootCertStore::empty(), read_certificates(path)?);
+    let (mut authorities, known) = (RootCertStore::empty(), read(path, pem::certificates)?);
     for authority in known.clone() {
         authorities.add(authority).map_err(|error| content(path, error))?;
     }
@@ -288,7 +293,12 @@ fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<
     let client = client.map_err(|error| text(&error))?.dangerous().with_custom_certificate_verifier(Arc::new(nodes));
     let mut client = match own {
         Some((chain, key)) => {
-            client.with_client_auth_cert(chain.to_vec(), key.clone_key()).map_err(|error| text(&error))?
+            client.with_client_auth_cert(chain.to_vec(), key.clone_key()).map_err(|error| match error {
+                Error::InconsistentKeys(_) => {
+                    text(&"the key belongs to another certificate: give the key made with this one")
+                }
+                other => text(&other),
+            })?
         }
         None => client.with_no_client_auth(),
     };

@@ -260,3 +260,58 @@ fn a_certificate_serves_the_usages_that_it_has_and_names_the_others() {
     assert!(meet(server).unwrap_err().to_string().contains("clientAuth"));
     assert!(read(CodeSigning).unwrap_err().to_string().contains("neither clientAuth nor serverAuth"));
 }
+
+#[test]
+fn both_authorities_count_however_their_files_were_saved_and_joined() {
+    let (old, new) = (Authority::new("saved-old"), Authority::new("saved-new"));
+    let files = [&old, &new].map(|authority| authority.files("node-1", vec![name(CLUSTER, None)]));
+    let ways: [fn(String) -> Vec<u8>; 6] = [
+        |pem| pem.into(),
+        |pem| format!("\u{feff}{}", pem.replace('\n', "\r\n")).into(),
+        |pem| format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        |pem| pem.replace('\n', "\r").into(),
+        |pem| pem.trim_end().into(),
+        |pem| format!("  {}", pem.replace(' ', "\u{a0}").replace('\n', " \n\t")).into(),
+    ];
+    let authorities = old.folder.join("both.pem");
+    for (first, second) in ways.iter().flat_map(|first| ways.iter().map(move |second| (first, second))) {
+        fs::write(&authorities, [first(old.issuer.pem()), second(new.issuer.pem())].concat()).unwrap();
+        for files in &files {
+            Keys::read(CLUSTER, &Files { authorities: authorities.clone(), ..files.clone() }).unwrap();
+        }
+    }
+    let commented: String = new.issuer.pem().lines().map(|line| format!("# {line}\n")).collect();
+    fs::write(&authorities, old.issuer.pem() + &commented).unwrap();
+    let problem = Keys::read(CLUSTER, &Files { authorities, ..files[1].clone() }).unwrap_err().to_string();
+    assert!(problem.contains("has signed it"), "an authority in a comment is not trusted: {problem}");
+}
+
+#[test]
+fn a_file_of_another_kind_is_named_as_such() {
+    let authority = Authority::new("kinds");
+    let (files, _) = of_company(&authority, &[], [30, 20, 10]);
+    let chain = fs::read_to_string(&files.certificate).unwrap();
+    let (own, between) = chain.split_at(chain.rfind("-----BEGIN").unwrap());
+    let block =
+        |label: &str, head: &str| format!("-----BEGIN {label}-----\n{head}AAAA\n-----END {label}-----\n").into();
+    let other = KeyPair::generate().unwrap();
+    let cases: [(&PathBuf, Vec<u8>, &str); 10] = [
+        (&files.certificate, format!("{between}{own}").into(), "wrong order: the own certificate is number 2"),
+        (&files.certificate, authority.issuer.der().to_vec(), "it is DER, not PEM; convert it with `openssl x509"),
+        (&files.certificate, b"\x30\x82\x04\x00\x02\x01\x03".to_vec(), "it is PKCS #12"),
+        (&files.certificate, block("CERTIFICATE REQUEST", ""), "line 1 has `BEGIN CERTIFICATE REQUEST`"),
+        (&files.authorities, format!("\n{}{own}", &between[..100]).replace("-----B", "\n-----B").into(), "in line 3"),
+        (&files.key, block("ENCRYPTED PRIVATE KEY", ""), "the key in line 1 is encrypted"),
+        (&files.key, block("EC PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\n"), "the key in line 1 is encrypted"),
+        (&files.key, other.serialize_der(), "it is DER, not PEM; convert it with `openssl pkey"),
+        (&files.key, other.serialize_pem().into(), "the key belongs to another certificate"),
+        (&files.key, vec![b'\n'; crate::text::FILE_BYTES_MAX + 1], "limit of 4194304 bytes"),
+    ];
+    for (path, content, says) in cases {
+        let good = fs::read(path).unwrap();
+        fs::write(path, content).unwrap();
+        let problem = Keys::read(CLUSTER, &files).unwrap_err().to_string();
+        assert!(problem.contains(says), "{says}: {problem}");
+        fs::write(path, good).unwrap();
+    }
+}

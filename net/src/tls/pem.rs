@@ -1,0 +1,87 @@
+//! Reads certificates and keys from PEM files, and says what a file is if it is something else.
+//!
+//! Invariant: a certificate in a file is either read, or is an error that names its line.
+
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+
+use crate::text;
+
+const BEGIN: &str = "-----BEGIN ";
+
+/// One block of a PEM file, up to the next.
+struct Section {
+    line: usize,
+    label: String,
+    text: String,
+}
+
+impl Section {
+    fn parse<T: PemObject>(&self) -> Result<T, String> {
+        T::from_pem_slice(self.text.as_bytes()).map_err(|_| {
+            format!("the {} that begins in line {} is damaged or not whole: copy it again", self.label, self.line)
+        })
+    }
+}
+
+fn sections(file: &[u8]) -> Vec<Section> {
+    let mut sections: Vec<Section> = Vec::new();
+    for (whole, line) in text::ascii(file).lines().zip(1..) {
+        // Where a file without a last line end was joined to another, a section begins behind the end of one.
+        let joined = whole.find(BEGIN).filter(|_| whole.starts_with("-----END "));
+        for part in <[&str; 2]>::from(whole.split_at(joined.unwrap_or(whole.len()))) {
+            if let Some(label) = part.strip_prefix(BEGIN) {
+                sections.push(Section { line, label: label.trim_end_matches('-').to_owned(), text: String::new() });
+            }
+            if let Some(section) = sections.last_mut() {
+                section.text.extend([part, "\n"]);
+            }
+        }
+    }
+    sections
+}
+
+/// The certificates of a file: at least one.
+pub(super) fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+    let sections = sections(file);
+    let found = sections.iter().filter(|section| section.label == "CERTIFICATE").map(Section::parse);
+    let found: Vec<_> = found.collect::<Result<_, _>>()?;
+    if found.is_empty() { Err(instead("certificate", "x509", file, &sections)) } else { Ok(found) }
+}
+
+/// The first private key of a file.
+pub(super) fn key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+    let sections = sections(file);
+    let is_encrypted = |section: &&Section| {
+        section.label == "ENCRYPTED PRIVATE KEY" || section.text.contains("Proc-Type: 4,ENCRYPTED")
+    };
+    let is_key = |section: &&Section| matches!(&*section.label, "PRIVATE KEY" | "RSA PRIVATE KEY" | "EC PRIVATE KEY");
+    if let Some(key) = sections.iter().filter(is_key).find(|key| !is_encrypted(key)) {
+        return key.parse();
+    }
+    Err(match sections.iter().find(is_encrypted) {
+        Some(Section { line, .. }) => format!(
+            "the key in line {line} is encrypted, and ringraft asks for no passphrase: decrypt it with `openssl pkey -in \
+             FILE -out NEW`"
+        ),
+        None => instead("key", "pkey", file, &sections),
+    })
+}
+
+/// Says what a file holds in place of what is `wanted`. `tool` is the command of openssl that converts such a thing.
+fn instead(wanted: &str, tool: &str, file: &[u8], sections: &[Section]) -> String {
+    let found = match (sections.first(), file) {
+        (Some(Section { label, .. }), _) if label == "PKCS7" => {
+            String::from("it is PKCS #7; convert it with `openssl pkcs7 -print_certs -in FILE -out NEW`")
+        }
+        (Some(Section { label, line, .. }), _) => format!("line {line} has `BEGIN {label}`; is this the right file?"),
+        // DER begins with a sequence and its length. In PKCS #12, the version 3 follows.
+        (None, [0x30, 0x80, 2, 1, 3, ..] | [0x30, 0x82, _, _, 2, 1, 3, ..]) => String::from(
+            "it is PKCS #12 (.p12, .pfx), not PEM; convert it with `openssl pkcs12 -nodes -in FILE -out NEW`",
+        ),
+        (None, [0x30, 0x80..=0x83, ..] | [0x30, _, 2, 1, ..]) => {
+            format!("it is DER, not PEM; convert it with `openssl {tool} -inform der -in FILE -out NEW`")
+        }
+        (None, _) => format!("no line begins with `{}`, as in a PEM file", BEGIN.trim_end()),
+    };
+    format!("there is no {wanted} in it: {found}")
+}

@@ -32,6 +32,11 @@ pub struct SettingInfo {
 }
 
 impl SettingInfo {
+    /// Whether the value names a file or a folder.
+    pub(super) fn is_path(&self) -> bool {
+        self.bounds.starts_with("a path")
+    }
+
     /// The kind of value, for the help.
     fn value_name(&self) -> String {
         let name = match (self.key, self.unit, self.bounds) {

@@ -28,8 +28,6 @@ pub(super) const NODE_ID: &str = "APP_NODE_ID";
 enum Form {
     /// The value is used unchanged.
     Same,
-    /// `:8081` is every address of this machine.
-    Listen,
     /// See [`peers`].
     Peers,
     /// A number of entries; 0 means that the entry count never triggers a snapshot.
@@ -41,17 +39,17 @@ enum Form {
 /// Variable, setting, form. `APP_GRPC_ADDR` must come before `APP_PEERS`, whose conversion depends on it.
 const ENVIRONMENT: &[(&str, &str, Form)] = &[
     (NODE_ID, "id", Form::Same),
-    ("APP_GRPC_ADDR", "listen", Form::Listen),
+    ("APP_GRPC_ADDR", "listen", Form::Same),
     ("APP_PEERS", "peers", Form::Peers),
     ("APP_DATA_DIR", "data_dir", Form::Same),
     ("APP_LOG_LEVEL", "log_level", Form::Same),
     ("APP_SNAPSHOT_EVERY", "snapshot_log_entries", Form::Entries),
-    ("APP_METRICS_ADDR", "metrics_address", Form::Listen),
+    ("APP_METRICS_ADDR", "metrics_address", Form::Same),
     ("APP_TRACING_ENABLED", "tracing_enabled", Form::Same),
     ("APP_TRACING_ENDPOINT", "tracing_endpoint", Form::Same),
     ("APP_TRACING_SERVICE_NAME", "tracing_service_name", Form::Same),
     ("APP_CONSENSUS_TYPE", "", Form::Raft),
-    ("APP_PPROF_ADDR", "pprof_address", Form::Listen),
+    ("APP_PPROF_ADDR", "pprof_address", Form::Same),
 ];
 
 /// Applies the `APP_*` variables and ignores empty ones. `id` is this node's id, if known.
@@ -64,14 +62,13 @@ pub(super) fn take_environment(
         let Some(value) = environment(name).filter(|value| !value.is_empty()) else { continue };
         match form {
             Form::Same => resolved.set(key, &value, name)?,
-            Form::Listen => resolved.set(key, &with_host(&value, "0.0.0.0"), name)?,
             Form::Peers => {
                 let peers = peers(resolved, &value, id.unwrap_or(0))
                     .map_err(|problem| foreign(name, "the environment", &problem))?;
                 resolved.set_founders(&peers, name)?;
             }
             Form::Entries => resolved.set_entries(&value, name)?,
-            Form::Raft if value == "raft" => {}
+            Form::Raft if value.trim() == "raft" => {}
             Form::Raft => return Err(foreign(name, "the environment", &format!("it must be `raft`, not `{value}`"))),
         }
     }
@@ -101,8 +98,7 @@ fn peers(resolved: &mut Resolved, text: &str, id: u64) -> Result<String, String>
         resolved.warn(String::from(
             "APP_PEERS has no ids, so nodes are numbered by their position: give every node the same list",
         ));
-        let numbered =
-            parts.iter().enumerate().map(|(at, part)| format!("{}={}", at + 1, with_host(part, "127.0.0.1")));
+        let numbered = parts.iter().enumerate().map(|(at, part)| format!("{}={}", at + 1, with_host(part)));
         return Ok(numbered.collect::<Vec<_>>().join(","));
     }
     if named < parts.len() {
@@ -112,19 +108,22 @@ fn peers(resolved: &mut Resolved, text: &str, id: u64) -> Result<String, String>
     let mut lists_own = false;
     for (name, address) in parts.iter().filter_map(|part| part.split_once('=')) {
         lists_own |= node_number(name) == Some(id);
-        all.push(format!("{name}={}", with_host(address, "127.0.0.1")));
+        all.push(format!("{name}={}", with_host(address)));
     }
-    // The list may omit this node if its listen address names a specific host.
-    if let Some(own) = listen.filter(|own| !lists_own && id != 0 && own.host != "0.0.0.0") {
-        all.push(format!("{id}={}", own.of_shard(0)));
+    // The list may omit this node if its listen address names a specific host, or if it and all others name none.
+    let is_local = resolved.without_host.contains_key("listen") && parts.iter().all(|part| part.contains("=:"));
+    match listen.filter(|_| !lists_own && id != 0) {
+        Some(own) if is_local => all.push(format!("{id}=127.0.0.1:{}", own.port)),
+        Some(own) if own.host != "0.0.0.0" => all.push(format!("{id}={}", own.of_shard(0))),
+        _ => {}
     }
     Ok(all.join(","))
 }
 
-/// Prepends `host` to an address that has none, such as `:8081`.
-fn with_host(address: &str, host: &str) -> String {
+/// Puts an address without a host, such as `:8081`, on loopback.
+fn with_host(address: &str) -> String {
     let address = address.trim();
-    if address.starts_with(':') { format!("{host}{address}") } else { address.to_owned() }
+    if address.starts_with(':') { format!("127.0.0.1{address}") } else { address.to_owned() }
 }
 
 fn foreign(name: &str, origin: &str, problem: &str) -> NodeConfigError {
@@ -188,8 +187,8 @@ pub(super) fn take_file(
                 "storage.data_dir" => resolved.set("data_dir", &text, &origin)?,
                 "storage.wal_dir" => resolved.set("wal_dir", &text, &origin)?,
                 "storage.sync_writes" => synchronous(&text).map_err(malformed)?,
-                "api.http_port" => resolved.set("http_address", &format!("0.0.0.0:{text}"), &origin)?,
-                "api.grpc_port" => resolved.set("grpc_address", &format!("0.0.0.0:{text}"), &origin)?,
+                "api.http_port" => resolved.set("http_address", &format!(":{text}"), &origin)?,
+                "api.grpc_port" => resolved.set("grpc_address", &format!(":{text}"), &origin)?,
                 _ => return Err(NodeConfigError::UnknownKey { path: path.into(), key: name, hint: String::new() }),
             }
         }
@@ -341,11 +340,11 @@ impl DocumentFlags {
         let by_flag =
             |resolved: &Resolved, key: &str| resolved.origins.get(key).is_some_and(|origin| origin.starts_with("--"));
         if let Some(port) = self.port.filter(|_| !by_flag(resolved, "grpc_address")) {
-            resolved.set("grpc_address", &format!("0.0.0.0:{port}"), "--port")?;
+            resolved.set("grpc_address", &format!(":{port}"), "--port")?;
         }
         let Some(port) = self.raft_port else { return Ok(()) };
         if !by_flag(resolved, "listen") {
-            resolved.set("listen", &format!("0.0.0.0:{port}"), "--raft_port")?;
+            resolved.set("listen", &format!(":{port}"), "--raft_port")?;
         }
         if self.bootstrap == Some(true) && !resolved.is_set("peers") && resolved.config.id != 0 {
             let own = format!("{}=127.0.0.1:{port}", resolved.config.id);
@@ -355,9 +354,9 @@ impl DocumentFlags {
     }
 }
 
-/// Derives a missing cluster id from the peers. Foreign configurations have no id, and all nodes must agree on one.
-pub(super) fn complete(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
-    if resolved.is_set("cluster_id") || !resolved.has_foreign_peers() {
+/// Derives a missing cluster id from the peers, so that all nodes with the same peers agree on it.
+pub(super) fn derive_cluster_id(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
+    if resolved.is_set("cluster_id") || resolved.config.peers.0.is_empty() {
         return Ok(());
     }
     let peers = resolved

@@ -7,9 +7,10 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{self, Path};
 
+use ringraft_net::text::explained;
 use serde_json::{Map, Value};
 
-use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, SettingInfo};
+use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, SettingInfo, yaml};
 
 /// Columns of the comments in the file that `ringraft config default` prints.
 const COMMENT_WIDTH: usize = 100;
@@ -48,13 +49,19 @@ impl Format {
 
 /// Parses a file into a table. `path` selects the format and appears in messages.
 pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeConfigError> {
-    let format = Format::of(path);
+    let format = match Format::of(path) {
+        // Windows may have named the file NODE.YAML or node.yaml.txt.
+        Format::Toml if text.parse::<toml::Table>().is_err() => {
+            Format::of(Path::new(path.to_string_lossy().to_lowercase().trim_end_matches(".txt")))
+        }
+        format => format,
+    };
     let value = match format {
         Format::Toml => text
             .parse::<toml::Table>()
             .map_err(|error| error.to_string())
             .and_then(|table| serde_json::to_value(table).map_err(|error| error.to_string())),
-        Format::Yaml => serde_saphyr::from_str::<Value>(text).map_err(|error| error.to_string()),
+        Format::Yaml => yaml::parse(text).map_err(|error| error.to_string()),
         Format::Json => serde_json::from_str(text).map_err(|error| error.to_string()),
     };
     let problem = match value {
@@ -63,7 +70,10 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeC
         Ok(_) => String::from("it holds no keys and values"),
         Err(problem) => problem,
     };
-    Err(NodeConfigError::File { path: path.into(), problem: format!("as {}: {problem}", format.name()) })
+    Err(NodeConfigError::File {
+        path: path.into(),
+        problem: format!("as {}: {}", format.name(), explained(problem, text)),
+    })
 }
 
 /// The text of a value: lists as `a,b`, tables as `key=value,...`.
@@ -130,7 +140,7 @@ pub fn complete_file(resolved: &Resolved) -> io::Result<String> {
         if !resolved.is_set(key) {
             continue;
         }
-        let is_path = info.bounds.starts_with("a path") && !value.is_empty();
+        let is_path = info.is_path() && !value.is_empty();
         let value = if is_path { path::absolute(&value)?.to_string_lossy().into_owned() } else { value };
         let _ = write!(text, "\n{}\n{key} = {}\n", comment(info.text.trim()), json_of(key, &value));
     }

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use ringraft_net::text;
 use serde_json::{Map, Value};
 
 use super::file;
@@ -16,8 +17,10 @@ impl Resolved {
     fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), NodeConfigError> {
         let table = file::parse(path, text)?;
         let origin = path.display().to_string();
-        let (own, foreign): (Map<String, Value>, Map<String, Value>) =
-            table.into_iter().partition(|(key, _)| !documents::is_foreign(key));
+        let (own, foreign): (Map<String, Value>, Map<String, Value>) = table
+            .into_iter()
+            .map(|(key, value)| (key.trim().to_owned(), value))
+            .partition(|(key, _)| !documents::is_foreign(key));
         for (key, value) in &own {
             let Some(info) = SETTINGS.iter().find(|info| info.key == key) else {
                 return Err(NodeConfigError::UnknownKey { path: path.into(), key: key.clone(), hint: hint(key) });
@@ -53,8 +56,14 @@ impl NodeArgs {
         let id = self.settings.get("id").map(str::to_owned).or_else(|| environment(documents::NODE_ID));
         let id = id.as_deref().and_then(values::node_number);
         if let Some(path) = &self.config {
-            let text = std::fs::read_to_string(path)
+            let (text, guessed) = text::read_with_guess(path, text::FILE_BYTES_MAX)
                 .map_err(|error| NodeConfigError::File { path: path.clone(), problem: error.to_string() })?;
+            if let Some(line) = guessed {
+                let path = path.display();
+                resolved.warn(format!(
+                    "{path}: line {line} is not UTF-8, and is read as Windows-1252: save the file as UTF-8"
+                ));
+            }
             resolved.take_file(path, &text, id)?;
         }
         let id = id.or(Some(resolved.config.id).filter(|id| *id != 0));
@@ -68,7 +77,10 @@ impl NodeArgs {
             resolved.set(info.key, value, &origin)?;
         }
         self.documents.take(&mut resolved)?;
-        documents::complete(&mut resolved)?;
+        if resolved.has_foreign_peers() || self.settings.get("peers").is_some() {
+            documents::derive_cluster_id(&mut resolved)?;
+        }
+        resolved.complete_hosts()?;
         groups::complete(&mut resolved)?;
         if resolved.config.spin_before_park_us > 0 && resolved.config.cpus.0.is_empty() {
             resolved.warn(String::from(
@@ -135,6 +147,9 @@ impl NodeConfig {
 fn hint(key: &str) -> String {
     if key == "init" {
         return String::from("; use the flag --init, at the first start only");
+    }
+    if key.contains('\u{a0}') {
+        return String::from("; it has a no-break space: type a plain space");
     }
     let plain = key.replace('-', "_").to_lowercase();
     let close = |known: &str| known == plain || known.starts_with(&plain) || plain.starts_with(known);

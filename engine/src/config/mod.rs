@@ -18,6 +18,7 @@ mod memory;
 mod resolved;
 mod valid;
 mod values;
+mod yaml;
 
 use std::path::PathBuf;
 
@@ -181,7 +182,8 @@ settings! {
         digest_ms: u64 = 1_000, 10..=3_600_000, "milliseconds", "RINGRAFT_DIGEST_MS", own + reload;
     }
     texts {
-        /// Id of the cluster. Create one with `openssl rand -hex 16`.
+        /// Id of the cluster. Create one with `openssl rand -hex 16`. If it is left out and the peers are not those of a
+        /// configuration file, it is made from them.
         cluster_id: ClusterId = "", "32 hexadecimal digits", "RINGRAFT_CLUSTER_ID", shared;
         /// Data directory of this node.
         data_dir: PathBuf = "", "a path", "RINGRAFT_DATA_DIR", own | "data_dir" | "raft-dir" | "raft_dir";

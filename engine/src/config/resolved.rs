@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{NodeConfig, NodeConfigError, values};
+use ringraft_net::tls::Mode;
+
+use super::{NodeConfig, NodeConfigError, Switch, values};
+use crate::address::Address;
 
 /// Looks up an environment variable. It is a parameter so that tests can supply their own environment.
 pub(super) type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -18,16 +21,42 @@ pub struct Resolved {
     pub warnings: Vec<String>,
     /// The foreign setting that supplied the peers.
     pub(super) founders: Option<String>,
+    /// The addresses to listen on that were given without a host, such as `:8081`.
+    pub(super) without_host: BTreeMap<&'static str, String>,
 }
 
 impl Resolved {
     /// Sets one setting.
     pub(super) fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), NodeConfigError> {
         let info = super::info(key);
-        let number = (key == "id").then(|| values::node_number(value)).flatten().map(|number| number.to_string());
-        let assigned = self.config.assign(info.key, number.as_deref().unwrap_or(value));
+        let mut text = value.trim().to_owned();
+        self.without_host.remove(key);
+        if info.is_path() && text != value {
+            self.warn(format!("{key} = `{value}` (from {origin}): the blanks around it are a part of the path"));
+            value.clone_into(&mut text);
+        } else if info.bounds == "host:port or empty" && text.starts_with(':') {
+            self.without_host.insert(info.key, text.clone());
+            text.insert_str(0, "0.0.0.0");
+        } else if let Some(number) = values::node_number(value).filter(|_| key == "id") {
+            text = number.to_string();
+        }
+        let assigned = self.config.assign(info.key, &text);
         assigned.map_err(|problem| NodeConfigError::value(info.key, value, origin, problem))?;
         self.origins.insert(info.key, origin.to_owned());
+        Ok(())
+    }
+
+    /// Puts the addresses without a host on loopback if all peers are. They stay on every address of the machine for a
+    /// node that is meant for a network: by `open_network`, or by `tls`.
+    pub(super) fn complete_hosts(&mut self) -> Result<(), NodeConfigError> {
+        let NodeConfig { id, peers, open_network, tls, .. } = &self.config;
+        let is_local =
+            peers.0.values().all(Address::is_loopback) && *open_network == Switch::Off && *tls != Mode::Require;
+        let Some(own) = peers.0.get(id).or(peers.0.values().next()).filter(|_| is_local) else { return Ok(()) };
+        let host = own.host.replace("localhost", "127.0.0.1");
+        for (key, port) in std::mem::take(&mut self.without_host) {
+            self.set(key, &format!("{host}{port}"), &self.origins[key].clone())?;
+        }
         Ok(())
     }
 

@@ -103,7 +103,7 @@ fn a_value_out_of_bounds_names_key_value_bounds_and_remedy() {
 
 #[test]
 fn what_has_no_default_must_be_given() {
-    for (at, key) in ["id", "cluster_id", "data_dir", "peers"].into_iter().enumerate() {
+    for (at, key) in [(0, "id"), (2, "data_dir"), (3, "peers")] {
         let mut arguments = REQUIRED.to_vec();
         arguments.remove(at);
         let message = args(&arguments).load().unwrap_err().to_string();
@@ -336,4 +336,71 @@ fn a_shard_without_a_configuration_runs_with_the_defaults() {
     configured.live.snapshots.identity = 0;
     configured.security.cluster = [0; 16];
     assert_eq!(format!("{configured:#?}"), format!("{:#?}", ShardSettings::new(config.node(), 0, topology)));
+}
+
+fn read_file(name: &str, bytes: &[u8]) -> Result<Resolved, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join(name);
+    std::fs::write(&path, bytes).unwrap();
+    NodeArgs { config: Some(path), ..NodeArgs::default() }.resolve_file().map_err(|error| error.to_string())
+}
+
+#[test]
+fn a_file_means_the_same_however_it_was_saved_and_named() {
+    let expected = NodeConfig { id: 7, data_dir: "/für".into(), lease_reads: Switch::On, ..NodeConfig::default() };
+    for (name, text) in [
+        ("node.toml", "# für den Shop\nid = 7\ndata_dir = \"/für\"\nlease_reads = \" on \"\n"),
+        ("node.yaml", "id\u{a0}: 7\ndata_dir: /für\nlease_reads: on\n"),
+        ("node.json", "{\n\"id\": 7,\n\"data_dir\": \"/für\",\n\"lease_reads\": \"on\"\n}\n"),
+    ] {
+        let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        let latin1: Vec<u8> = text.chars().map(|character| character as u8).collect();
+        let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let unmarked = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [windows.into_bytes(), text.replace('\n', "\r").into_bytes(), utf16, unmarked, latin1.clone()] {
+            for name in [name.to_owned(), name.to_uppercase(), format!("{name}.txt")] {
+                let read = read_file(&name, &bytes).unwrap();
+                assert_eq!(read.config, expected, "{name}");
+                assert_eq!(read.warnings.concat().contains("is read as Windows-1252"), bytes == latin1);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_type_of_a_setting_decides_what_a_yaml_value_means() {
+    for (line, key, expected) in [
+        ("tls: off", "tls", "off"),
+        ("log_level: off", "log_level", "off"),
+        ("tracing_service_name: no", "tracing_service_name", "no"),
+        ("data_dir: 1.10", "data_dir", "1.10"),
+        ("storage: {wal_dir: 007}", "wal_dir", "007"),
+        ("cluster_id: 00000000000000000000000000000012", "cluster_id", "00000000000000000000000000000012"),
+        ("cluster_id: 12e45678901234567890123456789012", "cluster_id", "12e45678901234567890123456789012"),
+        ("lease_reads: Yes", "lease_reads", "on"),
+        ("tick_ms: 0x10", "tick_ms", "16"),
+        ("tracing_sample_ratio: .5", "tracing_sample_ratio", "0.5"),
+        ("wal_dir: ~", "wal_dir", ""),
+        ("scripts: &same off\ntls: *same", "tls", "off"),
+        ("<<: {tls: off}", "tls", "off"),
+        ("peers: {1: a:1}\ntls: off", "peers", "1=a:1"),
+    ] {
+        let values = read_file("node.yaml", line.as_bytes()).unwrap().config.values();
+        assert_eq!(values.iter().find(|(known, _)| *known == key).unwrap().1, expected, "{line}");
+    }
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_refused_with_its_cause() {
+    for (name, text, says) in [
+        ("a.toml", "id = 1\ndata_dir = “d”", "line 2 has typographic quotation marks"),
+        ("a.json", "// mine\n{}", "line 1 has a comment"),
+        ("a.json", "", "the file is empty"),
+        ("a.yaml", "```yaml\nid: 1\n```", "line 1 has a Markdown code fence"),
+    ] {
+        let said = read_file(name, text.as_bytes()).unwrap_err();
+        assert!(said.contains(says), "{said}");
+    }
+    assert!(error(&["--config=/dev/zero"]).contains("limit of 4194304 bytes"));
+    assert!(read_file("a.toml", b"data_dir = 'd '").unwrap().warnings[0].contains("blanks around it"));
 }

@@ -118,13 +118,16 @@ impl Peers {
 impl SettingText for Peers {
     fn read(text: &str) -> Result<Self, String> {
         let mut peers = BTreeMap::new();
-        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
+        let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
+        let is_local = parts.clone().all(|part| part.contains("=:") && !part.contains("::"));
+        for part in parts {
             let (id, address) = part.split_once('=').ok_or_else(|| format!("`{part}` is not id=host:port"))?;
             let id = node_number(id).ok_or_else(|| format!("`{id}` is not a node id"))?;
             if id == 0 {
                 return Err(String::from("node ids start at 1"));
             }
-            if peers.insert(id, Address::read(address)?).is_some() {
+            let host = if is_local { "127.0.0.1" } else { "" };
+            if peers.insert(id, Address::read(&format!("{host}{address}"))?).is_some() {
                 return Err(format!("node {id} is named twice"));
             }
         }
@@ -404,7 +407,7 @@ mod tests {
     #[test]
     fn malformed_texts_are_refused_with_the_reason() {
         for text in
-            ["1", "1=host", "1=host:0", "1=:7000", "1=host:70000", "x=host:1", "0=h:1", "1=h:1,1=h:2", "1=::1:7"]
+            ["1", "1=host", "1=host:0", "1=:7000,2=h:1", "1=host:70000", "x=host:1", "0=h:1", "1=h:1,1=h:2", "1=::1:7"]
         {
             assert!(Peers::read(text).is_err(), "{text}");
         }

@@ -80,7 +80,7 @@ fn the_environment_of_a_document_makes_a_node() {
     let (config, warnings) = valid("", &FOUR);
     assert_eq!((config.id, value(&config, "data_dir")), (2, "./var/node-2".to_owned()));
     assert_eq!(value(&config, "peers"), "1=127.0.0.1:8081,2=127.0.0.1:8082,3=127.0.0.1:8083");
-    assert_eq!(config.listen_address(0), "0.0.0.0:8082");
+    assert_eq!(config.listen_address(0), "127.0.0.1:8082");
     assert!(warnings.iter().any(|text| text.contains("APP_GRPC_ADDR")), "{warnings:?}");
     assert!(warnings.iter().any(|text| text.contains("cluster_id")), "{warnings:?}");
     let other = |id| [("APP_NODE_ID", id), ("APP_DATA_DIR", "d"), ("APP_PEERS", FOUR[3].1)];
@@ -158,8 +158,40 @@ fn what_is_ours_wins_over_foreign_names() {
     assert_eq!((resolved.config.id, value(&resolved.config, "data_dir")), (3, "here".to_owned()));
     assert_eq!(resolved.origins["id"], "--id");
     assert_eq!(resolved.origins["peers"], "APP_PEERS");
-    let resolved = resolve("--peers=1=a:1", &FOUR).unwrap();
-    assert!(!resolved.is_set("cluster_id"), "peers of our own bring no id");
+}
+
+#[test]
+fn peers_give_the_same_cluster_id_as_a_flag_and_in_the_environment_but_none_in_a_file() {
+    let of_environment = valid("", &FOUR).0;
+    assert_eq!(of_environment.cluster_id.to_string(), "98125f3bd8c1a6122192b73ed3cc73fd");
+    for peers in ["n1=127.0.0.1:8081,n2=127.0.0.1:8082,n3=127.0.0.1:8083", "3=:8083,2=:8082,1=:8081"] {
+        let (config, warnings) = valid(&format!("--id n1 --listen 127.0.0.1:8081 --peers {peers} --data-dir d"), &[]);
+        assert_eq!((config.cluster_id, config.groups), (of_environment.cluster_id, 6));
+        assert!(warnings.iter().any(|text| text.contains("cluster_id")), "{warnings:?}");
+    }
+    let (_folder, config) = file("node.toml", "peers = '1=a:1'");
+    assert_eq!(resolve(&config, &[]).unwrap().config.missing(), ["id", "cluster_id", "data_dir"]);
+}
+
+#[test]
+fn an_address_without_a_host_is_on_loopback_unless_the_node_is_meant_for_a_network() {
+    let secured = "--tls=require --tls-certificate=c --tls-key=k --tls-authorities=a";
+    for (flags, peers, host) in [
+        ("", "1=:8081,2=:8082", "127.0.0.1"),
+        ("", "1=:8081", "127.0.0.1"),
+        ("", "1=localhost:8081,2=localhost:8082", "127.0.0.1"),
+        ("", "1=[::1]:8081,2=[::1]:8082", "[::1]"),
+        ("", "1=127.0.0.1:8082,2=127.0.0.2:8082", "127.0.0.2"),
+        ("", "1=10.0.0.1:8081,2=:8082", "0.0.0.0"),
+        ("--open-network=on", "1=:8081,2=:8082", "0.0.0.0"),
+        (secured, "1=:8081,2=:8082", "0.0.0.0"),
+    ] {
+        let (config, _) =
+            valid(&format!("--http-address=:80 {flags}"), &[FOUR[0], FOUR[1], FOUR[2], ("APP_PEERS", peers)]);
+        let found = (config.listen_address(0), value(&config, "http_address"));
+        assert_eq!(found, (format!("{host}:8082"), format!("{host}:80")), "{flags} {peers}");
+    }
+    assert_eq!(valid("--listen=0.0.0.0:8082", &FOUR).0.listen_address(0), "0.0.0.0:8082");
 }
 
 #[test]
@@ -184,7 +216,7 @@ fn a_node_that_founds_a_cluster_alone() {
         let flags = format!("--raft_port=12001 --node_id=node1 --raft_dir=/tmp/raft1 {bootstrap}");
         let (config, warnings) = valid(&flags, &[]);
         assert_eq!(value(&config, "peers"), "1=127.0.0.1:12001");
-        assert!(config.init && config.listen_address(0) == "0.0.0.0:12001");
+        assert!(config.init && config.listen_address(0) == "127.0.0.1:12001");
         assert!(warnings.iter().any(|text| text.contains("cluster_id")), "{warnings:?}");
     }
     let flags = "--raft_port=12001 --node_id=node1 --raft_dir=/tmp/raft1 --bootstrap=false";
@@ -206,6 +238,7 @@ fn raft_yaml_as_its_document_has_it() {
         (config.snapshot_log_entries, value(&config, "data_dir"), value(&config, "wal_dir")),
         (1000, "./data".to_owned(), "./wal".to_owned())
     );
+    assert_eq!((value(&config, "http_address").as_str(), config.open_address()), ("127.0.0.1:8080", None));
     assert!(!warnings.iter().any(|text| text.contains("compaction")), "twice 1000 is below 10000: {warnings:?}");
 }
 

@@ -19,7 +19,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose,
 };
 use ringraft_access::{NAME_RULE, is_name};
-use ringraft_net::tls;
+use ringraft_net::{text, tls};
 use serde::{Deserialize, Serialize};
 
 use crate::credentials::Credentials;
@@ -83,19 +83,17 @@ impl Authority {
     /// # Errors
     /// When there is none.
     pub fn open(folder: &Path) -> Result<Self> {
-        let read = |name: &str| {
-            let path = folder.join(name);
-            fs::read_to_string(&path).with_context(|| {
-                format!(
-                    "no authority at {}: cannot read {}; `ringraft tls authority` makes one",
-                    folder.display(),
-                    path.display()
-                )
-            })
-        };
-        let AuthorityFile { cluster_id } =
-            serde_json::from_str(&read("authority.json")?).context("authority.json is damaged")?;
-        let key = KeyPair::from_pem(&read("authority.key")?).context("authority.key is damaged")?;
+        let path = folder.join("authority.json");
+        let text = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
+            format!(
+                "no authority at {}: cannot read {}; `ringraft tls authority` makes one",
+                folder.display(),
+                path.display()
+            )
+        })?;
+        let AuthorityFile { cluster_id } = serde_json::from_str(&text).context("authority.json is damaged")?;
+        let key =
+            KeyPair::try_from(&tls::read_key(&folder.join("authority.key"))?).context("authority.key is damaged")?;
         let issuer = Issuer::new(parameters_of_authority(&cluster_id), key);
         Ok(Self { folder: folder.to_owned(), cluster_id, issuer, renews: false })
     }
@@ -118,7 +116,7 @@ impl Authority {
         }
         let file = self.folder.join(format!("node-{id}.json"));
         let hosts = if hosts.is_empty() && self.renews && self.folder.join(format!("node-{id}.pem")).exists() {
-            let text = fs::read_to_string(&file).with_context(|| {
+            let text = text::read(&file, text::FILE_BYTES_MAX).with_context(|| {
                 format!("cannot read {}, which names the hosts of the old certificate: give --host", file.display())
             })?;
             serde_json::from_str::<NodeFile>(&text).with_context(|| format!("{} is damaged", file.display()))?.hosts
@@ -261,5 +259,29 @@ mod tests {
             assert!(made.user(name, 30).is_err(), "{name:?}");
         }
         assert!(Authority::create(folder.path(), ID).is_err() && Authority::create(&file("x"), "12").is_err());
+    }
+
+    #[test]
+    fn its_files_and_credentials_can_be_used_after_windows_has_saved_them() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = |name: &str| folder.path().join(name);
+        Authority::create(folder.path(), ID).and_then(|made| made.user("ada", 30)).expect("a user's");
+        let token = tls::Token::create(u64::MAX).expect("a token");
+        let json = serde_json::json!({
+            "cluster_id": format!("{ID} "), "token": format!(" {}\r\n", token.secret()), "authorities": "authority.pem",
+        });
+        write(&file("SHOP.JSON"), &json.to_string(), false).expect("a file");
+        for entry in fs::read_dir(folder.path()).expect("a folder").flatten() {
+            let text = format!("\u{feff}{}", fs::read_to_string(entry.path()).expect("a text").replace('\n', "\r\n"));
+            fs::write(entry.path(), text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())
+                .expect("a file");
+        }
+        let signed = Authority::open(folder.path()).and_then(|opened| opened.user("bob", 30)).expect("a user's");
+        for path in [file("ada.json"), signed, file("SHOP.JSON")] {
+            let read = Credentials::read(&path).expect("credentials");
+            read.dialing().expect("they can be used");
+            assert_eq!(read.cluster_id, ID);
+        }
+        assert_eq!(Credentials::read(&file("SHOP.JSON")).expect("as above").token.as_deref(), Some(token.secret()));
     }
 }

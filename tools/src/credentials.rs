@@ -4,12 +4,12 @@
 //! connections are not encrypted.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{OnceLock, PoisonError, RwLock};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use ringraft_engine::config::NodeArgs;
+use ringraft_net::text;
 use ringraft_net::tls::{Dialing, Files, Keys, Tls, Token, check_private};
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +31,9 @@ pub struct Credentials {
     /// See [`Files`].
     pub authorities: PathBuf,
 }
+
+const TOKEN_RULE: &str =
+    "`token` is not whole: it is `ringraft-`, a number, `-` and 64 hexadecimal digits, without `Bearer`; copy it again";
 
 /// The credentials for local clusters, by address.
 static LOCAL: RwLock<BTreeMap<String, Used>> = RwLock::new(BTreeMap::new());
@@ -57,13 +60,17 @@ impl Credentials {
     /// # Errors
     /// When it cannot be read or is damaged.
     pub fn read(path: &Path) -> Result<Self> {
-        if path.extension().is_some_and(|extension| extension != "json") {
+        if path.extension().is_some_and(|extension| !extension.eq_ignore_ascii_case("json")) {
             return Self::of_node(path);
         }
-        let text =
-            fs::read_to_string(path).with_context(|| format!("cannot read the credentials file {}", path.display()))?;
-        let mut read: Self =
-            serde_json::from_str(&text).with_context(|| format!("{} is no credentials file", path.display()))?;
+        let text = text::read(path, text::FILE_BYTES_MAX)
+            .with_context(|| format!("cannot read the credentials file {}", path.display()))?;
+        let mut read: Self = match serde_json::from_str(&text) {
+            Ok(read) => read,
+            Err(_) if text.contains("\"tls_authorities\"") => return Self::of_node(path),
+            Err(error) => bail!("{} is no credentials file: {}", path.display(), text::explained(error, &text)),
+        };
+        read.token.iter_mut().chain([&mut read.cluster_id]).for_each(|text| *text = text.trim().to_owned());
         let folder = path.parent().unwrap_or(Path::new("."));
         read.authorities = folder.join(read.authorities);
         [&mut read.certificate, &mut read.key].into_iter().flatten().for_each(|named| *named = folder.join(&named));
@@ -104,7 +111,9 @@ impl Credentials {
                 keys.check_dialing().map_err(|problem| anyhow!("{}: {problem}", files.certificate.display()))?;
                 keys.into()
             }
-            (None, None, Some(token)) => Dialing::with_token(cluster, &authorities, Token::parse(token)?)?,
+            (None, None, Some(token)) => {
+                Dialing::with_token(cluster, &authorities, Token::parse(token).ok().context(TOKEN_RULE)?)?
+            }
             _ => bail!("credentials need either `certificate` and `key`, or `token`"),
         })
     }

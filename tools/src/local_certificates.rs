@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use ringraft_access::{ADMIN, Document};
+use ringraft_net::text;
 
 use crate::authority::{self, Authority};
 use crate::credentials::{self, Credentials};
@@ -67,7 +68,7 @@ pub(crate) fn follow_users(cluster: &Path, document: &Document) -> Result<Option
     let authority = Authority::open(&cluster.join(FOLDER))?.renewing(true);
     let owner = admins().find(|name| authority.user(name, DAYS).is_ok()).map_or("node-1", String::as_str);
     let path = credentials(cluster);
-    let mut own: Credentials = serde_json::from_str(&fs::read_to_string(&path)?)?;
+    let mut own: Credentials = serde_json::from_str(&text::read(&path, text::FILE_BYTES_MAX)?)?;
     (own.certificate, own.key) = (Some(format!("{owner}.pem").into()), Some(format!("{owner}.key").into()));
     authority::write(&path, &serde_json::to_string_pretty(&own)?, true)?;
     Ok(Some(owner.to_owned()))

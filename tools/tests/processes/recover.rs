@@ -78,7 +78,13 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
         let (code, said) = fails(&["recover", "plan", &report, "--lost", lost, "--to", &disaster.path("none")]);
         assert!(code == 1 && said.contains(said_of_it), "{code} {said}");
     }
+    let as_windows_saves_it = |path: String| {
+        let text = format!("\u{feff}{}", fs::read_to_string(&path).expect("a text").replace('\n', "\r\n"));
+        fs::write(path, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).expect("a file");
+    };
+    as_windows_saves_it(report);
     let gone = disaster.plan();
+    as_windows_saves_it(disaster.path("plan"));
 
     let backups = SURVIVORS.map(|node| disaster.path(&format!("{node}.backup")));
     for (node, backup) in SURVIVORS.iter().zip(&backups) {

@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::recover::{FolderReport, RecoveryPlan, Survivor};
+use ringraft_net::text;
 
 use crate::command::admin::backup::{BackupOutput, tell};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
@@ -52,6 +53,8 @@ The node in this directory never starts again.";
 const ANSWER_PATIENCE: Duration = Duration::from_secs(1);
 /// With more groups, only the sums are printed.
 const LINES_MAX: usize = 32;
+/// The largest report or plan: several times that of a cluster with the most groups.
+const FILE_BYTES_MAX: usize = 64 << 20;
 
 /// Recovers what is left when a majority of the nodes is lost for good.
 #[derive(Debug, Subcommand)]
@@ -235,8 +238,8 @@ fn backup(arguments: &Give) -> Result<CommandOutcome> {
 }
 
 fn read<T>(path: &Path, decode: impl Fn(&str) -> Result<T, String>) -> Result<T> {
-    let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    decode(&text).map_err(|problem| anyhow!("{}: {problem}", path.display()))
+    let text = text::read(path, FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))?;
+    decode(&text).map_err(|problem| anyhow!("{}: {}", path.display(), text::explained(problem, &text)))
 }
 
 /// Writes a new file; fails if it exists.

@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_access::{Document, KnownToken, NAME_RULE, is_name};
+use ringraft_net::text;
 use ringraft_net::tls::Token;
 use ringraft_tools::admin::MayBeMade;
 use ringraft_tools::authority::write;
@@ -107,7 +108,10 @@ impl SetToken {
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         let (path, authorities) = (folder.join(format!("{}.json", self.user)), folder.join("authority.pem"));
         ensure!(!path.exists(), "{} exists already: choose another folder", path.display());
-        let read = |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
+        let read = |path: &Path| {
+            let bytes = fs::File::open(path).and_then(|file| text::bytes(file, text::FILE_BYTES_MAX));
+            bytes.map(|bytes| text::ascii(&bytes)).with_context(|| format!("cannot read {}", path.display()))
+        };
         let text = read(&own.authorities)?;
         if authorities.exists() {
             ensure!(

@@ -112,7 +112,7 @@ impl ClusterFile {
     /// When the folder holds no cluster or the file is damaged.
     pub fn read(directory: &Path) -> Result<Self> {
         let path = directory.join("cluster.json");
-        let text = fs::read_to_string(&path).with_context(|| {
+        let text = ringraft_net::text::read(&path, ringraft_net::text::FILE_BYTES_MAX).with_context(|| {
             format!(
                 "no cluster at {}: cannot read {}; `ringraft cluster start --dir` makes one",
                 directory.display(),

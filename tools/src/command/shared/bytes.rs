@@ -1,8 +1,10 @@
 //! Reads and prints keys and values, which may be arbitrary bytes.
 
-use std::io::{Read, Write};
+use std::io::Write;
 
 use anyhow::{Context, Result};
+use ringraft_net::limits::VALUE_BYTES_MAX;
+use ringraft_net::text;
 use ringraft_tools::output;
 use serde_json::{Value, json};
 
@@ -11,9 +13,7 @@ pub(crate) fn argument_bytes(argument: &str) -> Result<Vec<u8>> {
     if argument != "-" {
         return Ok(argument.as_bytes().to_vec());
     }
-    let mut bytes = Vec::new();
-    std::io::stdin().lock().read_to_end(&mut bytes).context("cannot read standard input")?;
-    Ok(bytes)
+    text::bytes(std::io::stdin().lock(), VALUE_BYTES_MAX).context("cannot read the value from standard input")
 }
 
 /// Puts bytes into an object: as text under `name` if they are UTF-8, else in hexadecimal under `name_hex`.

@@ -1,8 +1,7 @@
 //! Parses the lines typed into the shell.
 //!
-//! Invariant: a line gives either one command or an error that shows the command's usage.
-
-use std::borrow::Cow;
+//! Invariants: a line gives either one command or an error that shows the command's usage. The value of `set` is the rest
+//! of its line as it stands, unless that is one quoted word.
 
 /// A parsed shell command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,19 +82,26 @@ pub(crate) const COMMANDS: [CommandHelp; 9] = [
 /// The command's usage, or a message that the command is unknown.
 pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
     let line = line.trim();
-    if line.starts_with('#') {
-        return Ok(ShellCommand::Nothing);
+    let (mut words, mut rest) = (Vec::new(), line);
+    while !rest.is_empty() {
+        if words.len() == 2 && words[0] == "set" {
+            words.push(value(std::mem::take(&mut rest))?);
+        } else if rest.starts_with('#') {
+            break;
+        } else {
+            let (first, behind) = rest.split_at(word_end(rest));
+            words.push(word(first)?);
+            rest = behind.trim_start();
+        }
     }
-    let words = shlex::split(line).ok_or("a quotation mark is not closed")?;
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let number = |word: &str| {
         word.parse::<u64>().ok().filter(|number| *number > 0).ok_or("a node id must be a number from 1 on")
     };
     let parsed = match words.as_slice() {
         [] => ShellCommand::Nothing,
-        ["set", key, first, rest @ ..] if !key.is_empty() => {
-            let value = rest.iter().fold(Cow::Borrowed(*first), |value, word| Cow::Owned(format!("{value} {word}")));
-            ShellCommand::Set { key: (*key).to_owned(), value: value.into_owned() }
+        ["set", key, value] if !key.is_empty() => {
+            ShellCommand::Set { key: (*key).to_owned(), value: (*value).to_owned() }
         }
         ["get", key] if !key.is_empty() => ShellCommand::Get { key: (*key).to_owned() },
         ["delete", key] if !key.is_empty() => ShellCommand::Delete { key: (*key).to_owned() },
@@ -112,6 +118,44 @@ pub(crate) fn parse(line: &str) -> Result<ShellCommand, String> {
         [name, ..] => return Err(usage_of(name)),
     };
     Ok(parsed)
+}
+
+/// Where the first word ends: at a blank that is neither in quotation marks nor behind a backslash.
+fn word_end(text: &str) -> usize {
+    let (mut quote, mut is_escaped) = (None, false);
+    let is_end = |byte: u8| {
+        match (quote, byte) {
+            _ if is_escaped => is_escaped = false,
+            (None | Some(b'"'), b'\\') => is_escaped = true,
+            (None, b' ' | b'\t') => return true,
+            (None, b'"' | b'\'') => quote = Some(byte),
+            (Some(open), _) if open == byte => quote = None,
+            _ => {}
+        }
+        false
+    };
+    text.bytes().position(is_end).unwrap_or(text.len())
+}
+
+/// A word means what it does in a POSIX shell if it has quotation marks or an escaped blank. So `C:\Users` stays whole.
+fn word(text: &str) -> Result<String, &'static str> {
+    if text.contains(['"', '\'', ' ', '\t']) {
+        let word = shlex::Shlex::new(text).next();
+        return word
+            .ok_or("a quotation mark is not closed; to mean the mark itself, put all in marks of the other kind");
+    }
+    if text.contains('\u{a0}') {
+        return Err("a word has a no-break space: type a plain space, or put the word in quotation marks");
+    }
+    Ok(text.to_owned())
+}
+
+fn value(text: &str) -> Result<String, &'static str> {
+    let is_one_word = text.starts_with(['"', '\'']) && word_end(text) == text.len();
+    match is_one_word.then(|| word(text)) {
+        Some(quoted) if quoted.is_err() || text.ends_with(['"', '\'']) => quoted,
+        _ => Ok(text.to_owned()),
+    }
 }
 
 fn usage_of(name: &str) -> String {
@@ -135,7 +179,41 @@ pub(crate) fn completions(typed: &str) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
     use super::*;
+
+    fn set(key: &str, value: &str) -> Result<ShellCommand, String> {
+        Ok(ShellCommand::Set { key: key.to_owned(), value: value.to_owned() })
+    }
+
+    #[test]
+    fn a_value_is_everything_after_the_key_unless_it_is_one_quoted_word() {
+        for value in
+            [r#"{"a": 1, "b": "x  y"}"#, r"C:\Users\ada\", "issue #42 is open", "#fff", "it's", r#""a" or "b""#]
+        {
+            assert_eq!(parse(&format!("set k \t{value}  ")), set("k", value));
+        }
+        assert_eq!(parse(r#"set C:\Users "say \"hi\" ""#), set(r"C:\Users", "say \"hi\" "));
+        assert_eq!(parse(r"set my\ key 'it'\''s'"), set("my key", "it's"));
+        assert_eq!(parse("get k # why"), Ok(ShellCommand::Get { key: String::from("k") }));
+        assert!(parse("set k\u{a0}hello world").unwrap_err().contains("no-break space"));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn quoting_says_any_key_and_value(key in "[aü \t\"'\\\\#$]{1,6}", value in "[aü \t\"'\\\\#$]{0,6}") {
+            let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
+            prop_assert_eq!(parse(&format!("set {} {}", quoted(&key), quoted(&value))), set(&key, &value));
+            let plain = format!("x{value}");
+            prop_assert_eq!(parse(&format!("set k {plain}")), set("k", plain.trim_end()));
+            let is_nothing = key.trim().is_empty() || key.trim().starts_with('#');
+            prop_assert_eq!(parse(&key).is_ok(), is_nothing);
+        }
+    }
 
     #[test]
     fn lines_are_commands() {

@@ -7,11 +7,12 @@ mod clean;
 mod line;
 mod session;
 
-use std::io::{BufRead, IsTerminal};
+use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use ringraft_net::text::{self, Lines};
 use rustyline::completion::Completer;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
@@ -35,6 +36,10 @@ Examples:
 Commands: set, get, delete, clean, add-server, remove-server, status, help, exit. Tab completes a command, the arrow \
 keys recall earlier lines. A line that begins with # is a comment.
 
+The value of set is the rest of the line as it stands, without the blanks around it. A key, and a value that is one \
+word in quotation marks, may be quoted as in a POSIX shell: set 'my key' ' two  blanks '. A terminal is shown control \
+characters as escapes, such as \\n.
+
 Exit code: when commands come from a pipe, the code of the first one that failed, as `ringraft` has it for the \
 command of that name. An interactive shell exits with 0.";
 
@@ -51,6 +56,8 @@ pub(crate) struct Shell {
 
 /// The length of the command history.
 const HISTORY_LINES: usize = 1_000;
+/// The largest history file. The editor would read one of any size.
+const HISTORY_BYTES_MAX: usize = 64 << 20;
 
 pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
     let session = ShellSession::connect(&arguments.target)?;
@@ -60,11 +67,20 @@ pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
 /// Runs all commands from a pipe. The first failure determines the exit code.
 fn piped(session: &ShellSession<'_>) -> Result<CommandOutcome> {
     let mut outcome = SUCCESS;
-    for line in std::io::stdin().lock().lines() {
-        let done = match line::parse(&line.context("cannot read standard input")?) {
+    let mut lines = Lines::new(std::io::stdin().lock(), None);
+    while let Some(line) =
+        lines.next_line(false).with_context(|| format!("line {} of standard input", lines.number()))?
+    {
+        let (number, (line, is_guessed)) = (lines.number(), text::of_line(&line));
+        if is_guessed {
+            eprintln!(
+                "ringraft: warning: line {number} is not UTF-8, and is read as Windows-1252: save the file as UTF-8"
+            );
+        }
+        let done = match line::parse(&line) {
             Ok(ShellCommand::Exit) => break,
             Ok(parsed) => session.run(parsed, |_| false),
-            Err(problem) => session.mistake(&problem),
+            Err(problem) => session.mistake(&format!("line {number}: {problem}")),
         };
         if outcome == SUCCESS {
             outcome = done;
@@ -79,7 +95,9 @@ fn typed(arguments: &Shell, session: &ShellSession<'_>) -> Result<CommandOutcome
     editor.set_max_history_size(HISTORY_LINES)?;
     let history = arguments.history.clone().or_else(|| Some(std::env::home_dir()?.join(".ringraft_history")));
     if let Some(path) = history.as_ref().filter(|path| path.exists()) {
-        editor.load_history(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let cannot = || format!("cannot read the history {}: remove it, or give another --history", path.display());
+        std::fs::File::open(path).and_then(|file| text::bytes(file, HISTORY_BYTES_MAX)).with_context(cannot)?;
+        editor.load_history(path).with_context(cannot)?;
     }
     println!("{} `help` shows the commands.", session.greeting());
     loop {

@@ -1,5 +1,6 @@
 //! Executes the shell's commands, one at a time, with one client.
 
+use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
@@ -56,9 +57,9 @@ impl<'a> ShellSession<'a> {
 
     fn fail(&self, error: &anyhow::Error) -> CommandOutcome {
         if self.target.json {
-            println!("{}", json!({ "error": format!("{error:#}") }));
+            self.print(|| json!({ "error": format!("{error:#}") }), "");
         } else {
-            eprintln!("ringraft: {error:#}");
+            eprintln!("ringraft: {}", escaped(&format!("{error:#}")));
         }
         if is_outcome_unknown(error) { OUTCOME_UNKNOWN } else { FAILURE }
     }
@@ -123,11 +124,8 @@ impl<'a> ShellSession<'a> {
 
     /// Prints a JSON object or a line of text.
     pub(super) fn print(&self, object: impl FnOnce() -> Value, text: &str) {
-        if self.target.json {
-            println!("{}", object());
-        } else {
-            println!("{text}");
-        }
+        let line = if self.target.json { object().to_string() } else { text.to_owned() };
+        println!("{}", if io::stdout().is_terminal() { escaped(&line) } else { line });
     }
 
     fn get(&self, key: &str) -> Result<CommandOutcome> {
@@ -162,4 +160,14 @@ impl<'a> ShellSession<'a> {
         self.print(|| json!({ "complete": true }), "done");
         Ok(SUCCESS)
     }
+}
+
+/// Writes control characters as JSON does, so that a terminal shows them and does not obey them.
+fn escaped(text: &str) -> String {
+    let shown = |character: char| match character {
+        '\n' | '\r' | '\t' => character.escape_default().to_string(),
+        _ if character.is_control() => format!("\\u{:04x}", u32::from(character)),
+        _ => character.to_string(),
+    };
+    text.chars().map(shown).collect()
 }

@@ -8,33 +8,24 @@
 //! | `auto` | `{"` is JSON; the first other line decides for the rest: with a tab TSV, else pairs | the same, but without a tab the line is the key |
 //!
 //! In `tsv`, a line that begins with `{"` and has no tab is JSON too. Exports use this for bytes that TSV cannot hold.
+//! A file that begins with a JSON array, or with an object of several lines, is read whole.
 //!
-//! Invariants: the length limit is enforced while a line is read. Empty lines are skipped. Malformed input is never
-//! guessed at: the error names its line. The output of [`line_of`] and [`object_of`] reads back as the same bytes.
+//! Invariants: the length limit is enforced while a line is read. Blank lines are skipped. Malformed input is never
+//! guessed at: the error names its line. The output of [`line_of`] and [`object_of`] reads back as the same bytes,
+//! because a line that an export can have written is changed only with `--tidy`. `reading.rs` has what may change others.
 
-use std::io::{BufRead, Read};
+use std::collections::VecDeque;
+use std::io::Read;
 
-use anyhow::{Context, Result, bail, ensure};
-use clap::ValueEnum;
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use ringraft_net::text::{self, LINE_BYTES_MAX, Lines};
 use serde_json::{Value, json};
 
+use super::reading::{COMMENT, Charset, Doubts, Form, HEADER, QUOTES, Reading, quoted, trimmed};
 use crate::command::shared::bytes::put_bytes;
 
-/// The maximum line length: enough for a 1 MB value in hexadecimal, its key and the JSON syntax.
-const LINE_BYTES_MAX: u64 = 8 << 20;
-
-/// How lines are written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Form {
-    /// Decided by the first line
-    Auto,
-    /// key=value
-    Pairs,
-    /// key, a tab, value
-    Tsv,
-    /// {"key": "k", "value": "v"}, one object per line
-    Json,
-}
+/// How much of a line an error shows, in characters.
+const SHOWN_MAX: usize = 60;
 
 /// One line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,83 +36,181 @@ pub(crate) struct Item {
     pub(crate) key: Vec<u8>,
     /// Its value; empty where only keys are read.
     pub(crate) value: Vec<u8>,
-    /// Bytes of the line.
+    /// Bytes of the source that were read for it.
     pub(crate) bytes: u64,
 }
 
+/// A key and its value.
+type Pair = (Vec<u8>, Vec<u8>);
+
 /// An iterator over the parsed lines.
-pub(crate) struct Items<R> {
-    source: R,
+pub(crate) struct Items<R, W> {
+    lines: Lines<R>,
+    doubts: Doubts<W>,
     form: Form,
     with_values: bool,
-    line: u64,
+    /// Whether the file is not as exports are: UTF-8 without a byte order mark, and a first line that ends with LF.
+    is_edited: bool,
+    /// Whether no pair was found yet.
+    is_first: bool,
+    /// The pairs of a JSON document that are still to be returned.
+    queued: VecDeque<Pair>,
+    bytes_counted: u64,
 }
 
-impl<R: BufRead> Items<R> {
-    /// Reads pairs, or keys alone.
-    pub(crate) fn new(source: R, form: Form, with_values: bool) -> Self {
-        Self { source, form, with_values, line: 0 }
+impl<R: Read, W: FnMut(String)> Items<R, W> {
+    /// Reads pairs, or keys alone. `warn` is told what may be meant otherwise than it is read.
+    pub(super) fn new(source: R, reading: Reading, with_values: bool, warn: W) -> Self {
+        Self {
+            lines: reading.lines(source),
+            doubts: Doubts::new(reading, warn),
+            form: reading.format,
+            with_values,
+            is_edited: false,
+            is_first: true,
+            queued: VecDeque::new(),
+            bytes_counted: 0,
+        }
     }
 
     fn read(&mut self) -> Result<Option<Item>> {
-        let mut line = Vec::new();
-        loop {
-            line.clear();
-            self.line += 1;
-            let read = (&mut self.source).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).context("cannot read")?;
-            if read == 0 {
-                return Ok(None);
+        while self.queued.is_empty() {
+            self.doubts.line = self.lines.number() + 1;
+            if self.doubts.line == 1 {
+                let first = self.lines.peek()?;
+                let has_cr = first.ends_with(b"\r\n") || first.contains(&b'\r') && !first.ends_with(b"\n");
+                self.is_edited = has_cr || self.lines.is_unicode();
             }
-            let ended = line.last() == Some(&b'\n');
-            ensure!(ended || (read as u64) < LINE_BYTES_MAX, "the line is longer than {LINE_BYTES_MAX} bytes");
-            while matches!(line.last(), Some(b'\n' | b'\r')) {
-                line.pop();
-            }
-            if !line.is_empty()
-                && let Some((key, value)) = self.split(&line)?
-            {
-                ensure!(!key.is_empty(), "the key is empty");
-                return Ok(Some(Item { line: self.line, key, value, bytes: read as u64 }));
-            }
+            // A value of an export may hold a CR.
+            let Reading { exact, tidy, encoding, .. } = self.doubts.reading;
+            let keeps_cr = exact && encoding == Some(Charset::Bytes)
+                || !self.is_edited && !tidy && (exact || self.form != Form::Pairs && has_tab(self.lines.peek()?));
+            let Some(line) = self.lines.next_line(keeps_cr)? else { return Ok(None) };
+            self.take(line)?;
         }
+        let Some((key, value)) = self.queued.pop_front() else { return Ok(None) };
+        ensure!(!key.is_empty(), "the key is empty");
+        self.is_first = false;
+        let bytes = self.lines.bytes_read() - std::mem::replace(&mut self.bytes_counted, self.lines.bytes_read());
+        Ok(Some(Item { line: self.doubts.line, key, value, bytes }))
     }
 
-    /// The key and value of a line; `None` if the line is to be skipped.
-    fn split(&mut self, line: &[u8]) -> Result<Option<(Vec<u8>, Vec<u8>)>> {
-        let has_tab = line.contains(&b'\t');
+    /// Queues the pairs of a line.
+    fn take(&mut self, line: Vec<u8>) -> Result<()> {
+        let has_tab = has_tab(&line);
         let is_json = match self.form {
             Form::Json => true,
-            Form::Auto => begins_object(line),
-            Form::Tsv => begins_object(line) && !has_tab,
+            Form::Auto => begins_object(&line) || !has_tab && begins_object(trimmed(&line)),
+            Form::Tsv => !has_tab && begins_object(trimmed(&line)),
             Form::Pairs => false,
         };
+        let is_exported = !self.is_edited && !is_json && self.form != Form::Pairs && (has_tab || !self.with_values);
+        self.doubts.drops = !is_exported;
+        let line = self.doubts.decoded(line, self.lines.is_unicode())?;
+        let text = trimmed(&line);
+        if line.is_empty() || text.is_empty() && !(self.doubts.reading.exact && (has_tab || !self.with_values)) {
+            return Ok(());
+        }
+        let is_array = self.form == Form::Json && text.starts_with(b"[");
+        if is_array
+            || self.is_first && matches!(self.form, Form::Auto | Form::Json) && !has_tab && begins_document(text)
+        {
+            return self.document(text.to_vec());
+        }
+        // `#fff=white` may be a pair.
+        let is_surely_comment = text.starts_with(b"# ") || self.with_values && !has_tab && !text.contains(&b'=');
+        if text.starts_with(b"#") && self.doubts.drop_if(COMMENT, !is_exported && is_surely_comment) {
+            return Ok(());
+        }
         if is_json {
-            return self.json(line);
+            let pair = self.json(&serde_json::from_slice(text).context(NO_JSON)?)?;
+            self.queued.extend(pair);
+            return Ok(());
         }
-        if self.form == Form::Auto {
-            self.form = match (has_tab, self.with_values) {
-                (true, _) => Form::Tsv,
-                (false, true) => Form::Pairs,
-                (false, false) => return Ok(Some((line.to_vec(), Vec::new()))),
-            };
+        if self.form == Form::Auto && (has_tab || self.with_values) {
+            self.form = if has_tab { Form::Tsv } else { Form::Pairs };
+            self.doubts.check_form(&line, self.form);
         }
-        let separator = if self.form == Form::Tsv { b'\t' } else { b'=' };
-        match line.iter().position(|byte| *byte == separator) {
-            Some(at) if self.with_values => Ok(Some((line[..at].to_vec(), line[at + 1..].to_vec()))),
-            Some(at) => Ok(Some((line[..at].to_vec(), Vec::new()))),
-            None if self.with_values && separator == b'=' => bail!("there is no `=` between key and value"),
-            None if self.with_values => bail!("there is no tab between key and value"),
-            None => Ok(Some((line.to_vec(), Vec::new()))),
+        let (key, value) = self.split(line)?;
+        let is_header = self.is_first && self.form == Form::Tsv && value.eq_ignore_ascii_case(b"value");
+        if !(is_header && self.doubts.drop_if(HEADER, false)) {
+            self.queued.push_back((key, value));
+        }
+        Ok(())
+    }
+
+    /// The key and value of a line that is not JSON.
+    fn split(&mut self, mut line: Vec<u8>) -> Result<Pair> {
+        let is_table = self.form != Form::Pairs;
+        if is_table {
+            self.complete_row(&mut line)?;
+        } else if let Some((inner, [])) = quoted(trimmed(&line), b'"')
+            && self.doubts.drop_if(QUOTES, true)
+        {
+            line = inner; // a spreadsheet with one column
+        }
+        let separator = if is_table { b'\t' } else { b'=' };
+        // A tab in a quoted key separates nothing.
+        let behind = quoted(&line, b'"').filter(|_| is_table && self.doubts.would_drop());
+        let from = behind.map_or(0, |(_, rest)| line.len() - rest.len());
+        let at = line[from..].iter().position(|byte| *byte == separator && self.form != Form::Auto).map(|at| from + at);
+        let key = self.doubts.field(&line[..at.unwrap_or(line.len())], is_table);
+        match at {
+            _ if !self.with_values => Ok((key, Vec::new())),
+            Some(at) => {
+                self.doubts.check_columns(&line[at + 1..], is_table);
+                Ok((key, self.doubts.field(&line[at + 1..], is_table)))
+            }
+            None => Err(no_separator(&line, is_table)),
         }
     }
 
-    fn json(&self, line: &[u8]) -> Result<Option<(Vec<u8>, Vec<u8>)>> {
-        let object: Value = serde_json::from_slice(line)
-            .context("it is no JSON object (if it is a key that begins so, say --format pairs or --format tsv)")?;
-        let Some(key) = member(&object, "key")? else {
+    /// Appends the lines that belong to a row because a quoted cell has line breaks.
+    fn complete_row(&mut self, row: &mut Vec<u8>) -> Result<()> {
+        let is_odd = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'"').count() % 2 == 1;
+        let has_quoted_cell = row.starts_with(b"\"") || row.windows(2).any(|pair| pair == b"\t\"");
+        let mut is_open = has_quoted_cell && is_odd(row) && self.doubts.drop_if(QUOTES, self.doubts.drops);
+        while is_open {
+            let next = self.lines.next_line(false)?.filter(|next| row.len() + next.len() < LINE_BYTES_MAX);
+            let next = next.context("a quotation mark is not closed: close it, or say --exact if it is meant")?;
+            let next = self.doubts.decoded(next, self.lines.is_unicode())?;
+            row.push(b'\n');
+            row.extend(&next);
+            is_open = !is_odd(&next);
+        }
+        Ok(())
+    }
+
+    /// Reads the rest of the file as arrays and objects of any layout.
+    fn document(&mut self, mut text: Vec<u8>) -> Result<()> {
+        let too_long = || {
+            format!("JSON that is not one object a line may have {LINE_BYTES_MAX} bytes: convert it with `jq -c '.[]'`")
+        };
+        while let Some(line) = self.lines.next_line(false)? {
+            text.push(b'\n');
+            text.extend(self.doubts.decoded(line, self.lines.is_unicode())?);
+            ensure!(text.len() <= LINE_BYTES_MAX, too_long());
+        }
+        let mut pairs = VecDeque::new();
+        for value in serde_json::Deserializer::from_slice(&text).into_iter() {
+            let value: Value = value.context(NO_JSON)?;
+            for (item, number) in value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice).iter().zip(1..) {
+                pairs.extend(self.json(item).with_context(|| format!("item {number} of the JSON that begins here"))?);
+            }
+        }
+        self.queued = pairs;
+        Ok(())
+    }
+
+    /// The pair of an object; `None` if it is to be skipped.
+    fn json(&self, object: &Value) -> Result<Option<Pair>> {
+        if let Some(key) = object.as_str().filter(|_| !self.with_values) {
+            return Ok(Some((key.into(), Vec::new())));
+        }
+        let Some(key) = member(object, "key")? else {
             ensure!(!object["keys"].is_array(), "it is a list of `ringraft list --json`: take one without --json");
             // Skip the summary that follows the objects of `get-batch --json`.
-            ensure!(object["done"].is_u64(), "there is no `key`");
+            ensure!(object["done"].is_u64(), "there is no `key`: write {{\"key\": \"k\", \"value\": \"v\"}}");
             return Ok(None);
         };
         if !self.with_values {
@@ -131,8 +220,26 @@ impl<R: BufRead> Items<R> {
         if object["found"] == false {
             return Ok(None);
         }
-        Ok(Some((key, member(&object, "value")?.context("there is no `value`")?)))
+        Ok(Some((key, member(object, "value")?.context("there is no `value`")?)))
     }
+}
+
+const NO_JSON: &str = "it is no JSON object (if it is a key that begins so, say --format pairs or --format tsv)";
+
+fn no_separator(line: &[u8], is_table: bool) -> anyhow::Error {
+    let shown: String = String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect();
+    let remedy = match is_table {
+        true if line.contains(&b'=') => "; if the lines are key=value, say --format pairs",
+        true if line.contains(&b'"') => "; if it continues a quoted cell, say --tidy",
+        _ if line.contains(&b',') || line.contains(&b';') => "; if this is CSV, save it as tab-delimited text",
+        _ => "; correct or remove the line",
+    };
+    anyhow!("there is no {} between key and value in {shown:?}{remedy}", if is_table { "tab" } else { "`=`" })
+}
+
+/// Whether a line has a tab that can end a key.
+fn has_tab(line: &[u8]) -> bool {
+    line.contains(&b'\t') && !line.starts_with(b"\t")
 }
 
 /// Whether a line starts like a JSON object. A key with a leading hash tag, `{user:7}name`, does not.
@@ -140,12 +247,21 @@ fn begins_object(line: &[u8]) -> bool {
     line.strip_prefix(b"{").is_some_and(|rest| rest.trim_ascii_start().first() == Some(&b'"'))
 }
 
+/// Whether a line starts an array of objects, or an object of several lines. The key `["user",7]` does not.
+fn begins_document(line: &[u8]) -> bool {
+    let inner = line.strip_prefix(b"[").map(<[u8]>::trim_ascii_start);
+    line == b"{" || inner.is_some_and(|inner| matches!(inner, b"" | b"]" | b"{") || begins_object(inner))
+}
+
 /// Formats a key and an optional value as a line without a newline. Uses the raw bytes, or a JSON object if those would
 /// not read back correctly.
 pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     let line = value.map_or_else(|| key.to_vec(), |value| [key, b"\t", value].concat());
-    let is_read_so = !begins_object(key) && !key.contains(&b'\t') && !line.contains(&b'\n') && !line.ends_with(b"\r");
-    if is_read_so { line } else { object_of(key, value) }
+    let text = trimmed(&line);
+    let is_other =
+        text.is_empty() || begins_object(&line) || value.is_none() && (begins_object(text) || begins_document(text));
+    let is_whole = !key.contains(&b'\t') && !key.contains(&b'\r') && !line.contains(&b'\n') && !line.ends_with(b"\r");
+    if is_whole && !is_other && text::is_plain_start(&line) { line } else { object_of(key, value) }
 }
 
 /// Formats a key and an optional value as a JSON object, which can hold any bytes as plain text.
@@ -177,115 +293,14 @@ fn member(object: &Value, name: &str) -> Result<Option<Vec<u8>>> {
     }
 }
 
-impl<R: BufRead> Iterator for Items<R> {
+impl<R: Read, W: FnMut(String)> Iterator for Items<R, W> {
     type Item = Result<Item>;
 
     fn next(&mut self) -> Option<Result<Item>> {
         let item = self.read().transpose()?;
-        Some(item.with_context(|| format!("line {}", self.line)))
+        Some(item.with_context(|| format!("line {}", self.doubts.line)))
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn pairs(text: &str, form: Form) -> Vec<(String, String)> {
-        let items = Items::new(text.as_bytes(), form, true).map(|item| item.unwrap());
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
-        items.map(|item| (text(item.key), text(item.value))).collect()
-    }
-
-    fn keys(text: &str, form: Form) -> Vec<String> {
-        let items = Items::new(text.as_bytes(), form, false).map(|item| item.unwrap());
-        items.map(|item| String::from_utf8(item.key).unwrap()).collect()
-    }
-
-    fn strings(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
-        pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
-    }
-
-    #[test]
-    fn three_forms_and_the_one_that_looks() {
-        let expected = strings(&[("a", "1"), ("b", "x=y"), ("c", "")]);
-        for form in [Form::Auto, Form::Pairs] {
-            assert_eq!(pairs("a=1\n\nb=x=y\r\nc=", form), expected);
-        }
-        for form in [Form::Auto, Form::Tsv] {
-            assert_eq!(pairs("a\t1\nb\tx=y\nc\t\n", form), expected);
-        }
-        let json = "{\"key\":\"a\",\"value\":\"1\"}\n{\"value\":\"x=y\",\"key\":\"b\"}\n{\"key_hex\":\"63\",\"value_hex\":\"\"}\n";
-        for form in [Form::Auto, Form::Json] {
-            assert_eq!(pairs(json, form), expected);
-        }
-        assert_eq!(keys("a\nb=1\n", Form::Auto), ["a", "b=1"]);
-        assert_eq!(keys("a\nb=1\n", Form::Pairs), ["a", "b"]);
-        assert_eq!(keys("a\t1\nb\n", Form::Auto), ["a", "b"]);
-        assert_eq!(keys(json, Form::Auto), ["a", "b", "c"]);
-    }
-
-    #[test]
-    fn a_hash_tag_is_no_json() {
-        let expected = strings(&[("{user:7}name", "ada"), ("{}x", "{\"a\":1}")]);
-        assert_eq!(pairs("{user:7}name=ada\n{}x={\"a\":1}\n", Form::Auto), expected);
-        assert_eq!(pairs("{user:7}name\tada\n{}x\t{\"a\":1}\n", Form::Auto), expected);
-        assert_eq!(keys("{user:7}name\n{ \"key\": \"a\" }\nb\n", Form::Auto), ["{user:7}name", "a", "b"]);
-    }
-
-    #[test]
-    fn what_is_exported_is_imported_whatever_the_bytes_are() {
-        // Test the special bytes alone and in pairs, and every other byte alone.
-        let special = [b'\n', b'\r', b'\t', b'=', b'{', b'"', b'\\', b'a', 0, 0xff];
-        let longer = |texts: &[Vec<u8>]| -> Vec<Vec<u8>> {
-            texts.iter().flat_map(|text| special.map(|byte| [&text[..], &[byte]].concat())).collect()
-        };
-        let one = longer(&[Vec::new()]);
-        let (two, every) = (longer(&one), (0..=255).map(|byte| vec![byte]));
-        let keys: Vec<Vec<u8>> = one.iter().chain(&two).cloned().chain(every.clone()).collect();
-        let values: Vec<Vec<u8>> = [Vec::new()].into_iter().chain(one).chain(two).chain(every).collect();
-        let pairs: Vec<_> = keys.iter().flat_map(|key| values.iter().map(move |value| (key, value))).collect();
-        for write in [line_of, object_of] {
-            // Vary the first line, because it decides the format.
-            for first in (0..pairs.len()).step_by(997) {
-                let pairs = &pairs[first..(first + 997).min(pairs.len())];
-                let file: Vec<u8> =
-                    pairs.iter().flat_map(|(key, value)| [write(key, Some(value)), vec![b'\n']].concat()).collect();
-                let read: Vec<Item> = Items::new(&file[..], Form::Auto, true).map(|item| item.unwrap()).collect();
-                assert!(read.iter().map(|item| (&item.key, &item.value)).eq(pairs.iter().copied()), "from {first}");
-                let read = Items::new(&file[..], Form::Tsv, false).map(|item| item.unwrap().key);
-                assert!(read.eq(pairs.iter().map(|(key, _)| (*key).clone())), "keys from {first}");
-            }
-            let file: Vec<u8> = keys.iter().flat_map(|key| [write(key, None), vec![b'\n']].concat()).collect();
-            assert!(Items::new(&file[..], Form::Auto, false).map(|item| item.unwrap().key).eq(keys.iter().cloned()));
-        }
-    }
-
-    #[test]
-    fn what_a_batch_tells_with_json_is_read_without_its_summary() {
-        let reported = "{\"found\":true,\"key\":\"a\",\"value\":\"1\"}\n{\"found\":false,\"key\":\"b\",\"value\":null}\n\
-                    {\"done\":2,\"failed\":0,\"missing\":1,\"per_second\":9.0,\"seconds\":0.1,\"unknown\":0}\n";
-        assert_eq!(pairs(reported, Form::Auto), strings(&[("a", "1")]));
-        assert_eq!(keys(reported, Form::Json), ["a", "b"]);
-    }
-
-    #[test]
-    fn what_is_malformed_names_its_line() {
-        for (text, form, says) in [
-            ("a=1\nb\n", Form::Auto, "line 2: there is no `=`"),
-            ("a\t1\n\nb\n", Form::Auto, "line 3: there is no tab"),
-            ("=1\n", Form::Pairs, "line 1: the key is empty"),
-            ("{\"key\":\"a\"}\n", Form::Auto, "line 1: there is no `value`"),
-            ("{\"key\":7,\"value\":\"\"}\n", Form::Auto, "`key` is to be a text"),
-            ("{\"key_hex\":\"6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
-            ("{\"key_hex\":\"+6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
-            ("{\"keys\":[],\"more\":false}\n", Form::Auto, "without --json"),
-            ("{\"value\":\"a\"}\n", Form::Auto, "there is no `key`"),
-            ("a=1\n", Form::Json, "line 1: it is no JSON object"),
-        ] {
-            let error = Items::new(text.as_bytes(), form, true).find_map(Result::err).unwrap();
-            assert!(format!("{error:#}").contains(says), "{text:?}: {error:#}");
-        }
-        let endless = Items::new(std::io::BufReader::new(std::io::repeat(b'a')), Form::Auto, true).next().unwrap();
-        assert!(format!("{:#}", endless.unwrap_err()).contains("longer than"));
-    }
-}
+mod tests;

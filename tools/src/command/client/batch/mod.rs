@@ -7,6 +7,7 @@
 //! line ends the batch, but the lines before it are executed. The summary counts every line that was sent.
 
 mod input;
+mod reading;
 mod run;
 
 use std::path::PathBuf;
@@ -15,8 +16,8 @@ use anyhow::Result;
 use clap::Args;
 use ringraft_net::wire::Consistency;
 
-use self::input::Form;
 pub(super) use self::input::{line_of, object_of};
+use self::reading::Reading;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::CommandOutcome;
 
@@ -27,8 +28,12 @@ Examples:
   ringraft put-batch --dir ./cluster --format json --json < pairs.jsonl
 
 A line is `key=value`, `key<TAB>value`, or a JSON object {\"key\": \"k\", \"value\": \"v\"}, with key_hex and \
-value_hex for bytes that are not text. A line that starts with {\" is always JSON. Without --format, the first other \
-line decides how all others are read.
+value_hex for bytes that are not text. A line that starts with {\" is always JSON, and the file may also be one JSON \
+array. Without --format, the first other line decides how all others are read.
+
+The file may be UTF-8 or UTF-16, with any line ends. Blanks around keys and values, comments and the quotation marks \
+of a spreadsheet are dropped, except from lines with a tab in a file as ringraft writes it: UTF-8 with LF. Either way \
+a warning names the line; --exact, --tidy and --encoding say what you mean.
 
 Empty lines are skipped. If a key occurs twice, the later line wins. put-batch reads back what `ringraft get-batch` \
 and `ringraft list` print.
@@ -95,9 +100,8 @@ struct BatchArgs {
     /// File to read; `-` reads standard input.
     #[arg(default_value = "-")]
     file: PathBuf,
-    /// Format of the lines.
-    #[arg(long, value_enum, default_value = "auto")]
-    format: Form,
+    #[command(flatten)]
+    reading: Reading,
     /// How many requests to keep in flight.
     #[arg(long, value_name = "N", default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     in_flight: u32,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::path::Path;
 use std::thread;
 use std::time::Instant;
@@ -56,7 +56,10 @@ type AnsweredLine = (Item, Result<OperationResult, ExplainedError>);
 pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome> {
     let (source, bytes) = open(&batch.file)?;
     let (sender, lines) = mpsc::channel(batch.in_flight as usize);
-    let items = Items::new(BufReader::new(source), batch.format, work == BatchAction::Put);
+    let bar = progress_bar(bytes);
+    let shown = bar.clone();
+    let warn = move |warning: String| shown.suspend(|| eprintln!("ringraft: warning: {warning}"));
+    let items = Items::new(source, batch.reading, work == BatchAction::Put, warn);
     thread::spawn(move || {
         for item in items {
             let last = item.is_err();
@@ -65,7 +68,6 @@ pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome
             }
         }
     });
-    let bar = progress_bar(bytes);
     let mut progress = BatchProgress { work, json: batch.target.json, bar, summary: BatchSummary::default() };
     let started = Instant::now();
     let ended = client::runtime()?.block_on(async {

@@ -1,0 +1,222 @@
+//! The flags that say how a batch file is meant, and what happens where they are not given.
+//!
+//! Blanks, quotation marks, `#` and bytes that are not UTF-8 may belong to the data, or to how the file was typed or saved.
+//! Invariant: unless a flag decides that, a warning names the first lines of each kind, whether they are changed or not.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+
+use anyhow::{Context, Result};
+use clap::{Args, ValueEnum};
+use encoding_rs::{UTF_16BE, UTF_16LE};
+use ringraft_net::text::{self, Encoding, Lines};
+
+/// How many lines are named for one cause.
+const WARNINGS_MAX: u32 = 3;
+
+const BLANKS: &str = "blanks or a byte order mark around a key or a value";
+pub(super) const COMMENT: &str = "a comment, or a key that begins with #";
+pub(super) const QUOTES: &str = "quotation marks around a key or a value";
+pub(super) const HEADER: &str = "a header, by the look of it";
+
+/// How lines are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Form {
+    /// Decided by the first line
+    Auto,
+    /// key=value
+    Pairs,
+    /// key, a tab, value
+    Tsv,
+    /// {"key": "k", "value": "v"}, one object per line, or an array of them
+    Json,
+}
+
+/// What `--encoding` names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Charset {
+    Bytes,
+    Named(&'static encoding_rs::Encoding),
+}
+
+fn charset(name: &str) -> Result<Charset, &'static str> {
+    // Lines are cut before they are decoded, so a line end must look as it does in ASCII.
+    let is_usable =
+        |found: &&'static encoding_rs::Encoding| found.is_ascii_compatible() || [UTF_16LE, UTF_16BE].contains(found);
+    match encoding_rs::Encoding::for_label(name.as_bytes()).filter(is_usable) {
+        Some(found) => Ok(Charset::Named(found)),
+        None if name == "bytes" => Ok(Charset::Bytes),
+        None => {
+            Err("name one such as utf-8, utf-16le, windows-1252, windows-1251, macintosh, shift_jis or gbk, or bytes")
+        }
+    }
+}
+
+/// How a batch file is meant.
+#[derive(Clone, Copy, Debug, Args)]
+pub(super) struct Reading {
+    /// Format of the lines.
+    #[arg(long, value_enum, default_value = "auto")]
+    pub(super) format: Form,
+    /// Keep blanks, quotation marks, lines that begin with #, and bytes that are not UTF-8.
+    #[arg(long)]
+    pub(super) exact: bool,
+    /// Drop blanks and quotation marks around keys and values, lines that begin with #, and a header.
+    #[arg(long, conflicts_with = "exact")]
+    pub(super) tidy: bool,
+    /// Encoding of a file without a byte order mark, such as windows-1251 or shift_jis; `bytes` converts nothing and
+    /// looks for no mark.
+    #[arg(long, value_name = "NAME", value_parser = charset)]
+    pub(super) encoding: Option<Charset>,
+}
+
+impl Reading {
+    pub(super) fn lines<R: Read>(self, source: R) -> Lines<R> {
+        let encoding = match self.encoding {
+            Some(Charset::Bytes) => Some(Encoding::Bytes),
+            Some(Charset::Named(named)) if named == UTF_16LE => Some(Encoding::Utf16Le),
+            Some(Charset::Named(named)) if named == UTF_16BE => Some(Encoding::Utf16Be),
+            _ => None,
+        };
+        Lines::new(source, encoding)
+    }
+}
+
+/// Decides about what is ambiguous in the current line, and warns of it.
+pub(super) struct Doubts<W> {
+    pub(super) reading: Reading,
+    /// The number of the current line.
+    pub(super) line: u64,
+    /// Whether the current line is tidied without a flag, because no export can have written it.
+    pub(super) drops: bool,
+    /// For each cause: how many lines were named, and the last of them.
+    named: BTreeMap<&'static str, (u32, u64)>,
+    warn: W,
+}
+
+impl<W: FnMut(String)> Doubts<W> {
+    pub(super) fn new(reading: Reading, warn: W) -> Self {
+        Self { reading, line: 0, drops: false, named: BTreeMap::new(), warn }
+    }
+
+    fn warn(&mut self, cause: &'static str, outcome: &str) {
+        let (count, last) = self.named.entry(cause).or_default();
+        if !self.reading.exact && *count < WARNINGS_MAX && *last != self.line {
+            (*count, *last) = (*count + 1, self.line);
+            let further = if *count == WARNINGS_MAX { " (further such lines are not named)" } else { "" };
+            (self.warn)(format!("line {}: {cause}: {outcome}{further}", self.line));
+        }
+    }
+
+    /// Whether the current line is tidied, by a flag or by default.
+    pub(super) fn would_drop(&self) -> bool {
+        self.reading.tidy || self.drops && !self.reading.exact
+    }
+
+    /// Whether to drop what was found. If no flag says so, `by_default` does, with a warning.
+    pub(super) fn drop_if(&mut self, found: &'static str, by_default: bool) -> bool {
+        if self.reading.exact || self.reading.tidy {
+            return self.reading.tidy;
+        }
+        let outcome = match by_default {
+            true => "dropped; say --exact to keep that, or --tidy if this is right",
+            false => "kept; say --tidy to drop that, or --exact if this is right",
+        };
+        self.warn(found, outcome);
+        by_default
+    }
+
+    /// A line in UTF-8, or as it is if its bytes may be meant. `is_unicode`: the file itself has shown its encoding.
+    pub(super) fn decoded(&mut self, line: Vec<u8>, is_unicode: bool) -> Result<Vec<u8>> {
+        const NOT_UTF8: &str = "bytes that are not UTF-8";
+        if line.contains(&b'\r') {
+            self.warn("a CR within the line", "kept; say --tidy if it ends a line, or --exact if this is right");
+        }
+        let is_binary = line.iter().any(|byte| *byte < b'\t');
+        match self.reading.encoding {
+            Some(Charset::Named(named)) if !is_unicode => {
+                let text = named.decode_without_bom_handling_and_without_replacement(&line);
+                return Ok(text
+                    .with_context(|| format!("it is not {}: name another --encoding", named.name()))?
+                    .as_bytes()
+                    .into());
+            }
+            Some(Charset::Bytes) => {}
+            _ if line.contains(&0) => self.warn(
+                "a NUL",
+                "kept; say --encoding utf-16le or utf-16be if the file is that, or --exact if this is right",
+            ),
+            _ if str::from_utf8(&line).is_ok() => {}
+            _ if self.would_drop() && !is_binary => {
+                self.warn(NOT_UTF8, "read as Windows-1252; say --encoding NAME for text, or --exact for bytes");
+                return Ok(text::of_line(&line).0.into_bytes());
+            }
+            _ => self
+                .warn(NOT_UTF8, "kept; say --encoding windows-1252 or another for text, or --exact if this is right"),
+        }
+        Ok(line)
+    }
+
+    /// A key or a value. In a table, quotation marks come from a spreadsheet. Behind `=` they may as well be JSON.
+    pub(super) fn field(&mut self, mut text: &[u8], is_table: bool) -> Vec<u8> {
+        if trimmed(text) != text && self.drop_if(BLANKS, self.drops) {
+            text = trimmed(text);
+        }
+        match quoted(text, b'"').or_else(|| quoted(text, b'\'').filter(|_| !is_table)) {
+            Some((inner, [])) if self.drop_if(QUOTES, self.drops && is_table) => inner,
+            _ => text.to_vec(),
+        }
+    }
+
+    /// Warns if the line that has decided the form also fits another.
+    pub(super) fn check_form(&mut self, line: &[u8], form: Form) {
+        let separator = if form == Form::Tsv { b'\t' } else { b'=' };
+        let Some(at) = line.iter().position(|byte| *byte == separator) else { return };
+        let (key, value) = (&line[..at], line[at..].trim_ascii_start());
+        if form == Form::Tsv && (key.contains(&b'=') || value.starts_with(b"=")) {
+            self.warn(
+                "both `=` and a tab",
+                "keys end at the tab; say --format pairs if they end at `=`, or --format tsv",
+            );
+        } else if form == Form::Tsv && value.is_empty() {
+            self.warn(
+                "an empty second cell, as behind a title",
+                "kept; remove a title, or say --format tsv if this is right",
+            );
+        } else if form == Form::Pairs && (key.contains(&b',') || key.contains(&b';')) {
+            self.warn(
+                "a comma or semicolon, as in CSV",
+                "keys end at `=`; save CSV as tab-delimited text, or say --format pairs",
+            );
+        }
+    }
+
+    /// Warns if what follows the key in a table is more than one cell.
+    pub(super) fn check_columns(&mut self, value: &[u8], is_table: bool) {
+        let value = value.trim_ascii_end();
+        if is_table && quoted(value, b'"').map_or(value, |(_, rest)| rest).contains(&b'\t') {
+            self.warn(
+                "more than two columns",
+                "all but the first are the value; use `cut -f1,2`, or say --exact if this is right",
+            );
+        }
+    }
+}
+
+/// Bytes without the blanks and byte order marks around them.
+pub(super) fn trimmed(bytes: &[u8]) -> &[u8] {
+    let is_blank = |character: char| character.is_whitespace() || character == '\u{feff}';
+    str::from_utf8(bytes).map_or(bytes.trim_ascii(), |text| text.trim_matches(is_blank).as_bytes())
+}
+
+/// The content of a quoted text at the start, in which a doubled mark is one, and what follows it.
+pub(super) fn quoted(text: &[u8], mark: u8) -> Option<(Vec<u8>, &[u8])> {
+    let (mut inner, mut rest) = (Vec::new(), text.strip_prefix(&[mark])?);
+    loop {
+        let at = rest.iter().position(|byte| *byte == mark)?;
+        inner.extend_from_slice(&rest[..at]);
+        let Some(behind) = rest[at + 1..].strip_prefix(&[mark]) else { return Some((inner, &rest[at + 1..])) };
+        inner.push(mark);
+        rest = behind;
+    }
+}

@@ -108,8 +108,15 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         self.doubts.drops = !is_exported;
         let line = self.doubts.decoded(line, self.lines.is_unicode())?;
         let text = trimmed(&line);
-        if line.is_empty() || text.is_empty() && !(self.doubts.reading.exact && (has_tab || !self.with_values)) {
-            return Ok(());
+        if text.is_empty() {
+            // A key may consist of blanks.
+            let is_kept = match has_tab && is_exported {
+                true => !self.doubts.drop_if("a line of blanks", true),
+                false => self.doubts.reading.exact && (has_tab || !self.with_values) && !line.is_empty(),
+            };
+            if !is_kept {
+                return Ok(());
+            }
         }
         let is_array = self.form == Form::Json && text.starts_with(b"[");
         if is_array

@@ -168,6 +168,7 @@ const AMBIGUOUS: &[(&[u8], &str, &str, &str, &str)] = &[
     (b"a\t1\t\r\n", "a→1", "line 1: blanks", "a→1\t", "a→1"),
     (b"a\t\"say \"\"hi\"\" \"\r\n", "a→say \"hi\" ", "quotation marks", "a→\"say \"\"hi\"\" \"", "a→say \"hi\" "),
     // An export can have written these.
+    (b" \t\n", "", "line 1: a line of blanks", " →", ""),
     (b"a\tK\xf6ln\n", "a→K\u{fffd}ln", "--encoding windows-1252", "a→K\u{fffd}ln", "a→Köln"),
     (b"a \t 1\n", "a → 1", "line 1: blanks", "a → 1", "a→1"),
     (b"\"a\"\t\"1\"\n", "\"a\"→\"1\"", "line 1: quotation marks", "\"a\"→\"1\"", "a→1"),

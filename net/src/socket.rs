@@ -46,6 +46,9 @@ pub struct SocketOptions {
     pub receive_buffer_bytes: Option<usize>,
 }
 
+/// The name of [`SocketOptions`] in release e249d82.
+pub type Options = SocketOptions;
+
 impl Default for SocketOptions {
     fn default() -> Self {
         Self {
@@ -59,7 +62,7 @@ impl Default for SocketOptions {
     }
 }
 
-/// A stream whose options can be set. For other streams, such as tokio's, pass their [`BorrowedFd`].
+/// A stream whose options can be set. For other streams, pass their [`BorrowedFd`].
 pub trait Socket {
     /// Its descriptor.
     fn descriptor(&self) -> BorrowedFd<'_>;

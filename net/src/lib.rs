@@ -1,4 +1,4 @@
-//! ringraft-net: frames, messages, the handshake and links between nodes.
+//! ringraft-net: frames, messages, the handshake, links between nodes, and the client.
 //!
 //! Data path 1/9, 2/9 (the slot function), 6b/9 and 9/9.
 //!
@@ -9,15 +9,19 @@
 //! buffer ─── bytes of a connection                socket, glommio ── options, connections
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
 //! pending ── connections in their handshake
+//! client_library ── the client                    client ── its interface of release e249d82
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
 //! are checked against their bounds before they are used.
 //!
-//! This crate knows neither the log nor the Raft core. The client is the crate `ringraft-client`.
+//! This crate knows neither the log nor the Raft core. No other module uses the client, which programs
+//! know as the crate `ringraft-client`.
 //! Only the feature `glommio` needs io_uring, and only the engine turns it on.
 
 pub mod buffer;
+pub mod client;
+pub mod client_library;
 pub mod frame;
 #[cfg(feature = "glommio")]
 pub mod glommio;
@@ -27,6 +31,7 @@ pub mod limits;
 pub mod link;
 pub mod pending;
 pub mod redis;
+mod retired;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod slots;

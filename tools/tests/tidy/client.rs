@@ -1,12 +1,16 @@
-//! The rule that one file greets a node and decodes its frames as a client.
+//! The rules for the client: one file greets a node and decodes its frames, and the wire knows no client.
 //!
 //! Tests and the simulator's checkers are exempt: they must be able to inspect a node without the client.
 
+use crate::imports::{Import, imports};
 use crate::rules::SourceFile;
 use crate::scan;
 
 /// The one file.
-const PROTOCOL: &str = "net/client/src/core/protocol.rs";
+const PROTOCOL: &str = "net/src/client_library/core/protocol.rs";
+/// The start of the paths of both client modules.
+const CLIENT: &str = "net/src/client";
+const LIBRARY: &str = "net/src/client_library/";
 /// The definition of the wire, the simulator, and the fake node of the gateway's tests.
 const EXEMPT: [&str; 3] = ["net/src/", "engine/sim/", "engine/gateway/src/fake.rs"];
 /// Only a client needs these.
@@ -28,7 +32,8 @@ pub(crate) fn one_client_protocol(files: &[SourceFile]) -> Vec<String> {
     for SourceFile { path, code, .. } in files {
         let is_test = path.contains("/tests/") || path.ends_with("tests.rs");
         let is_product = (path.contains("/src/") || path.contains("/examples/")) && !is_test;
-        if !is_product || path == PROTOCOL || EXEMPT.iter().any(|exempt| path.starts_with(exempt)) {
+        let is_exempt = EXEMPT.iter().any(|exempt| path.starts_with(exempt)) && !path.starts_with(CLIENT);
+        if !is_product || path == PROTOCOL || is_exempt {
             continue;
         }
         let code = scan::without_tests(code);
@@ -39,12 +44,43 @@ pub(crate) fn one_client_protocol(files: &[SourceFile]) -> Vec<String> {
     broken
 }
 
+/// The rest of `ringraft-net` knows no client, and nothing in the repository uses the interface of release e249d82.
+pub(crate) fn the_client_is_on_top(files: &[SourceFile]) -> Vec<String> {
+    let inside = imports(files, "net/src/").into_iter().filter(|import| {
+        let may_use = if import.to.starts_with(LIBRARY) { CLIENT } else { "net/src/client/" };
+        import.to.starts_with(CLIENT) && !import.from.starts_with(may_use)
+    });
+    let inside = inside.map(|Import { from, to }| format!("{from} -> {to}: against the layers"));
+    let outside = files.iter().filter(|file| {
+        let names_it =
+            file.code.contains("ringraft_net::client") || !scan::word(&file.code, "client_library").is_empty();
+        names_it && !file.path.starts_with("net/src/") && !file.path.starts_with("net/client/")
+    });
+    inside.chain(outside.map(|file| format!("{}: use ringraft_client", file.path))).collect()
+}
+
+#[test]
+fn a_way_around_the_client_crate_is_found() {
+    for (path, code, count) in [
+        ("net/src/frame.rs", "use crate::client_library::Core;", 1),
+        ("net/src/client_library/pages.rs", "use crate::client::Core;", 1),
+        ("net/src/client/core.rs", "use crate::client_library::Core;", 0),
+        ("engine/src/lib.rs", "use ringraft_net::{client_library::Core};", 1),
+        ("tools/src/lib.rs", "use ringraft_net::client::Core;", 1),
+    ] {
+        let modules = ["net/src/lib.rs", "net/src/client/mod.rs", "net/src/client_library/mod.rs"];
+        let mut files = Vec::from(modules.map(|path| SourceFile::new(path, "")));
+        files.push(SourceFile::new(path, code));
+        assert_eq!(the_client_is_on_top(&files).len(), count, "{path}");
+    }
+}
+
 #[test]
 fn a_second_client_is_found() {
     for (path, code, count) in [
         ("tools/src/probe.rs", "frame::parse(bytes)", 1),
         ("engine/gateway/src/operator.rs", "Hello { role }", 1),
-        ("net/client/src/tokio/watch.rs", "wire::view_watch_event(head)", 1),
+        ("net/src/client_library/tokio/watch.rs", "wire::view_watch_event(head)", 1),
         ("engine/src/host/join.rs", "Dialer::client(cluster)", 1),
         ("engine/src/node/dialed.rs", "Dialer::peer(identity); frame::parse(bytes)", 0),
         ("tools/tests/processes/raw.rs", "view_reply(head)", 0),

@@ -68,7 +68,8 @@ fn read_repository() -> Vec<SourceFile> {
             let path = entry.expect("readable folder").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             if path.is_dir() {
-                if name != "target" && name != "generated" && !name.starts_with('.') {
+                // The programs of the releases stay as they are, whatever rule comes later.
+                if !["target", "generated", "releases"].contains(&name.as_str()) && !name.starts_with('.') {
                     folders.push(path);
                 }
             } else if name.ends_with(".rs") || name.ends_with(".md") || name == "Cargo.toml" {
@@ -171,6 +172,11 @@ fn one_door_to_archives() {
 #[test]
 fn one_client_protocol() {
     check(client::one_client_protocol);
+}
+
+#[test]
+fn the_client_is_on_top() {
+    check(client::the_client_is_on_top);
 }
 
 #[test]

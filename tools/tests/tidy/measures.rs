@@ -162,6 +162,7 @@ fn tuple_parameters(files: &[SourceFile]) -> Measure {
 fn overused_type_names(files: &[SourceFile]) -> Measure {
     let mut sources = production(files, "");
     sources.retain(|(path, _)| !["/benches/", "/examples/", "/fuzz/"].iter().any(|folder| path.contains(folder)));
+    sources.retain(|(path, _)| !path.starts_with("net/src/client/")); // a release has chosen these names
     let mut definitions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (path, code) in &sources {
         items::type_names(code).for_each(|name| definitions.entry(name).or_default().push(path));

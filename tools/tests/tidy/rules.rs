@@ -174,8 +174,8 @@ pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
         "tools/",
         "net/client/examples/",
         "net/client/tests/",
-        "net/client/src/tokio/",
-        "net/client/src/blocking/client.rs",
+        "net/src/client_library/tokio/",
+        "net/src/client_library/blocking/client.rs",
     ];
     crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&folders))
 }
@@ -232,15 +232,14 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/topology/",
         "wal/src/",
         "net/src/",
-        "net/client/src/",
     ];
     let is_doer = |file: &SourceFile| {
         ["glommio.rs", "tokio.rs", "tls.rs"].iter().any(|name| file.is_named(name))
             || file.is_under(&[
                 "wal/src/glommio/",
                 "net/src/tls/",
-                "net/client/src/tokio/",
-                "net/client/src/blocking/lookup.rs",
+                "net/src/client_library/tokio/",
+                "net/src/client_library/blocking/lookup.rs",
             ])
     };
     let impure = ["Instant", "SystemTime", "RandomState", "Mutex", "RwLock", "Condvar", "mpsc"];
@@ -417,7 +416,7 @@ mod tests {
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/glommio/zeros.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "net/src/glommio.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(tokio_only_in_adapters, "engine/src/host/mod.rs", "tokio::spawn(x)"), 1);
-        assert_eq!(broken_by(tokio_only_in_adapters, "net/client/src/tokio.rs", "tokio::spawn(x)"), 0);
+        assert_eq!(broken_by(tokio_only_in_adapters, "net/src/client/tokio.rs", "tokio::spawn(x)"), 0);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/client.rs", "#[derive(rkyv::Archive)]"), 1);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/wire/mod.rs", "use rkyv::Archive;"), 0);
     }

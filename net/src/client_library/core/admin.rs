@@ -1,0 +1,77 @@
+//! Decides which node gets an admin call that only the leader of a group can answer.
+//!
+//! Invariants: the search follows a hint at once, and pauses before it guesses. Its topology never gets older.
+//! The driver must not repeat a call whose answer was lost: only the caller knows whether that is safe.
+
+use std::time::Duration;
+
+use crate::slots;
+use crate::wire::Topology;
+
+/// The pause before the next node is asked, if nobody has named a leader.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// The topology has no address at which the group could be asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NoCandidate {
+    /// The topology is empty.
+    #[error("the cluster shows no nodes")]
+    NoNodes,
+    /// A node lacks the shard that hosts the group.
+    #[error("node {node} has no shard {shard}")]
+    NoShard {
+        /// The node.
+        node: u64,
+        /// The shard.
+        shard: u16,
+    },
+}
+
+/// The search for the leader of one group.
+#[derive(Debug)]
+pub struct LeaderSearch {
+    topology: Topology,
+    shard: u16,
+    hint: Option<u64>,
+    /// Selects the node to ask when there is no usable hint.
+    turn: usize,
+}
+
+impl LeaderSearch {
+    /// Begins at the leader that `topology` names.
+    #[must_use]
+    pub fn new(topology: Topology, group: u32) -> Self {
+        let hint = topology.leaders.get(group as usize).copied().flatten();
+        Self { shard: slots::shard_of_group(group, topology.shards), topology, hint, turn: 0 }
+    }
+
+    /// Returns the node to ask next, and the address of its shard that hosts the group.
+    ///
+    /// # Errors
+    /// [`NoCandidate`].
+    pub fn candidate(&self) -> Result<(u64, String), NoCandidate> {
+        let nodes = &self.topology.nodes;
+        let hinted = nodes.iter().find(|info| Some(info.node) == self.hint);
+        let info = hinted.or(nodes.get(self.turn % nodes.len().max(1))).ok_or(NoCandidate::NoNodes)?;
+        let missing = NoCandidate::NoShard { node: info.node, shard: self.shard };
+        Ok((info.node, info.addresses.get(usize::from(self.shard)).ok_or(missing)?.clone()))
+    }
+
+    /// Records that node `asked` does not lead, and returns the pause before the next attempt.
+    /// `shown` is that node's topology, which may contain a leader that joined recently.
+    pub fn redirected(&mut self, asked: u64, leader: Option<u64>, shown: Topology) -> Duration {
+        if shown.epoch > self.topology.epoch && shown.shards == self.topology.shards && !shown.nodes.is_empty() {
+            self.topology = shown;
+        }
+        let is_known = |node: u64| self.topology.nodes.iter().any(|info| info.node == node);
+        self.hint = leader.filter(|leader| *leader != asked && is_known(*leader));
+        if self.hint.is_some() { Duration::ZERO } else { self.skip() }
+    }
+
+    /// Gives up on the current candidate, and returns the pause before the next attempt.
+    pub fn skip(&mut self) -> Duration {
+        self.hint = None;
+        self.turn += 1;
+        PAUSE
+    }
+}

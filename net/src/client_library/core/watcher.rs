@@ -1,0 +1,303 @@
+//! Decides which replica a watch asks for each group, and when it asks another one.
+//!
+//! A watch has connections of its own, called links, one for each shard that it asks. So a slow reader holds up no requests.
+//!
+//! The nodes may have changed when a link ends, or when every known node was asked in vain. The watcher then has the client
+//! refresh its topology. It also does so periodically, so that an idle watch survives the replacement of all nodes.
+//!
+//! The driver repeats these steps until one of them returns an error, which ends the watch:
+//! 1. if [`Watcher::needs_cluster_info`], call [`Watcher::set_cluster_info`];
+//! 2. call [`Watcher::tick`], then [`Watcher::poll_action`] until it returns `None`;
+//! 3. wait until [`Watcher::next_deadline_us`], or until there is something for [`Watcher::receive`] or [`Watcher::closed`].
+//!
+//! Invariants: a group is watched on at most one link, and its events from other links are ignored. A watch with a
+//! patience ends when every node was asked for a group in vain, for that long.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::link::ceiling_us;
+use crate::slots;
+use crate::wire::{WatchEnd, WatchEvent, WatchRequest};
+
+use super::ClusterInfo;
+use super::protocol::Destination;
+use crate::client_library::watch::{WatchFrom, WatchMessage, WatchProgress};
+use crate::client_library::{Address, ClientError};
+
+const BACKOFF_MIN_US: u64 = 10_000;
+const BACKOFF_MAX_US: u64 = 1_000_000;
+/// How often an idle watch refreshes the topology.
+const REFRESH_EVERY_US: u64 = 10_000_000;
+/// After a failure, a topology younger than this is not requested again.
+const FRESH_US: u64 = 250_000;
+
+/// Names a link between a watcher and its driver. Ids are never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct WatchLinkId(u64);
+
+/// What the driver of a watch must do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WatchAction {
+    /// Connect and greet. Report the end of the link, or a failure to connect, with [`Watcher::closed`].
+    Connect(WatchLinkId, Address, Destination),
+    /// Send this request as soon as the link is ready.
+    Send(WatchLinkId, WatchRequest),
+    /// Close the link, and report it with [`Watcher::closed`].
+    Close(WatchLinkId),
+    /// Call [`Core::look`](super::Core::look).
+    RefreshTopology {
+        /// A topology younger than this is good enough.
+        fresh_us: u64,
+    },
+    /// Pass this message to the application. After it, a later watch of its group can resume at this index.
+    Deliver(WatchMessage, u64),
+    /// Record that a group advanced without a change to the watched keys.
+    Advance {
+        /// The group.
+        group: u32,
+        /// The index at which a later watch can resume.
+        index: u64,
+    },
+}
+
+#[derive(Debug)]
+struct WatchedGroup {
+    progress: WatchProgress,
+    link: Option<WatchLinkId>,
+    retry_at_us: u64,
+    /// Failures since the last changes arrived.
+    attempts: u32,
+    /// When the first of these failures happened.
+    failing_since_us: Option<u64>,
+    /// The node to ask, as an offset from the leader in the list of nodes.
+    skip: usize,
+}
+
+impl WatchedGroup {
+    fn is_due(&self, now_us: u64) -> bool {
+        self.link.is_none() && self.retry_at_us <= now_us
+    }
+
+    /// Moves on to the next node. Returns whether every node has been tried.
+    fn fail(&mut self, nodes: usize, now_us: u64) -> bool {
+        (self.link, self.skip) = (None, self.skip + 1);
+        self.failing_since_us.get_or_insert(now_us);
+        // The first round over the nodes has no pauses.
+        let round = self.attempts / nodes.max(1) as u32;
+        let pause_us = if round == 0 { 0 } else { ceiling_us(BACKOFF_MIN_US, BACKOFF_MAX_US, round) };
+        self.attempts = self.attempts.saturating_add(1);
+        self.retry_at_us = now_us + pause_us;
+        self.attempts as usize >= nodes
+    }
+
+    /// Fails if every node has been tried and the patience is used up. `problem` is the latest failure.
+    fn check_patience(
+        &self,
+        number: u32,
+        nodes: usize,
+        patience_us: u64,
+        now_us: u64,
+        problem: &str,
+    ) -> Result<(), ClientError> {
+        let failing_us = self.failing_since_us.map_or(0, |since_us| now_us - since_us);
+        if (self.attempts as usize) < nodes || failing_us < patience_us {
+            return Ok(());
+        }
+        let milliseconds = failing_us / 1_000;
+        Err(ClientError::unavailable(format!(
+            "no node has served the watch of group {number} for {milliseconds} ms; last: {problem}"
+        )))
+    }
+}
+
+#[derive(Debug)]
+struct WatchLink {
+    id: WatchLinkId,
+    address: String,
+}
+
+/// One watch over all groups of a cluster.
+#[derive(Debug)]
+pub struct Watcher {
+    info: ClusterInfo,
+    /// Something failed, so `info` must be replaced before the next attempt.
+    info_is_old: bool,
+    refresh_at_us: u64,
+    prefix: Vec<u8>,
+    groups: Vec<WatchedGroup>,
+    /// The open links, by node and shard.
+    links: BTreeMap<(u64, u16), WatchLink>,
+    next_link: u64,
+    /// The nodes that refused this client since the last event.
+    refused_by: BTreeSet<u64>,
+    patience_us: u64,
+    actions: VecDeque<WatchAction>,
+}
+
+impl Watcher {
+    /// Creates a watch of the keys that begin with `prefix`. The first tick starts it.
+    #[must_use]
+    pub fn new(info: ClusterInfo, prefix: Vec<u8>, from: &WatchFrom, now_us: u64) -> Self {
+        let watched = |group| {
+            let progress = WatchProgress::new(from.of_group(group));
+            WatchedGroup { progress, link: None, retry_at_us: now_us, attempts: 0, failing_since_us: None, skip: 0 }
+        };
+        Self {
+            groups: (0..info.groups).map(watched).collect(),
+            info,
+            info_is_old: false,
+            refresh_at_us: now_us + REFRESH_EVERY_US,
+            prefix,
+            links: BTreeMap::new(),
+            next_link: 0,
+            refused_by: BTreeSet::new(),
+            patience_us: u64::MAX,
+            actions: VecDeque::new(),
+        }
+    }
+
+    /// Lets the watch end with an error when no node has served one of its groups for this long.
+    #[must_use]
+    pub fn with_patience(self, patience_us: u64) -> Self {
+        Self { patience_us, ..self }
+    }
+
+    /// Returns what the driver must do next.
+    pub fn poll_action(&mut self) -> Option<WatchAction> {
+        self.actions.pop_front()
+    }
+
+    /// Returns when the next tick is due.
+    #[must_use]
+    pub fn next_deadline_us(&self) -> u64 {
+        let waiting = self.groups.iter().filter(|group| group.link.is_none());
+        waiting.map(|group| group.retry_at_us).fold(self.refresh_at_us, u64::min)
+    }
+
+    /// Returns whether a retry is due that should use the client's latest knowledge of the cluster.
+    #[must_use]
+    pub fn needs_cluster_info(&self, now_us: u64) -> bool {
+        self.info_is_old && self.groups.iter().any(|group| group.is_due(now_us))
+    }
+
+    /// Adopts what the client knows, and closes links to addresses that no node has any more.
+    pub fn set_cluster_info(&mut self, info: ClusterInfo) {
+        self.info_is_old = false;
+        // This attempt does not wait for the refresh. The next one uses its result.
+        self.actions.push_back(WatchAction::RefreshTopology { fresh_us: FRESH_US });
+        if info.nodes.is_empty() {
+            return;
+        }
+        if info.addresses != self.info.addresses {
+            let outdated = self.links.extract_if(.., |key, link| info.addresses.get(key) != Some(&link.address));
+            self.actions.extend(outdated.map(|(_, link)| WatchAction::Close(link.id)));
+            self.groups.iter_mut().filter(|group| group.link.is_none()).for_each(|group| group.attempts = 0);
+        }
+        self.info = info;
+    }
+
+    /// Requests every group that has no link and whose pause is over.
+    pub fn tick(&mut self, now_us: u64) {
+        if self.refresh_at_us <= now_us {
+            self.refresh_at_us = now_us + REFRESH_EVERY_US;
+            self.actions.push_back(WatchAction::RefreshTopology { fresh_us: REFRESH_EVERY_US / 2 });
+        }
+        for number in 0..self.groups.len() as u32 {
+            if !self.groups[number as usize].is_due(now_us) {
+                continue;
+            }
+            let link = self.link_for(number);
+            let group = &mut self.groups[number as usize];
+            group.link = link;
+            if let Some(link) = link {
+                let request = WatchRequest { group: number, from: group.progress.ask(), prefix: self.prefix.clone() };
+                self.actions.push_back(WatchAction::Send(link, request));
+            } else {
+                self.info_is_old |= group.fail(self.info.nodes.len(), now_us);
+            }
+        }
+    }
+
+    /// Finds or opens the link to the replica whose turn it is. Returns `None` if that replica has no usable address.
+    fn link_for(&mut self, group: u32) -> Option<WatchLinkId> {
+        let ClusterInfo { cluster, shards, nodes, addresses, leaders, .. } = &self.info;
+        let leader = leaders.get(group as usize).copied().flatten();
+        let first = nodes.iter().position(|node| Some(*node) == leader).unwrap_or(group as usize);
+        let node = *nodes.get((first + self.groups[group as usize].skip) % nodes.len().max(1))?;
+        let shard = slots::shard_of_group(group, *shards);
+        if let Some(link) = self.links.get(&(node, shard)) {
+            return Some(link.id);
+        }
+        let (id, address) = (WatchLinkId(self.next_link), addresses.get(&(node, shard))?);
+        let to = Destination::shard(Some(*cluster), node, shard);
+        self.actions.push_back(WatchAction::Connect(id, Address::parse(address)?, to));
+        self.links.insert((node, shard), WatchLink { id, address: address.clone() });
+        self.next_link += 1;
+        Some(id)
+    }
+
+    /// Handles an event that arrived on a link.
+    ///
+    /// # Errors
+    /// The node rejects the watch, its changes are malformed, or the patience is used up.
+    pub fn receive(&mut self, link: WatchLinkId, event: WatchEvent, now_us: u64) -> Result<(), ClientError> {
+        self.refused_by.clear();
+        let (WatchEvent::Changes { group: number, .. } | WatchEvent::Ended { group: number, .. }) = event;
+        let Some(group) = self.groups.get_mut(number as usize).filter(|group| group.link == Some(link)) else {
+            return Ok(());
+        };
+        let mut messages = Vec::new();
+        match event {
+            WatchEvent::Changes { next, items, .. } => {
+                (group.attempts, group.failing_since_us) = (0, None);
+                let taken = group.progress.changes(number, next, &items, &mut messages);
+                taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
+            }
+            WatchEvent::Ended { end: WatchEnd::Compacted, index, .. } => {
+                group.link = None;
+                group.progress.compacted(number, index, &mut messages);
+            }
+            WatchEvent::Ended { end: WatchEnd::TooSlow, .. } => group.link = None,
+            WatchEvent::Ended { end: WatchEnd::BadRequest, message, .. } => {
+                return Err(ClientError::BadRequest { message });
+            }
+            WatchEvent::Ended { message, .. } => {
+                self.info_is_old |= group.fail(self.info.nodes.len(), now_us);
+                group.check_patience(number, self.info.nodes.len(), self.patience_us, now_us, &message)?;
+            }
+        }
+        if messages.is_empty() && group.progress.next() > 0 {
+            self.actions.push_back(WatchAction::Advance { group: number, index: group.progress.next() });
+        }
+        let mut messages = messages.into_iter().peekable();
+        while let Some(message) = messages.next() {
+            // The index of the first unread change. It stays the same until all changes of an entry are read.
+            let resume_at = match messages.peek() {
+                Some(WatchMessage::Change(unread)) => unread.index,
+                _ => group.progress.next(),
+            };
+            self.actions.push_back(WatchAction::Deliver(message, resume_at));
+        }
+        Ok(())
+    }
+
+    /// Handles the end of a link: its groups move to other nodes. `refusal` is set if the node refused this client.
+    ///
+    /// # Errors
+    /// Most nodes refuse this client. One refusal is not enough, because that node may not know a new user yet. Or the
+    /// patience is used up.
+    pub fn closed(&mut self, link: WatchLinkId, refusal: Option<ClientError>, now_us: u64) -> Result<(), ClientError> {
+        let node = self.links.extract_if(.., |_, open| open.id == link).next().map(|((node, _), _)| node);
+        self.info_is_old = true;
+        let nodes = self.info.nodes.len();
+        let problem =
+            node.map_or_else(|| String::from("a node has moved"), |node| format!("no connection to node {node}"));
+        for (number, group) in (0..).zip(&mut self.groups).filter(|(_, group)| group.link == Some(link)) {
+            group.fail(nodes, now_us);
+            group.check_patience(number, nodes, self.patience_us, now_us, &problem)?;
+        }
+        let Some(refusal) = refusal else { return Ok(()) };
+        self.refused_by.extend(node);
+        if 2 * self.refused_by.len() > nodes { Err(refusal) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,88 @@
+//! Client calls built on Redis commands: counters, expiring keys and command batches.
+//!
+//! Invariant: in a session each call takes effect once, however often it is sent.
+
+use super::operations::unexpected;
+use super::{Answer, Client, ClientError};
+use crate::{
+    redis::Value,
+    wire::{Consistency, Operation, OperationResult},
+};
+use std::time::Duration;
+
+impl Client {
+    /// Executes a command on keys of one group, such as `["INCR", "visits"]`. `tools/docs/redis.md` lists the commands.
+    ///
+    /// # Errors
+    /// [`ClientError`]. A failure of the command itself is returned as a [`Value::Error`].
+    pub async fn command(&self, words: &[&[u8]]) -> Result<Answer<Value>, ClientError> {
+        let answer = self.one(Operation::command(words)).await?;
+        Ok(Answer { value: reply(&answer.value)?, position: answer.position, term: answer.term })
+    }
+
+    /// Adds `by` to a key's integer value and returns the sum. An absent key counts as 0.
+    ///
+    /// # Errors
+    /// [`ClientError`]; `BadRequest` if the value is not a number or the sum overflows.
+    pub async fn increment(&self, key: impl AsRef<[u8]>, by: i64) -> Result<Answer<i64>, ClientError> {
+        let answer = self.command(&[b"INCRBY", key.as_ref(), by.to_string().as_bytes()]).await?;
+        match answer.value {
+            Value::Integer(value) => Ok(Answer { value, position: answer.position, term: answer.term }),
+            other => Err(failed(&other)),
+        }
+    }
+
+    /// Sets a key that expires after `time`, only if the key is absent. Returns whether it was set. This works as a
+    /// lock with a timeout: the reply's position is higher than that of every earlier holder.
+    ///
+    /// # Errors
+    /// [`ClientError`]; `BadRequest` if `time` is below a millisecond.
+    pub async fn put_if_absent_for(
+        &self,
+        key: impl AsRef<[u8]>,
+        value: impl AsRef<[u8]>,
+        time: Duration,
+    ) -> Result<Answer<bool>, ClientError> {
+        let milliseconds = time.as_millis().to_string();
+        let words = [b"SET", key.as_ref(), value.as_ref(), b"NX", b"PX", milliseconds.as_bytes()];
+        let answer = self.command(&words).await?;
+        let value = match answer.value {
+            Value::Text(_) => true,
+            Value::Null => false,
+            other => return Err(failed(&other)),
+        };
+        Ok(Answer { value, position: answer.position, term: answer.term })
+    }
+
+    /// Executes commands together if all keys have the versions in `checks` (0 means absent). Otherwise executes
+    /// nothing and returns `None`. A failed command returns its error and does not stop the others.
+    ///
+    /// # Errors
+    /// [`ClientError`]; `BadRequest` if the keys are not in one group.
+    pub async fn commands(
+        &self,
+        checks: &[(&[u8], u64)],
+        commands: &[&[&[u8]]],
+    ) -> Result<Answer<Option<Vec<Value>>>, ClientError> {
+        let checks = checks.iter().map(|(key, version)| Operation::Check { key: key.to_vec(), version: *version });
+        let operations = checks.chain(commands.iter().map(|words| Operation::command(words))).collect();
+        let answer = self.request(operations, Consistency::Linearizable).await?;
+        let (position, term) = (answer.position, answer.term);
+        if answer.value.iter().any(|result| matches!(result, OperationResult::ComparedVersion { swapped: false, .. })) {
+            return Ok(Answer { value: None, position, term });
+        }
+        let replies = answer.value.iter().filter(|result| !matches!(result, OperationResult::ComparedVersion { .. }));
+        let replies: Vec<Value> = replies.map(reply).collect::<Result<_, _>>()?;
+        Ok(Answer { value: Some(replies), position, term })
+    }
+}
+
+fn reply(result: &OperationResult) -> Result<Value, ClientError> {
+    let reply = if let OperationResult::Reply(reply) = result { Value::parse(reply) } else { None };
+    reply.ok_or_else(|| unexpected(result))
+}
+
+fn failed(value: &Value) -> ClientError {
+    let message = if let Value::Error(text) = value { text.clone() } else { format!("answered {value:?}") };
+    ClientError::BadRequest { message }
+}

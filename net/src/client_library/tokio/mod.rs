@@ -1,0 +1,335 @@
+//! Adapter of the client core to tokio: one task owns the core and its sockets, handles send it requests.
+//!
+//! ```text
+//!   Client (any number, any thread) ── bounded channel ──▶ Driver task: Core, sockets, timer
+//!                                   ◀──── oneshot ────────
+//! ```
+//!
+//! Invariants: the driver never blocks and is the only user of core and sockets; a call returns once, at its deadline at
+//! the latest, also when it takes several requests; calls and dials that wait are bounded in number and time; when the last
+//! handle is dropped the driver ends.
+//!
+//! The core makes all decisions.
+
+mod admin;
+mod commands;
+mod driver;
+mod operations;
+mod ranges;
+mod shard;
+mod stream;
+mod watch;
+
+pub use self::admin::Connector;
+pub use self::ranges::VersionCompared;
+pub use self::shard::ShardConnection;
+pub use self::watch::WatchStream;
+
+use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, task::Poll, time::Duration};
+
+use crate::tls::Tls;
+use crate::wire::{Consistency, Operation, OperationResult, Position};
+use ::tokio::net::{ToSocketAddrs, lookup_host};
+use ::tokio::sync::{mpsc, oneshot};
+use ::tokio::time::{Instant, sleep_until, timeout, timeout_at};
+
+use self::driver::Driver;
+use crate::client_library::address::unresolved;
+use crate::client_library::{ClientError, ClusterInfo, Core, ExplainedError, Options, OptionsError};
+
+/// Capacity of the channel from the handles to the driver.
+const QUEUE_MAX: usize = 1_024;
+/// No valid timeout is longer. A longer one could overflow the clock before the options are checked.
+const LONGEST_WAIT: Duration = Duration::from_secs(86_400);
+/// Bytes read from a socket at once.
+const READ_BYTES: usize = 64 << 10;
+
+/// A result and its position in the group's log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Answer<T> {
+    /// The result.
+    pub value: T,
+    /// The position in the log.
+    pub position: Position,
+    /// The term of a write's entry, or of the replica that served a read. It is 0 if no longer known, which can only
+    /// happen for a retried write.
+    pub term: u64,
+}
+
+/// Why connecting failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ConnectError {
+    /// The options are invalid.
+    #[error(transparent)]
+    Options(#[from] OptionsError),
+    /// None of the addresses can be resolved. The error names the one that failed first.
+    #[error("cannot resolve {0}")]
+    Resolve(#[from] io::Error),
+    /// The blocking client cannot start its background thread.
+    #[error("cannot start the thread of the client: {0}")]
+    Thread(io::Error),
+    /// Nobody answered in time.
+    #[error("no node of the cluster answered within {within:?}{}", problem.as_ref().map(|problem| format!("; last: {problem}")).unwrap_or_default())]
+    NoAnswer {
+        /// How long the client tried.
+        within: Duration,
+        /// The latest connection error.
+        problem: Option<String>,
+    },
+    /// The cluster refused this client.
+    #[error(transparent)]
+    Refused(ClientError),
+}
+
+type CallOutcome = Result<((Position, u64), CallReply), ClientError>;
+
+#[derive(Debug)]
+enum CallReply {
+    Results(Vec<OperationResult>),
+    Status(String),
+}
+
+#[derive(Debug)]
+enum DriverCommand {
+    Request {
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+        reply: oneshot::Sender<CallOutcome>,
+    },
+    Status {
+        node: u64,
+        shard: u16,
+        reply: oneshot::Sender<CallOutcome>,
+    },
+    Ready {
+        reply: oneshot::Sender<Result<(), ClientError>>,
+    },
+    Info {
+        reply: oneshot::Sender<ClusterInfo>,
+    },
+    Explain {
+        error: ClientError,
+        reply: oneshot::Sender<ExplainedError>,
+    },
+    Seeds(Vec<SocketAddr>),
+    Look {
+        fresh: Duration,
+    },
+}
+
+/// A client of a cluster. Clones share one driver, its connections and its sessions.
+#[derive(Clone, Debug)]
+pub struct Client {
+    commands: mpsc::Sender<DriverCommand>,
+    request_timeout: Duration,
+    connect_timeout: Duration,
+    tls: Tls,
+}
+
+impl Client {
+    /// Resolves the endpoints, starts the driver on the current runtime and waits until a node has sent the topology,
+    /// for `request_timeout` at most. `options.endpoints` are tried too. A name without an address is skipped, because
+    /// some name services forget a node while it is down. A name that resolves slowly does not hold up the others.
+    ///
+    /// # Errors
+    /// [`ConnectError`].
+    pub async fn connect<A: ToSocketAddrs + Debug>(hosts: &[A], mut options: Options) -> Result<Self, ConnectError> {
+        let within = options.request_timeout;
+        let deadline = Instant::now() + within.min(LONGEST_WAIT);
+        let mut lookups: Vec<_> = hosts.iter().map(|host| Box::pin(lookup(host))).collect();
+        let mut failure = None;
+        while options.endpoints.is_empty() && !lookups.is_empty() {
+            let late =
+                |_| ConnectError::NoAnswer { within, problem: Some(format!("no name server resolves {hosts:?}")) };
+            match timeout_at(deadline, first_of(&mut lookups)).await.map_err(late)? {
+                Ok(addresses) => options.endpoints = addresses,
+                Err(error) => failure = failure.or(Some(error)),
+            }
+        }
+        if let Some(error) = failure.filter(|_| options.endpoints.is_empty()) {
+            return Err(error.into());
+        }
+        let client = Self::start(options)?;
+        let (reply, mut answer) = oneshot::channel();
+        client.send(DriverCommand::Ready { reply }).await.map_err(ConnectError::Refused)?;
+        loop {
+            ::tokio::select! {
+                biased;
+                found = first_of(&mut lookups) => {
+                    client.send(DriverCommand::Seeds(found.unwrap_or_default())).await.map_err(ConnectError::Refused)?;
+                }
+                ready = &mut answer => match ready {
+                    Ok(ready) => return ready.map(|()| client).map_err(ConnectError::Refused),
+                    Err(_) => break,
+                },
+                () = sleep_until(deadline) => break,
+            }
+        }
+        Err(ConnectError::NoAnswer { within, problem: client.info().await.ok().and_then(|info| info.problem) })
+    }
+
+    /// Starts the driver on the current runtime without waiting for the cluster.
+    ///
+    /// # Errors
+    /// [`OptionsError`].
+    pub fn start(options: Options) -> Result<Self, OptionsError> {
+        let (request_timeout, connect_timeout) = (options.request_timeout, options.connect_timeout);
+        let tls = options.tls.clone();
+        let core = Core::new(options)?;
+        let (commands, queue) = mpsc::channel(QUEUE_MAX);
+        ::tokio::spawn(Driver::new(core, connect_timeout, tls.clone(), queue));
+        Ok(Self { commands, request_timeout, connect_timeout, tls })
+    }
+
+    /// Executes several operations on keys of one group atomically.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        self.request_within(operations, consistency, None).await
+    }
+
+    /// Like [`Client::request`], with a custom timeout.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request_within(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        timeout: Option<Duration>,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        self.request_with(operations, consistency, 0, timeout).await
+    }
+
+    /// As [`Client::request_within`], with a bound on the age of a stale read; 0 is none.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn request_with(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+    ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        let answer = self.begin(operations, consistency, max_staleness_ms, timeout).await?;
+        Self::end(answer).await
+    }
+
+    /// Submits a request without waiting for the reply, so that several can be in flight.
+    async fn begin(
+        &self,
+        operations: Vec<Operation>,
+        consistency: Consistency,
+        max_staleness_ms: u32,
+        timeout: Option<Duration>,
+    ) -> Result<oneshot::Receiver<CallOutcome>, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply }).await?;
+        Ok(answer)
+    }
+
+    /// Waits for the end of a request.
+    async fn end(answer: oneshot::Receiver<CallOutcome>) -> Result<Answer<Vec<OperationResult>>, ClientError> {
+        match answer.await.map_err(|_| ClientError::Closed { outcome_unknown: true })?? {
+            ((position, term), CallReply::Results(value)) => Ok(Answer { value, position, term }),
+            (_, CallReply::Status(_)) => {
+                Err(ClientError::BadRequest { message: String::from("answered with a status") })
+            }
+        }
+    }
+
+    /// The state of a shard of a node, JSON text.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn status(&self, node: u64, shard: u16) -> Result<String, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Status { node, shard, reply }).await?;
+        match answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })?? {
+            (_, CallReply::Status(json)) => Ok(json),
+            (_, CallReply::Results(_)) => {
+                Err(ClientError::BadRequest { message: String::from("answered with results") })
+            }
+        }
+    }
+
+    /// Returns the client's view of its cluster.
+    ///
+    /// # Errors
+    /// [`ClientError::Closed`].
+    pub async fn info(&self) -> Result<ClusterInfo, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Info { reply }).await?;
+        answer.await.map_err(|_| ClientError::Closed { outcome_unknown: false })
+    }
+
+    /// Adds the cause to the error of a call that has just ended; see [`Core::explain`].
+    pub async fn explain(&self, error: ClientError) -> ExplainedError {
+        let (reply, answer) = oneshot::channel();
+        let _ = self.send(DriverCommand::Explain { error: error.clone(), reply }).await; // a closed client drops `reply`
+        answer.await.unwrap_or_else(|_| error.into())
+    }
+
+    /// Returns the value of a call that has just ended.
+    ///
+    /// # Errors
+    /// Its error, with the cause.
+    pub async fn explained<T>(&self, result: Result<T, ClientError>) -> Result<T, ExplainedError> {
+        match result {
+            Ok(value) => Ok(value),
+            Err(error) => Err(self.explain(error).await),
+        }
+    }
+
+    /// Returns a function that gives the remaining time of a call that starts now.
+    fn time_left(&self) -> impl Fn() -> Duration + use<> {
+        let until = Instant::now() + self.request_timeout;
+        move || until.saturating_duration_since(Instant::now())
+    }
+
+    /// Like [`Client::info`], but waits until the cluster is known.
+    async fn known_info(&self) -> Result<ClusterInfo, ClientError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(DriverCommand::Ready { reply }).await?;
+        let late = |_| ClientError::DeadlineExceeded { outcome_unknown: false };
+        let answer = timeout(self.request_timeout, answer).await.map_err(late)?;
+        answer.map_err(|_| ClientError::Closed { outcome_unknown: false })??;
+        self.info().await
+    }
+
+    /// Starts a topology refresh, unless a topology was received within the last `fresh`. The result appears later in
+    /// [`Client::info`].
+    async fn look(&self, fresh: Duration) -> Result<(), ClientError> {
+        self.send(DriverCommand::Look { fresh }).await
+    }
+
+    async fn send(&self, command: DriverCommand) -> Result<(), ClientError> {
+        self.commands.send(command).await.map_err(|_| ClientError::Closed { outcome_unknown: false })
+    }
+}
+
+/// Waits for the first of these futures that is ready, and removes it. It never returns if there is none.
+async fn first_of<F: Future + Unpin>(futures: &mut Vec<F>) -> F::Output {
+    poll_fn(|context| {
+        for place in 0..futures.len() {
+            if let Poll::Ready(output) = std::pin::Pin::new(&mut futures[place]).poll(context) {
+                futures.remove(place);
+                return Poll::Ready(output);
+            }
+        }
+        Poll::Pending
+    })
+    .await
+}
+
+async fn lookup(host: impl ToSocketAddrs + Debug) -> io::Result<Vec<SocketAddr>> {
+    lookup_host(&host).await.map(Vec::from_iter).map_err(|error| unresolved(&host, &error))
+}

@@ -29,6 +29,7 @@ mod names;
 mod operator;
 mod raw;
 mod recover;
+mod released_data;
 mod room;
 mod scripts;
 mod secured;

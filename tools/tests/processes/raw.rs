@@ -10,6 +10,7 @@ use ringraft_client::blocking::BlockingStream;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::limits::Limits;
+use ringraft_net::tls::Tls;
 use ringraft_net::wire::{self, CLIENT_PROTOCOL_VERSION, Hello, Introduction, Reply, Request, Role, Welcome};
 use ringraft_tools::{admin::PATIENCE, credentials};
 
@@ -53,7 +54,12 @@ impl RawConnection {
     /// # Errors
     /// When no address accepts.
     pub(crate) fn connect(address: &str) -> Result<Self> {
-        let stream = BlockingStream::connect(address, &credentials::tls(address), PATIENCE)?;
+        Self::connect_with(address, &credentials::tls(address))
+    }
+
+    /// Like `connect`, with other credentials than those of the cluster's folder.
+    pub(crate) fn connect_with(address: &str, tls: &Tls) -> Result<Self> {
+        let stream = BlockingStream::connect(address, tls, PATIENCE)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
     }
 

@@ -1,0 +1,235 @@
+//! The data of every release opens whole: the folders, backups and recovery plans in `tools/tests/releases`.
+//!
+//! The released binaries wrote them, and `reported.json` in each is what that binary said of it (`make_data.py`).
+//! Invariant: nothing connects to the addresses in the data. Nodes get free ports with `--moved`, and the tests ask each
+//! shard directly.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use ringraft_net::frame::FrameKind;
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::{
+    self, AdminReply, AdminRequest, Consistency, Operation, OperationResult, Outcome, Reply, Request,
+};
+use ringraft_tools::authority::Authority;
+use ringraft_tools::credentials::Credentials;
+use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster};
+use ringraft_tools::{admin, credentials, ports};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::backup::does;
+use crate::client::done;
+use crate::harness::{Places, START_PATIENCE, binary, eventually, folder, place};
+use crate::local_cluster::ClusterIn;
+use crate::raw::{RawConnection, client_hello};
+
+/// The folder of a release's cluster, unpacked and moved to free ports.
+pub(crate) struct Released {
+    pub(crate) cluster: LocalCluster,
+    reported: Value,
+    folder: TempDir,
+    _place: Places,
+}
+
+impl Released {
+    pub(crate) fn unpack(archive: &str) -> Self {
+        let (_place, folder) = (place(), folder());
+        let archive = format!("{}/tests/releases/{archive}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+        let mut tar = Command::new("tar");
+        assert!(tar.args(["-xzf", &archive, "--no-same-owner", "-C"]).arg(folder.path()).status().unwrap().success());
+        let path = folder.path().join("cluster.json");
+        let mut file: ClusterFile = serde_json::from_value(json_of(&path)).unwrap();
+        let (old, mut moved) = (file.addresses(), Vec::new());
+        let addresses = |first: u16| (first..first + file.shards).map(|port| format!("127.0.0.1:{port}")).collect();
+        // `--moved` takes no address as both an old and a new one.
+        let mut free = std::iter::repeat_with(|| addresses(ports::free_run(file.shards).unwrap()))
+            .filter(|new: &Vec<String>| !new.iter().any(|address| old.contains(address)));
+        for node in &mut file.nodes {
+            let new = free.next().unwrap();
+            moved.push(format!("{}={}", node.addresses[0], new[0]));
+            node.arguments.push(format!("--listen={}", new[0]));
+            node.addresses = new;
+            node.http = None;
+        }
+        file.node_arguments.push(format!("--moved={}", moved.join(",")));
+        fs::write(path, serde_json::to_vec(&file).unwrap()).unwrap();
+        if file.secure {
+            let authority = Authority::create(&folder.path().join("tls"), &file.cluster_id).unwrap();
+            file.nodes.iter().for_each(|node| _ = authority.node(node.id, &[], 1).unwrap());
+            authority.user("admin", 1).unwrap();
+        }
+        let cluster = LocalCluster::open(folder.path(), binary(), Lifetime::Tied).unwrap();
+        Self { cluster, reported: json_of(&folder.path().join("reported.json")), folder, _place }
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).display().to_string()
+    }
+
+    /// Starts the nodes twice: the second time they read what this build has made of the data.
+    fn opens_whole(mut self) {
+        self.replays_to_the_hashes();
+        for _ in 0..2 {
+            self.cluster.start().unwrap();
+            self.cluster.wait_until_serving(START_PATIENCE).unwrap();
+            self.has_the_keys_and_users(self.folder.path());
+            self.gives_the_replies(self.cluster.file(), |_| true);
+            self.cluster.stop(START_PATIENCE).unwrap();
+        }
+    }
+
+    /// Every log replays to the state that the release had. No node runs for this, because a leader adds entries.
+    fn replays_to_the_hashes(&self) {
+        for node in &self.cluster.file().nodes {
+            let report = self.path(&format!("{}.report", node.id));
+            does(&["recover", "inspect", &self.path(&format!("node-{}/data", node.id)), "--to", &report]);
+            let replicas = json_of(&report)["replicas"].take();
+            for (group, hash) in self.reported["hashes"].as_object().unwrap() {
+                let replica = &replicas[group.parse::<usize>().unwrap()];
+                assert_eq!(replica["state_hash"], *hash, "group {group} of node {}", node.id);
+            }
+        }
+    }
+
+    /// Compares every key, value and version of the cluster in `directory`, and tries the rights of its users.
+    fn has_the_keys_and_users(&self, directory: &Path) {
+        let file = ClusterFile::read(directory).unwrap();
+        let listed = self.reported["list"].as_array().unwrap().iter();
+        let mut expected: BTreeMap<_, _> = listed
+            .map(|item| (bytes(item, "key"), (bytes(item, "value"), item["version"].as_u64().unwrap())))
+            .collect();
+        expected.retain(|key, _| !key.starts_with(b"\0ringraft/")); // only e249d82 shows the cluster's own keys
+        assert!(expected.len() > 100, "the release has listed its keys");
+        for group in 0..file.groups {
+            let all = Operation::Range { group, start: Vec::new(), end: Vec::new(), limit: 1_000, keys_only: false };
+            let reply = ask(&file, None, &frame_of(all));
+            let Ok([OperationResult::Items { items, more: false }]) = done(&reply) else { panic!("{reply:?}") };
+            for item in wire::items::all_items(items).unwrap() {
+                let found = (item.value.unwrap().to_vec(), item.version);
+                assert_eq!(expected.remove(item.key), Some(found), "{}", item.key.escape_ascii());
+            }
+        }
+        assert!(expected.is_empty(), "lost: {expected:?}");
+        if file.secure {
+            self.has_the_users(&file, &directory.join("tls"));
+        }
+    }
+
+    fn has_the_users(&self, file: &ClusterFile, certificates: &Path) {
+        let document = eventually(START_PATIENCE, || {
+            file.endpoints().iter().find_map(|address| {
+                match admin::connect(address).ok()?.0.administrate(&AdminRequest::Access).ok()? {
+                    AdminReply::Access { text } => serde_json::from_str::<Value>(&text).ok(),
+                    _ => None,
+                }
+            })
+        });
+        let document = document.expect("a node shows the users");
+        for part in ["enforced", "users", "roles"] {
+            assert_eq!(document[part], self.reported["access"][part]);
+        }
+        for (user, other) in [("snapshot", "log"), ("log", "snapshot")] {
+            Authority::open(certificates).unwrap().renewing(true).user(user, 1).unwrap();
+            let own = Credentials::read(&certificates.join(format!("{user}.json"))).unwrap();
+            let tls = Tls::of_client(own.dialing().unwrap());
+            let may = |operation| done(&ask(file, Some(&tls), &frame_of(operation))).is_ok();
+            let reads = |prefix: &str| may(Operation::Get { key: format!("{prefix}/1").into() });
+            // The comparison fails, so the state hash stays.
+            let writes = |prefix: &str| {
+                may(Operation::CompareVersion { key: format!("{prefix}/none").into(), version: 1, value: None })
+            };
+            let rights = [user, "shop", other].map(|prefix| (reads(prefix), writes(prefix)));
+            assert_eq!(rights, [(true, true), (true, false), (false, false)], "{user}");
+        }
+    }
+
+    /// Reads get the replies of the release. So do its writes in sessions, which are not applied again.
+    fn gives_the_replies(&self, file: &ClusterFile, is_sent: impl Fn(&Value) -> bool) {
+        for exchange in self.reported["exchanges"].as_array().unwrap().iter().filter(|exchange| is_sent(exchange)) {
+            let expected = wire::view_reply(&bytes(exchange, "reply")).unwrap().to_owned_reply();
+            let reply = ask(file, None, &bytes(exchange, "request"));
+            assert_eq!(reply.outcome, expected.outcome, "{}", exchange["what"]);
+            assert!(exchange["is_write"] == false || reply.position == expected.position, "{}", exchange["what"]);
+        }
+    }
+
+    /// A new cluster from this backup has everything but the sessions.
+    fn restores(&self, backup: &str) {
+        let directory = PathBuf::from(self.path("restored"));
+        let cluster = ClusterIn(&directory);
+        cluster.start(&format!("--nodes=1 --secure --restore={}", self.path(backup)));
+        self.has_the_keys_and_users(&directory);
+        self.gives_the_replies(&ClusterFile::read(&directory).unwrap(), |exchange| exchange["is_write"] == false);
+    }
+}
+
+fn json_of(path: impl AsRef<Path>) -> Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+/// The text `name` of an object, or the bytes of its `name_hex`.
+fn bytes(object: &Value, name: &str) -> Vec<u8> {
+    let Some(hex) = object[format!("{name}_hex")].as_str() else { return object[name].as_str().unwrap().into() };
+    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
+}
+
+fn frame_of(operation: Operation) -> Vec<u8> {
+    let (operations, consistency, mut frame) = (vec![operation], Consistency::Linearizable, Vec::new());
+    Request { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_frame(&mut frame, 0);
+    frame
+}
+
+/// Sends a request to one shard after the other, until one gives a final answer.
+fn ask(file: &ClusterFile, user: Option<&Tls>, request: &[u8]) -> Reply {
+    let ask_one = |address: &String| {
+        let mut connection = RawConnection::connect_with(address, user.unwrap_or(&credentials::tls(address))).ok()?;
+        connection.greet(&client_hello()).and_then(|_| connection.send(request)).ok()?;
+        let answer = connection.receive().ok().filter(|answer| answer.kind == FrameKind::Reply)?;
+        let reply = wire::view_reply(&answer.head).unwrap().to_owned_reply();
+        matches!(reply.outcome, Outcome::Done(_) | Outcome::BadRequest { .. } | Outcome::SessionExpired)
+            .then_some(reply)
+    };
+    eventually(START_PATIENCE, || file.addresses().iter().find_map(ask_one)).expect("a shard answers")
+}
+
+#[test]
+fn a_stopped_cluster_of_e249d82_opens_whole() {
+    Released::unpack("e249d82/stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_e249d82_opens_whole() {
+    Released::unpack("e249d82/killed").opens_whole();
+}
+
+#[test]
+fn a_stopped_cluster_of_22220e2_opens_whole() {
+    Released::unpack("22220e2/stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_22220e2_opens_whole() {
+    Released::unpack("22220e2/killed").opens_whole();
+}
+
+#[test]
+fn a_backup_of_22220e2_is_restored_whole() {
+    Released::unpack("22220e2/stopped").restores("backup");
+}
+
+#[test]
+fn a_recovery_that_22220e2_has_planned_is_finished() {
+    let released = Released::unpack("22220e2/killed");
+    let [report, plan, again, data, backup] =
+        ["report", "plan", "plan-again", "node-2/data", "backup"].map(|name| released.path(name));
+    does(&["recover", "plan", &report, "--lost=3,4", "--addresses-reused", "--to", &again]);
+    assert_eq!(json_of(&again)["groups"], json_of(&plan)["groups"]);
+    does(&["recover", "backup", &data, "--plan", &plan, "--to", &backup]);
+    released.restores("backup");
+}

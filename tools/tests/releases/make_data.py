@@ -1,0 +1,262 @@
+#!/usr/bin/env python3
+"""Lets a released binary write the data that tools/tests/processes/released_data.rs opens.
+
+    tools/tests/releases/make_data.py BINARY FOLDER
+
+It writes stopped.tar.gz and killed.tar.gz into FOLDER. Each is the folder of a local cluster, with `reported.json`:
+what the release itself said about its data. The first also has a backup, the second a recovery report and plan.
+Nothing in them ends before the year 2100. Certificates are left out, and the test makes its own.
+"""
+
+import binascii
+import json
+import os
+import signal
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, BinaryIO, TypeVar
+
+T = TypeVar("T")
+GROUPS = 3
+YEAR_2200_MS = "7258118400000"
+HELLO, REQUEST = 1, 4
+
+
+def eventually(what: str, ask: Callable[[], T | None]) -> T:
+    deadline = time.monotonic() + 60
+    while (answer := ask()) is None:
+        if time.monotonic() > deadline:
+            sys.exit(f"gave up on {what}")
+        time.sleep(0.1)
+    return answer
+
+
+def crc32c(data: bytes) -> int:
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def group_of(key: str) -> int:
+    return binascii.crc_hqx(key.encode(), 0) % 16384 * GROUPS // 16384
+
+
+def frame(kind: int, head: bytes) -> bytes:
+    header = struct.pack("<HBBIIII", 0x5252, 1, kind, len(head), 0, 0, crc32c(head))
+    return header + struct.pack("<I", crc32c(header)) + head
+
+
+def read_head(stream: BinaryIO) -> bytes:
+    return stream.read(struct.unpack_from("<I", stream.read(24), 4)[0])
+
+
+def request(operations: list[list[bytes]], client: int = 0, sequence: int = 0) -> bytes:
+    """The frame of a request (net/PROTOCOL.md). An operation is its tag with its fixed fields, and its byte strings."""
+    head = b"".join(text for _, *texts in operations for text in texts)
+    first, text_at = len(head), 0
+    for fixed, *texts in operations:
+        end = len(head) + 26
+        head += fixed
+        for text in texts:
+            head += struct.pack("<iI", text_at - len(head), len(text))
+            text_at += len(text)
+        head = head.ljust(end, b"\0")
+    head += struct.pack("<QQQB", client, sequence, min(sequence, 1), 0)
+    return frame(REQUEST, head + struct.pack("<iI", first - len(head), len(operations)))
+
+
+def resp(words: list[str]) -> bytes:
+    return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode()
+
+
+def commands(*lines: str) -> list[list[bytes]]:
+    return [[b"\x07\0\0\0\0\0", resp(line.split())] for line in lines]
+
+
+class Cluster:
+    """A local cluster of the release, in the working directory."""
+
+    def __init__(self, binary: Path) -> None:
+        self.binary = binary
+        # Redis commands, users, backups and recovery came with the same release.
+        self.is_first_release = "\n  backup " not in self.run("--help")
+        self.reported: dict[str, Any] = {"exchanges": []}
+
+    def run(self, *words: str, given: str = "") -> str:
+        done = subprocess.run([self.binary, *words], input=given, stdout=subprocess.PIPE, text=True, check=True, timeout=180)
+        return done.stdout
+
+    def ask(self, line: str, given: str = "") -> str:
+        return self.run(*line.split(), "--dir", ".", given=given)
+
+    def nodes(self) -> Any:
+        return json.loads(Path("cluster.json").read_text())["nodes"]
+
+    def at_leader(self, sent: bytes, read: Callable[[BinaryIO], bytes | None]) -> bytes:
+        """Sends bytes to one shard after the other, until `read` accepts the answer."""
+
+        def one_round() -> bytes | None:
+            for host, port in (address.split(":") for node in self.nodes() for address in node["addresses"]):
+                link = socket.create_connection((host, int(port)), timeout=10)
+                if not self.is_first_release:
+                    tls = ssl.create_default_context(cafile="tls/authority.pem")
+                    tls.load_cert_chain("tls/admin.pem", "tls/admin.key")
+                    link = tls.wrap_socket(link, server_hostname="localhost")
+                with link, link.makefile("rb") as stream:
+                    link.sendall(sent)
+                    if (answer := read(stream)) is not None:
+                        return answer
+            return None
+
+        return eventually(repr(sent), one_round)
+
+    def native(self, sent: bytes) -> bytes:
+        def read(stream: BinaryIO) -> bytes | None:
+            _welcome, reply = read_head(stream), read_head(stream)
+            return reply if reply[-31] == 0 else None  # the tag of the outcome: Done
+
+        return self.at_leader(frame(HELLO, struct.pack("<16sHBQHQHQ", b"", 3, 1, 0, 0, 0, 0xFFFF, 0)) + sent, read)
+
+    def redis(self, *lines: list[str]) -> bytes:
+        def read(stream: BinaryIO) -> bytes | None:
+            answer = b"".join(iter(lambda: stream.readline() or b"+PONG\r\n", b"+PONG\r\n"))
+            return None if answer.startswith(b"-") or b"\n-" in answer else answer
+
+        return self.at_leader(b"".join(map(resp, [*lines, ["PING"]])), read)
+
+    def note(self, what: str, sent: bytes, is_write: bool) -> None:
+        """Records a request with its reply. The test sends it again."""
+        exchange = {"what": what, "request_hex": sent.hex(), "reply_hex": self.native(sent).hex(), "is_write": is_write}
+        self.reported["exchanges"].append(exchange)
+
+    def in_session(self, what: str, operations: list[list[bytes]], key: str) -> None:
+        opened = self.native(request([[struct.pack("<BI", 4, group_of(key))]]))
+        self.note(what, request(operations, struct.unpack_from("<Q", opened, 1)[0], 1), True)
+
+    def write(self, part: str) -> None:
+        """Writes some of everything. `part` is in each key."""
+        self.ask("put-batch", "".join(f"{part}/{n}\tvalue {n}{'.' * n}\nboth/{n}\t{part}\n" for n in range(40)))
+        self.ask(f"delete snapshot/{len(part)}")
+        self.ask(f"put shop/{part} sold")
+        odd = [(b"bytes\0\xff\n", bytes(range(256))), (b"empty", b""), (b"k" * 4000, b"large " * 12000)]
+        for key, value in odd:
+            self.native(request([[b"\0", part.encode() + key, value]]))
+        self.in_session(f"a put in the {part}", [[b"\0", f"{part}-once".encode(), b"1"]], f"{part}-once")
+        if self.is_first_release:
+            return
+        tag = f"{{{part}}}"
+        for line in [
+            f"HSET {tag}hash a 1 b 2 c 3", f"HDEL {tag}hash b", f"RPUSH {tag}list a b c", f"LPOP {tag}list",
+            f"SADD {tag}set x y z", f"ZADD {tag}sorted 1.5 a -2 b inf c", f"INCRBYFLOAT {tag}float 0.1",
+            f"SET {tag}lasts v PXAT {YEAR_2200_MS}", f"PEXPIREAT {tag}hash {YEAR_2200_MS}", f"SET {tag}ended v PX 1",
+        ]:  # fmt: skip
+            self.redis(line.split())
+        ranged = [f"SET {tag}k c", f"GETRANGE {tag}k -1 -3", f"INCR {tag}count"]
+        self.redis(["MULTI"], *(line.split() for line in ranged), ["EXEC"])
+        self.in_session(f"{ranged} in the {part}", commands(*ranged), part)
+        script = (
+            "redis.call('SET', KEYS[1], 'c') local piece = redis.call('GETRANGE', KEYS[1], -1, -3) "
+            "redis.call('SET', KEYS[2], '<' .. piece .. '>') return piece"
+        )
+        self.redis(["EVAL", script, "2", f"{tag}k", f"{tag}scripted"])
+        self.ask(f"access role {part} --read shop/ --read {part}/ --write {part}/")
+        self.ask(f"access user {part} --role {part}")
+
+    def read(self, part: str) -> None:
+        for line in [
+            "HGETALL {}hash", "LRANGE {}list 0 -1", "SMISMEMBER {}set x y z w", "ZRANGE {}sorted 0 -1 WITHSCORES",
+            "PEXPIRETIME {}lasts", "PEXPIRETIME {}hash", "PEXPIRETIME {}list", "EXISTS {}ended",
+        ]:  # fmt: skip
+            line = line.format(f"{{{part}}}")
+            self.note(line, request(commands(line)), False)
+
+    def hashes(self) -> dict[int, str] | None:
+        """The state hash of each group, once all its replicas have applied their whole log."""
+        replicas = [group for shard in json.loads(self.ask("status --json"))["shards"] for group in shard["groups"]]
+        states = {(each["group"], each["last_index"], each["state_hash"]) for each in replicas}
+        is_settled = len(states) == GROUPS and all(each["last_applied"] == each["last_index"] for each in replicas)
+        return {group: state for group, _, state in sorted(states)} if is_settled else None
+
+    def settle(self) -> dict[int, str]:
+        time.sleep(3)  # replicas move, and expired keys leave
+        return eventually("equal replicas", self.hashes)
+
+    def fill(self, shards: int) -> None:
+        """Leaves one part of the data in snapshots and one in the log, each with a change of members."""
+        secure = [] if self.is_first_release else ["--secure"]
+        shape = ["--groups", str(GROUPS), "--shards", str(shards), *secure]
+        self.run("cluster", "start", "--dir", ".", *shape, "--", "--segment-bytes=32MiB", "--segment-pool=1")
+        if not self.is_first_release:
+            self.ask("access user admin --role admin")
+            self.ask("access on")
+        self.write("snapshot")
+        self.ask("cluster add")
+        self.settle()
+        self.ask("snapshot --all")
+        self.write("log")
+        self.ask("cluster remove 1")
+        self.reported["list"] = json.loads(self.ask("list --limit 0 --json"))["keys"]
+        if not self.is_first_release:
+            self.read("snapshot")
+            self.read("log")
+            self.reported["access"] = json.loads(self.ask("access show --json"))
+        self.reported["hashes"] = self.settle()
+
+    def stop(self) -> None:
+        if not self.is_first_release:
+            self.ask("backup --to backup")
+            self.redis("SET ends-while-stopped v PX 5000".split())
+            del self.reported["hashes"][group_of("ends-while-stopped")]  # its end is a new entry
+        self.ask("cluster stop")
+        time.sleep(5)
+
+    def kill(self) -> None:
+        for number in [signal.SIGSTOP, signal.SIGKILL]:
+            for node in self.nodes():
+                os.kill(node["pid"], number)
+        self.ask("cluster stop")  # waits until they are gone
+        if not self.is_first_release:
+            self.run("recover", "inspect", "node-2/data", "--to", "report")
+            self.run("recover", "plan", "report", "--lost", "3,4", "--addresses-reused", "--to", "plan")
+
+    def pack(self, archive: Path) -> None:
+        described = json.loads(Path("cluster.json").read_text())
+        for node in described["nodes"]:
+            node["pid"] = None
+        Path("cluster.json").write_text(json.dumps(described, indent=2))
+        Path("reported.json").write_text(json.dumps(self.reported))
+        for segment in Path().glob("node-*/data/wal/*/*.segment"):
+            subprocess.run(["fallocate", "--dig-holes", segment], check=True)
+        names = [name for name in ["cluster.json", "reported.json", "backup", "report", "plan"] if Path(name).exists()]
+        names += [f"node-{node['id']}/data" for node in described["nodes"]]
+        plain = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mtime=2026-01-01Z"]
+        subprocess.run(["tar", "-czf", archive, "--sparse", *plain, *names], check=True)
+
+
+def main() -> None:
+    binary, folder = (Path(argument).resolve() for argument in sys.argv[1:3])
+    for name, shards, end in [("stopped", 2, Cluster.stop), ("killed", 1, Cluster.kill)]:
+        # The system's temporary folder may be in memory, which has no direct I/O.
+        with tempfile.TemporaryDirectory(dir=folder) as work:
+            os.chdir(work)
+            cluster = Cluster(binary)
+            try:
+                cluster.fill(shards)
+                end(cluster)
+            finally:
+                cluster.ask("cluster stop")
+            cluster.pack(folder / f"{name}.tar.gz")
+
+
+if __name__ == "__main__":
+    main()

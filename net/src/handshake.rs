@@ -347,6 +347,14 @@ impl Dialer {
         Self { hello, introduction: None }
     }
 
+    /// A dialer that finds out whether a node of `cluster` speaks `protocol`. It greets as a client, so it leaves no trace.
+    #[must_use]
+    pub fn probe(cluster: [u8; 16], protocol: u16) -> Self {
+        let mut dialer = Self::client(cluster, ANY_NODE, ANY_SHARD);
+        dialer.hello.protocol = protocol;
+        dialer
+    }
+
     /// Appends the handshake frames. Send them in one write.
     pub fn start(&self, out: &mut Vec<u8>) {
         self.hello.append_frame(out);

@@ -18,6 +18,7 @@ mod keeper;
 mod load;
 mod lookup;
 mod observer;
+mod old_peers;
 pub mod reload;
 mod repeats;
 pub mod restore;
@@ -251,6 +252,7 @@ pub fn run_as(
     }
     let reloader = Reloader::new(reload, config.clone())?;
     let node = Arc::new(NodeContext::new(&config, &identity, tls, Arc::clone(&stop))?);
+    old_peers::check(&config, &node)?;
     observer.attach(&node);
     let config = Arc::new(config);
     let counters: Vec<watchdog::TurnCounter> = (0..config.shards).map(|_| Arc::new(AtomicU64::new(0))).collect();

@@ -1,19 +1,80 @@
-//! Upgrades from the binary in `RINGRAFT_BEFORE` and rolls one node back, while clients of both write.
+//! A node that its peers refuse is not reported as serving, and does not convert its log.
+//!
+//! `tools/tests/upgrade.sh` rolls a cluster from the newest release to this build.
 
-use std::env;
-use std::process::Command;
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use crate::harness::{binary, place};
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpListener;
+use std::thread;
+
+use ringraft_engine::exit;
+use ringraft_net::frame;
+use ringraft_net::limits::Limits;
+use ringraft_net::wire::{self, RefusalCode, Refused, Topology, Welcome};
+
+use crate::backup::fails;
+use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
+use crate::released_data::Released;
+
+/// Answers `count` greetings at `address` like a node that accepts only the protocol version `accepted`.
+fn peer(address: &str, accepted: Option<u16>, count: usize) {
+    let listener = TcpListener::bind(address).unwrap();
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten().take(count) {
+            let (mut received, mut answer) = ([0; frame::HEADER_BYTES + 47], Vec::new());
+            stream.read_exact(&mut received).unwrap();
+            let hello = wire::view_hello(frame::parse(&received, &Limits::HANDSHAKE).unwrap().unwrap().head).unwrap();
+            if Some(hello.protocol) == accepted {
+                let topology = Topology { epoch: 1, groups: 1, shards: 1, nodes: Vec::new(), leaders: vec![None] };
+                Welcome { cluster: hello.cluster, node: 3, shard: 0, topology }.append_frame(&mut answer);
+            } else {
+                Refused { code: RefusalCode::Protocol, message: String::new() }.append_frame(&mut answer);
+            }
+            stream.write_all(&answer).unwrap();
+        }
+    });
+}
 
 #[test]
-fn nodes_are_upgraded_one_by_one_under_load() {
-    let Some(before) = env::var_os("RINGRAFT_BEFORE") else {
-        println!("skipped: RINGRAFT_BEFORE does not name a `ringraft` binary to upgrade from");
-        return;
-    };
-    let _exclusive = place();
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/upgrade.sh");
-    let mut upgrade = Command::new(script);
-    upgrade.arg(before).arg(binary()).current_dir(env!("CARGO_TARGET_TMPDIR"));
-    assert!(upgrade.status().expect("bash is there").success(), "an operation failed, or a value is lost");
+fn a_node_keeps_its_old_log_while_a_peer_runs_e249d82() {
+    let mut released = Released::unpack("e249d82/killed");
+    let cluster = &mut released.cluster;
+    let (meta, address) = (cluster.data_directory(2).join("wal/shard-0/wal.meta"), &cluster.file().endpoints()[1]);
+    let before = fs::read(&meta).unwrap();
+    peer(address, Some(3), 2);
+    cluster.start_node(2).unwrap();
+    let ended = eventually(START_PATIENCE, || cluster.exit_status(2));
+    let said = cluster.log_tail(2);
+    assert_eq!(ended.and_then(|status| status.code()), Some(exit::USAGE), "{said}");
+    assert!(said.contains(&format!("node 3 at {address} runs release e249d82")), "{said}");
+    assert!(fs::read(&meta).unwrap() == before, "the log is converted");
+}
+
+/// A node with `tls = require` answers so.
+#[test]
+fn a_peer_that_refuses_every_version_is_not_taken_for_e249d82() {
+    let mut released = Released::unpack("e249d82/killed");
+    let cluster = &mut released.cluster;
+    peer(&cluster.file().endpoints()[1], None, 2);
+    cluster.start_node(2).unwrap();
+    let answer = eventually(START_PATIENCE, || ringraft_tools::status::shard(&cluster.file().endpoints()[0]).ok());
+    assert!(answer.is_some(), "{}", cluster.log_tail(2));
+}
+
+#[test]
+fn cluster_start_fails_if_all_peers_refuse_a_node() {
+    let mut cluster = TestCluster::start(&shape(3));
+    // Node 3 finds node 2 where it looks for node 1, and the other way round.
+    let [one, two] = [1, 2].map(|node| cluster.address(node));
+    let [named_one, named_two] = [&one, &two].map(|address| address.replace("127.0.0.1", "localhost"));
+    cluster.kill(3).unwrap();
+    cluster.add_arguments(3, &[&format!("--moved={one}={named_two},{two}={named_one}")]).unwrap();
+    cluster.start().unwrap();
+    cluster.serve();
+    let directory = cluster.node_directory(3).join("..").display().to_string();
+    let (code, said) = fails(&["cluster", "start", "--dir", &directory, "--patience-seconds=5"]);
+    assert!(code == 1 && said.contains("node 3 runs, but no other node has accepted it"), "{code} {said}");
+    assert!(said.contains("the other side wants node"), "{said}");
 }

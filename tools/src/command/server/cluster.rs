@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 use ringraft_engine::host::restore;
 use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
-use ringraft_tools::status::{self, GroupStatus};
+use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
 use serde_json::{Value, json};
 
 use super::prepare::{self, Prepare};
@@ -94,7 +94,8 @@ impl ClusterCommand {
     }
 }
 
-/// Creates a cluster, or starts its stopped nodes; returns when every group has a leader that serves requests.
+/// Creates a cluster, or starts its stopped nodes; returns when every group has a leader that serves requests, and every
+/// node has a link to another one.
 #[derive(Debug, Args)]
 #[command(after_help = START_EXAMPLES)]
 pub(crate) struct Start {
@@ -288,14 +289,14 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     }
     cluster.start()?;
     let patience = Duration::from_secs(arguments.patience_seconds);
-    let mut status = cluster.wait_until_serving(patience)?;
+    let mut status = wait_until_linked(&mut cluster, patience)?;
     if !arguments.restore.is_empty() {
         while (cluster.file().nodes.len() as u64) < arguments.nodes.unwrap_or(3) {
             cluster.add_node_at(arguments.port, http, None, JOIN_PATIENCE, |line| eprintln!("ringraft: {line}"))?;
         }
         wait_for_replicas(&cluster)?;
         cluster.finish_restore()?;
-        status = cluster.wait_until_serving(patience)?;
+        status = wait_until_linked(&mut cluster, patience)?;
     }
     let ids = cluster.file().nodes.iter().map(|node| node.id);
     let started: Vec<u64> = ids.filter(|id| cluster.has_started(*id)).collect();
@@ -315,6 +316,26 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     }
     println!("serving: {} group(s) have leaders; endpoints: {}", leaders.len(), cluster.file().endpoints().join(","));
     Ok(SUCCESS)
+}
+
+/// Waits until the cluster serves, and each node has a link to another one. A majority serves without the others, and a
+/// node that all its peers refuse still answers.
+fn wait_until_linked(cluster: &mut LocalCluster, patience: Duration) -> Result<ClusterStatus> {
+    let (deadline, has_peers) = (Instant::now() + patience, cluster.file().nodes.len() > 1);
+    let is_alone = |shard: &&ShardStatus| {
+        has_peers && shard.shard == 0 && shard.rest.get("peers_connected").is_some_and(|peers| *peers == json!([]))
+    };
+    loop {
+        let status = cluster.wait_until_serving(patience)?;
+        let Some(&ShardStatus { node, .. }) = status.shards.iter().find(is_alone) else { return Ok(status) };
+        ensure!(
+            Instant::now() < deadline,
+            "node {node} runs, but no other node has accepted it after {patience:?}: do what its log says, or give it more \
+             time (--patience-seconds){}",
+            cluster.log_tail(node)
+        );
+        thread::sleep(PAUSE);
+    }
 }
 
 /// Waits until every group is fully replicated. Before that, losing a node may lose data.

@@ -171,11 +171,8 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs the right to run real-time threads"]
     fn thieves_end_when_they_are_dropped() {
-        if let Err(error) = check() {
-            eprintln!("skipped: no real-time threads here: {error}");
-            return;
-        }
         let steal_threads = StealThreads::start(10, 1).unwrap();
         let stop = Arc::downgrade(&steal_threads.stop);
         drop(steal_threads);

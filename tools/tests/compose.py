@@ -133,8 +133,7 @@ def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     if os.geteuid() != 0:
-        print("skipped: namespaces need root")
-        return
+        sys.exit("namespaces need root")
     binary = Path(sys.argv[1]).resolve(strict=True)
     if "COMPOSE_TEST_FOLDER" in os.environ:
         check(up(Path(os.environ["COMPOSE_TEST_FOLDER"]), binary))

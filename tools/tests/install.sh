@@ -10,8 +10,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 WHOLE_STACKS_MIN_PERCENT=50
 
 if [ "$(id -u)" -ne 0 ]; then
-    echo 'skipped: a root file system of its own needs root'
-    exit 0
+    echo 'a root file system of its own needs root' >&2
+    exit 1
 fi
 work=$(mktemp -d /var/tmp/ringraft-install-XXXXXX) # on a disk, as nodes need it
 trap 'rm -rf "$work"' EXIT

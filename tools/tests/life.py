@@ -455,8 +455,7 @@ def main():
     if not 2 <= len(sys.argv) <= 3:
         sys.exit(__doc__)
     if os.geteuid() != 0:
-        print("skipped: machines of their own need root")
-        return
+        sys.exit("machines of their own need root")
     binary, before = Path(sys.argv[1]).resolve(), Path(sys.argv[-1]).resolve()
     folder = Path(tempfile.mkdtemp(prefix=".life-", dir=Path.cwd()))
     folder.chmod(0o755)

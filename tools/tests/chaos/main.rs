@@ -1,7 +1,6 @@
 //! Tests of `ringraft chaos`: some scenarios pass, faults that lose writes are found, nothing is left behind.
 //!
-//! Invariant: scenarios run one at a time, so they do not disturb each other's timing. Those that need missing
-//! privileges are skipped, and the reason is printed.
+//! Invariant: scenarios run one at a time, so they do not disturb each other's timing.
 
 use std::fs;
 use std::process::{Child, Command, Output, Stdio};
@@ -32,8 +31,8 @@ fn said(output: &Output) -> String {
     [&output.stdout[..], &output.stderr[..]].map(String::from_utf8_lossy).concat()
 }
 
-/// Runs a scenario and returns its result. If it was skipped, prints the reason and returns `None`.
-fn run(scenario: &str) -> Option<Value> {
+/// Runs a scenario and returns its result.
+fn run(scenario: &str) -> Value {
     let _one = exclusive();
     let output = chaos(&["--json", "--scenario", scenario]).output().expect("the binary runs");
     let said = said(&output);
@@ -41,17 +40,13 @@ fn run(scenario: &str) -> Option<Value> {
     let mut report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let run = report["runs"][0].take();
     assert_eq!(run["scenario"], scenario);
-    if run["verdict"] == "skipped" {
-        println!("SKIPPED: {scenario}: {}", run["reason"]);
-        return None;
-    }
     assert_eq!(run["verdict"], "ok", "{said}");
-    Some(run)
+    run
 }
 
 #[test]
 fn a_killed_leader_is_replaced_and_catches_up() {
-    let run = run("leader-kill-catchup").expect("it needs no rights");
+    let run = run("leader-kill-catchup");
     let summary = &run["summary"];
     assert!(summary["counts"]["done"].as_u64() > Some(100), "{summary}");
     assert_eq!(run["failovers_ms"].as_array().map(Vec::len), Some(1), "{run}");
@@ -59,20 +54,23 @@ fn a_killed_leader_is_replaced_and_catches_up() {
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn a_partition_drops_packets_and_the_majority_goes_on() {
-    let Some(run) = run("majority-partition") else { return };
+    let run = run("majority-partition");
     assert!(run["summary"]["packets_dropped"].as_u64() > Some(0), "{run}");
 }
 
 #[test]
+#[ignore = "needs root and /dev/fuse"]
 fn a_loss_of_power_loses_sectors_and_no_promise() {
-    let Some(run) = run("power-loss") else { return };
+    let run = run("power-loss");
     assert!(run["summary"]["disk_faults"].as_u64() > Some(0), "{run}");
 }
 
 #[test]
+#[ignore = "needs root and /dev/fuse"]
 fn writes_that_are_lost_are_found() {
-    let Some(run) = run("lying-disks") else { return };
+    let run = run("lying-disks");
     let steps = run["steps"].to_string();
     assert!(steps.contains("not linearizable") && steps.contains(" call "), "{run}");
 }
@@ -85,6 +83,7 @@ fn an_unknown_scenario_is_refused_by_name() {
 }
 
 #[test]
+#[ignore = "needs root, ip, nft and /dev/fuse"]
 fn an_interrupted_run_leaves_nothing_behind() {
     let _one = exclusive();
     for scenario in ["minority-partition", "stalled-disk-leader"] {
@@ -94,10 +93,6 @@ fn an_interrupted_run_leaves_nothing_behind() {
         let interrupted = kill_process(Pid::from_child(&child), Signal::INT);
         let output = child.wait_with_output().expect("its output");
         let said = said(&output);
-        if said.contains("skipped") {
-            println!("SKIPPED: {said}");
-            continue;
-        }
         interrupted.expect("it ran");
         assert_eq!(output.status.code(), Some(1), "{said}");
         assert!(said.contains("interrupted"), "{said}");

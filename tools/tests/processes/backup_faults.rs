@@ -30,10 +30,8 @@ fn backup_with(faults: &[&str], target: &Path, address: &str) -> (bool, String) 
 }
 
 #[test]
+#[ignore = "needs strace"]
 fn a_target_needs_few_operations_and_its_errors_name_it() {
-    if !Command::new("strace").args(["-o", "/dev/null", "true"]).status().is_ok_and(|status| status.success()) {
-        return eprintln!("skipped: strace does not run");
-    }
     let cluster = TestCluster::start(&shape(1));
     let address = cluster.address(1);
     does(&["put", "k", "v", "--addr", &address]);

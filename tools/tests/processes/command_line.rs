@@ -295,11 +295,8 @@ fn a_short_bench_succeeds_and_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "needs the right to run real-time threads"]
 fn steal_takes_the_cores_away_and_the_report_names_it() {
-    if let Err(error) = ringraft_bench::steal::check() {
-        eprintln!("skipped: no real-time threads here: {error}");
-        return;
-    }
     let _one = place();
     let folder = folder();
     let place = folder.path().to_string_lossy();

@@ -34,32 +34,20 @@ struct Mounted {
 }
 
 impl Mounted {
-    /// Runs `mount ARGUMENTS... AT`. If that is not allowed, prints the reason and returns `None`.
-    fn new(at: &Path, arguments: &[&str]) -> Option<Self> {
+    /// Runs `mount ARGUMENTS... AT`.
+    fn new(at: &Path, arguments: &[&str]) -> Self {
         fs::create_dir_all(at).expect("a mount point");
-        let output = Command::new("mount").args(arguments).arg(at).stdin(Stdio::null()).output();
-        match output {
-            Ok(output) if output.status.success() => Some(Self { at: at.to_owned() }),
-            Ok(output) => {
-                println!("SKIPPED: cannot mount {arguments:?}: {}", String::from_utf8_lossy(&output.stderr).trim());
-                None
-            }
-            Err(error) => {
-                println!("SKIPPED: cannot run mount: {error}");
-                None
-            }
-        }
+        let output = Command::new("mount").args(arguments).arg(at).stdin(Stdio::null()).output().expect("mount runs");
+        assert!(output.status.success(), "cannot mount {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+        Self { at: at.to_owned() }
     }
 
     /// A new ext4 in a file.
-    fn image(folder: &Path, bytes: u64, option: &str) -> Option<Self> {
+    fn image(folder: &Path, bytes: u64, option: &str) -> Self {
         let image = folder.join("image");
         File::create(&image).and_then(|file| file.set_len(bytes)).expect("an image file");
         let made = Command::new("mkfs.ext4").args(["-q", "-F", "-m", "0"]).arg(&image).status();
-        if !made.as_ref().is_ok_and(std::process::ExitStatus::success) {
-            println!("SKIPPED: cannot run mkfs.ext4: {made:?}");
-            return None;
-        }
+        assert!(made.expect("mkfs.ext4 runs").success());
         Self::new(&folder.join("mounted"), &["-o", &format!("loop{option}"), &image.to_string_lossy()])
     }
 }
@@ -95,31 +83,34 @@ fn a_folder_that_is_no_folder_is_refused() {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_read_only_folder_is_refused() {
     let _one = place();
     let folder = folder();
-    let Some(mounted) = Mounted::image(folder.path(), 16 << 20, ",ro") else { return };
+    let mounted = Mounted::image(folder.path(), 16 << 20, ",ro");
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(said.contains("Read-only file system"), "{said}");
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_folder_that_is_too_small_is_refused() {
     let _one = place();
     let folder = folder();
-    let Some(mounted) = Mounted::image(folder.path(), 24 << 20, "") else { return };
+    let mounted = Mounted::image(folder.path(), 24 << 20, "");
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(said.to_lowercase().contains("no space"), "{said}");
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_file_system_without_direct_io_is_refused() {
     let _one = place();
     let folder = folder();
     // ramfs has neither a disk nor O_DIRECT.
-    let Some(mounted) = Mounted::new(&folder.path().join("ram"), &["-t", "ramfs", "ramfs"]) else { return };
+    let mounted = Mounted::new(&folder.path().join("ram"), &["-t", "ramfs", "ramfs"]);
     let (code, said) = start_on(&mounted.at.join("data"), &["--init"]);
     assert_eq!(code, Some(73), "{said}");
     assert!(
@@ -230,10 +221,11 @@ const VALUE_BYTES: usize = 64 << 10;
 const FILLER_BYTES: u64 = 48 << 20;
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
     let _one = place();
     let folder = folder();
-    let Some(mounted) = Mounted::image(folder.path(), 176 << 20, "") else { return };
+    let mounted = Mounted::image(folder.path(), 176 << 20, "");
     let filler = mounted.at.join("filler");
     fs::write(&filler, vec![1; FILLER_BYTES as usize]).expect("a filler");
     let mut cluster =
@@ -281,10 +273,11 @@ fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
 }
 
 #[test]
+#[ignore = "needs root, to mount a file system"]
 fn a_node_starts_again_on_a_full_disk() {
     let _one = place();
     let folder = folder();
-    let Some(mounted) = Mounted::image(folder.path(), 320 << 20, "") else { return };
+    let mounted = Mounted::image(folder.path(), 320 << 20, "");
     let mut cluster =
         LocalCluster::create(&mounted.at.join("cluster"), binary(), Lifetime::Tied, &shape(1)).expect("a cluster");
     cluster.start().expect("it starts");

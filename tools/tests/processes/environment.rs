@@ -31,12 +31,11 @@ fn flags(data: &std::path::Path, address: &str) -> Vec<String> {
     flags
 }
 
-/// Runs the binary where the kernel refuses this system call; `None`: there is no python3.
-fn refusing(call: i64, errno: i32, arguments: &[String]) -> Option<Output> {
+/// Runs the binary where the kernel refuses this system call.
+fn refusing(call: i64, errno: i32, arguments: &[String]) -> Output {
     let mut command = Command::new("python3");
     command.args(["-c", REFUSING, &call.to_string(), &errno.to_string()]).arg(binary()).args(arguments);
-    let output = command.stdin(Stdio::null()).output();
-    output.inspect_err(|error| println!("SKIPPED: cannot run python3: {error}")).ok()
+    command.stdin(Stdio::null()).output().expect("python3 runs")
 }
 
 #[track_caller]
@@ -46,13 +45,14 @@ fn cannot_start(call: i64, errno: i32, further: &[&str], reason: &str) {
     let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
     let mut arguments = flags(&folder.path().join("data"), &address);
     arguments.extend(further.iter().copied().map(String::from));
-    let Some(output) = refusing(call, errno, &arguments) else { return };
+    let output = refusing(call, errno, &arguments);
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(73), "{said}");
     assert!(said.contains(reason) && !said.contains("panic"), "{said}");
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn without_io_uring_a_node_says_so() {
     let reason = "does not let this process use io_uring";
     for errno in [libc::EPERM, libc::ENOSYS] {
@@ -61,7 +61,7 @@ fn without_io_uring_a_node_says_so() {
         let folder = folder();
         let doctor =
             ["doctor", "--seconds=1", "--json", "--data-dir", &folder.path().to_string_lossy()].map(String::from);
-        let Some(output) = refusing(libc::SYS_io_uring_setup, errno, &doctor) else { return };
+        let output = refusing(libc::SYS_io_uring_setup, errno, &doctor);
         let reported: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
         let findings = reported["findings"].as_array().expect("a list");
         let finding = findings.iter().find(|finding| finding["check"] == "io_uring works").expect("it is looked at");
@@ -72,6 +72,7 @@ fn without_io_uring_a_node_says_so() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn a_forbidden_core_is_named() {
     cannot_start(libc::SYS_sched_setaffinity, libc::EINVAL, &["--cpus=0"], "cpus names core 0");
 }

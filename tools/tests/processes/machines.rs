@@ -77,15 +77,14 @@ fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
 }
 
 impl Partition {
-    /// `None`, with the reason printed, if this machine or user gets no loop device.
-    fn create() -> Option<Self> {
+    fn create() -> Self {
         let folder = folder();
         let (image, node, mounted) =
             (folder.path().join("image"), folder.path().join("node"), folder.path().join("disk"));
         fs::File::create(&image).and_then(|file| file.set_len(600 << 20)).expect("a sparse file");
         let device =
             run("losetup", &["--find", "--show", "--partscan", "--sector-size=4096", &image.to_string_lossy()]);
-        let device = device.inspect_err(|why| println!("SKIPPED: a loop device needs root: {why}")).ok()?;
+        let device = device.expect("a loop device");
         let made = Self { device, mounted, folder };
         run("addpart", &[&made.device, "1", "2048", "1200000"]).expect("a partition");
         let name = made.device.trim_start_matches("/dev/");
@@ -102,7 +101,7 @@ impl Partition {
         run("mkfs.ext4", &["-q", &node]).expect("a file system");
         fs::create_dir(&made.mounted).expect("a folder");
         run("mount", &[&node, &made.mounted.to_string_lossy()]).expect("it is mounted");
-        Some(made)
+        made
     }
 }
 
@@ -114,9 +113,10 @@ impl Drop for Partition {
 }
 
 #[test]
+#[ignore = "needs root, for a loop device"]
 fn a_node_serves_from_a_partition_once_its_blocks_fit_the_sectors() {
     let _place = place();
-    let Some(partition) = Partition::create() else { return };
+    let partition = Partition::create();
     let (folder, data) = (partition.folder.path(), partition.mounted.join("data"));
     for method in ["auto", "fdatasync"] {
         let (config, _) = configure(folder, &data, &format!("block_bytes = 512\nflush_method = '{method}'"));
@@ -153,12 +153,13 @@ fn doctor_looks_where_the_log_would_be() {
 }
 
 #[test]
+#[ignore = "needs two cores"]
 fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
     let (_place, folder) = (place(), folder());
     let allowed = rustix::thread::sched_getaffinity(None).expect("a mask");
     let cores: Vec<usize> = (0..rustix::thread::CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
     let ([first, second, ..], 2..) = (&cores[..], ringraft_engine::host::usable_cores()) else {
-        return println!("SKIPPED: this needs two cores");
+        panic!("this process may use only one core");
     };
     let (mask, data) = (first.to_string(), folder.path().join("data"));
     let ask = |command: &[&str], further: &str| {

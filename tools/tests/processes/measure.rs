@@ -109,36 +109,33 @@ fn may_look() -> bool {
 }
 
 #[test]
+#[ignore = "needs perf, and the right to profile the kernel"]
 fn the_way_of_the_document_ends_at_functions() {
-    if may_look() {
-        let _one = exclusive();
-        let folder = tempfile::tempdir().expect("a folder");
-        let commands = commands().try_into();
-        let [load, compared, before, now]: [String; 4] = commands.expect("four commands");
-        assert!(load.starts_with("load="), "{load}");
-        let run = |way: &String, load: &str| {
-            let mut shell = Command::new("bash");
-            shell.args(["-c", way]).env("load", load);
-            shell.env("before", binary()).env("now", binary()).current_dir(folder.path());
-            let output = shell.output().expect("bash runs");
-            let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
-            (output.status.code(), text.concat())
-        };
-        // All rounds would take a minute, so check only that it reaches the first.
-        let (code, text) = run(&compared, "--no-such-flag");
-        assert!(code == Some(1) && text.contains("round 1") && text.contains("--no-such-flag"), "{code:?}: {text}");
-        let load = "--rate 300 --warmup 200ms --duration 1s";
-        let (code, text) = run(&before, load);
-        assert!(code == Some(0) && text.contains("own time") && text.contains("(leader)"), "{code:?}: {text}");
-        assert!(!text.contains("of the stacks are whole"), "{text}");
-        let (code, text) = run(&now, load);
-        assert!(code == Some(0) && text.contains("us per operation"), "{code:?}: {text}");
-        assert!(text.contains("the recording has only") && text.contains("the baseline has only"), "{text}");
-        for file in ["on-cpu.svg", "off-cpu.svg", "difference.svg"] {
-            let graph = fs::read_to_string(folder.path().join("profile-now").join(file)).expect(file);
-            assert!(graph.contains("shard-0"), "{file}");
-        }
-    } else {
-        eprintln!("skipped: `perf` is not installed, or may not be used here");
+    let _one = exclusive();
+    let folder = tempfile::tempdir().expect("a folder");
+    let commands = commands().try_into();
+    let [load, compared, before, now]: [String; 4] = commands.expect("four commands");
+    assert!(load.starts_with("load="), "{load}");
+    let run = |way: &String, load: &str| {
+        let mut shell = Command::new("bash");
+        shell.args(["-c", way]).env("load", load);
+        shell.env("before", binary()).env("now", binary()).current_dir(folder.path());
+        let output = shell.output().expect("bash runs");
+        let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+        (output.status.code(), text.concat())
+    };
+    // All rounds would take a minute, so check only that it reaches the first.
+    let (code, text) = run(&compared, "--no-such-flag");
+    assert!(code == Some(1) && text.contains("round 1") && text.contains("--no-such-flag"), "{code:?}: {text}");
+    let load = "--rate 300 --warmup 200ms --duration 1s";
+    let (code, text) = run(&before, load);
+    assert!(code == Some(0) && text.contains("own time") && text.contains("(leader)"), "{code:?}: {text}");
+    assert!(!text.contains("of the stacks are whole"), "{text}");
+    let (code, text) = run(&now, load);
+    assert!(code == Some(0) && text.contains("us per operation"), "{code:?}: {text}");
+    assert!(text.contains("the recording has only") && text.contains("the baseline has only"), "{text}");
+    for file in ["on-cpu.svg", "off-cpu.svg", "difference.svg"] {
+        let graph = fs::read_to_string(folder.path().join("profile-now").join(file)).expect(file);
+        assert!(graph.contains("shard-0"), "{file}");
     }
 }

@@ -17,24 +17,17 @@ const SILENT: &str = "silent.invalid:7100";
 struct WithoutNames(Child);
 
 impl WithoutNames {
-    /// Starts the binary. Returns `None` if this user may not make a namespace.
-    fn start(folder: &Path, arguments: &[&str]) -> Option<Self> {
+    /// Starts the binary.
+    fn start(folder: &Path, arguments: &[&str]) -> Self {
         let setup = "mount --bind hosts /etc/hosts && mount --bind nsswitch.conf /etc/nsswitch.conf && exec \"$@\"";
-        let command = |program: &Path| {
-            let mut command = Command::new("unshare");
-            command.args(["--map-root-user", "--mount", "sh", "-c", setup, "sh"]).arg(program).current_dir(folder);
-            command.stdin(Stdio::piped()).stdout(Stdio::null());
-            command
-        };
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--mount", "sh", "-c", setup, "sh"]).arg(binary()).current_dir(folder);
+        command.stdin(Stdio::piped()).stdout(Stdio::null());
         if !folder.join("hosts").exists() {
             assert!(Command::new("mkfifo").arg(folder.join("hosts")).status().expect("it runs").success());
             fs::write(folder.join("nsswitch.conf"), "hosts: files\n").expect("a file");
         }
-        if !command(Path::new("true")).status().is_ok_and(|status| status.success()) {
-            eprintln!("skipped: no mount namespace");
-            return None;
-        }
-        Some(Self(command(binary()).args(arguments).spawn().expect("it runs")))
+        Self(command.args(arguments).spawn().expect("it runs"))
     }
 
     fn exit_code(&mut self) -> Option<i32> {
@@ -50,6 +43,7 @@ impl Drop for WithoutNames {
 }
 
 #[test]
+#[ignore = "needs the right to make a mount namespace"]
 fn a_node_listens_and_stops_although_the_name_of_a_peer_never_resolves() {
     let (_place, folder) = (place(), folder());
     let first = ports::free_run(2).expect("ports");
@@ -57,7 +51,7 @@ fn a_node_listens_and_stops_although_the_name_of_a_peer_never_resolves() {
     let (peers, id) = (format!("--peers=1={own},2={SILENT}"), format!("--cluster-id={}", "7".repeat(32)));
     let node = ["node", "--init", "--id=1", "--data-dir=data", "--stop-on-stdin-end", &peers, &id, &http];
     let small = ["--segment-bytes=32MiB", "--segment-pool=1", "--open-network=on", "--log-level=error"];
-    let Some(mut node) = WithoutNames::start(folder.path(), &[&node[..], &small].concat()) else { return };
+    let mut node = WithoutNames::start(folder.path(), &[&node[..], &small].concat());
     eventually(START_PATIENCE, || admin::connect(&own).ok()).expect("it listens");
     // Without a leader, the gateway tries every node.
     let refused = crate::http::get(&format!("127.0.0.1:{}", first + 1), "/kv/k?timeout_ms=500");
@@ -67,6 +61,7 @@ fn a_node_listens_and_stops_although_the_name_of_a_peer_never_resolves() {
 }
 
 #[test]
+#[ignore = "needs the right to make a mount namespace"]
 fn commands_end_although_a_name_never_resolves() {
     let (cluster, folder) = (TestCluster::start(&shape(1)), folder());
     let both = format!("--endpoints={SILENT},{}", cluster.address(1));
@@ -75,7 +70,7 @@ fn commands_end_although_a_name_never_resolves() {
         (&["node", "list", &both], 0),
         (&["put", "k", "v", "--timeout-ms=200", "--endpoints", SILENT], 1),
     ] {
-        let Some(mut command) = WithoutNames::start(folder.path(), arguments) else { return };
+        let mut command = WithoutNames::start(folder.path(), arguments);
         assert_eq!(command.exit_code(), Some(code), "{arguments:?}");
     }
 }

@@ -52,11 +52,8 @@ fn a_formatted_node_tells_its_service_manager_how_it_is() {
 }
 
 #[test]
+#[ignore = "needs systemd-analyze"]
 fn systemd_takes_the_units_and_calls_them_safe() {
-    if Command::new("systemd-analyze").arg("--version").output().is_err() {
-        println!("skipped: there is no systemd-analyze");
-        return;
-    }
     let place = folder();
     for name in ["ringraft.service", "ringraft-backup.service", "ringraft-backup.timer"] {
         let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy").join(name);

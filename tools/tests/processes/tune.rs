@@ -47,6 +47,7 @@ fn settings_are_changed_once() {
 }
 
 #[test]
+#[ignore = "needs systemd-analyze"]
 fn the_unit_for_the_boot_is_one_that_systemd_takes() {
     let place = folder();
     let unit = place.path().join("ringraft-tune.service").to_string_lossy().into_owned();
@@ -57,10 +58,8 @@ fn the_unit_for_the_boot_is_one_that_systemd_takes() {
     }
     let lines = fs::read_to_string(&unit).expect("the unit");
     assert!(lines.contains(&format!("ExecStart=\"{}\" tune --apply", binary().display())), "{lines}");
-    match Command::new("systemd-analyze").args(["verify", "--man=no", &unit]).output() {
-        Err(_) => println!("skipped: there is no systemd-analyze"),
-        Ok(said) => assert!(said.status.success() && said.stdout.is_empty() && said.stderr.is_empty(), "{said:?}"),
-    }
+    let said = Command::new("systemd-analyze").args(["verify", "--man=no", &unit]).output().expect("it runs");
+    assert!(said.status.success() && said.stdout.is_empty() && said.stderr.is_empty(), "{said:?}");
     fs::write(&unit, "[Unit]\n").expect("a foreign one");
     let refused = ringraft(&["tune", "--data-dir", &data, "--boot-unit", &unit]);
     assert_eq!(refused.status.code(), Some(1), "{refused:?}");

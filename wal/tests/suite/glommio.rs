@@ -369,10 +369,7 @@ fn a_half_made_segment_file_is_made_again() {
 #[test]
 fn a_file_system_in_memory_is_refused() {
     let shm = Path::new("/dev/shm");
-    if ringraft_wal::glommio::file_system_of(shm) != "tmpfs" {
-        return; // this machine has none to try
-    }
-    let Ok(folder) = tempfile::tempdir_in(shm) else { return };
+    let folder = tempfile::tempdir_in(shm).expect("Linux has a tmpfs there");
     let (error, text) = refused(folder.path(), config());
     assert!(matches!(error, OpenError::DirectIo { .. }), "{text}");
     assert!(text.contains("tmpfs") && text.contains("ext4 or XFS"), "{text}");

@@ -2,7 +2,7 @@
 # Rolls a cluster under load from one release to the next, node by node, and one node back again if the log allows it.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
-# Run it before a release with the binary of the latest one: no operation may fail.
+# No operation may fail. tools/tests/releases/build.sh builds a release.
 set -euo pipefail
 before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
@@ -10,6 +10,8 @@ after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringr
 folder=$(mktemp -d "$PWD/.upgrade-XXXXXX")
 cluster=$folder/cluster
 finish() {
+    touch "$folder/rolled"
+    wait
     "$after" cluster stop --dir "$cluster" >/dev/null 2>&1 || true
     rm -rf "$folder"
 }
@@ -26,8 +28,19 @@ roll() { # roll ID BINARY
     local pid
     pid=$(node_pid "$1")
     kill -TERM "$pid"
-    while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
-    "$2" cluster start --dir "$cluster" >/dev/null
+    timeout 60 tail --pid "$pid" --sleep-interval 0.05 --follow /dev/null
+    "$2" cluster start --dir "$cluster" >/dev/null || return
+    "$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
+    sleep 2 # each mixture of releases serves for a while
+}
+
+# Puts load on the cluster until all nodes are rolled, for ten minutes at most.
+load() { # load BINARY REPORT
+    for _ in {1..60}; do
+        "$1" bench --endpoints "$endpoints" --rate 300 --duration 10s --json >"$2"
+        [ ! -e "$folder/rolled" ] || return 0
+    done
+    return 1
 }
 
 "$before" cluster start --dir "$cluster" --groups 2 >/dev/null
@@ -38,7 +51,7 @@ print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["no
 # Clients of both releases run during all steps.
 loads=()
 for binary in "$before" "$after"; do
-    "$binary" bench --endpoints "$endpoints" --rate 300 --duration 30s --json >"$folder/load-${#loads[@]}.json" &
+    load "$binary" "$folder/load-${#loads[@]}.json" &
     loads+=($!)
 done
 for id in 1 2 3; do
@@ -57,11 +70,13 @@ else
     echo 'BEFORE refuses the newer log of node 2'
     "$after" cluster start --dir "$cluster" >/dev/null
 fi
+touch "$folder/rolled"
 for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
 done
 
 [ "$("$after" get kept --dir "$cluster")" = 'from BEFORE' ] || { echo 'a value is lost' >&2; exit 1; }
+"$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
 for id in 1 2 3; do
     # Each node records its own instance, and those of both peers once they have connected with the new version.
     [ "$(grep -c '^    "' "$cluster/node-$id/data/instances.json")" -eq 3 ] ||

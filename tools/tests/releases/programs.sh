@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Compiles the program of each release against this tree, as a package of its own, and runs it against a cluster.
+#   tools/tests/releases/programs.sh [BINARY]
+# BINARY runs the cluster; it is the dev build of this tree unless it is named.
+set -euo pipefail
+root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../..")
+build=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
+binary=$(realpath "${1:-$build/debug/ringraft}")
+
+mkdir -p "$build/releases"
+cluster=$(mktemp -d "$build/releases/cluster-XXXXXX")
+finish() {
+    "$binary" cluster stop --dir "$cluster" >/dev/null || true
+    rm -rf "$cluster" "$root"/tools/tests/releases/*/Cargo.lock
+}
+trap finish EXIT
+
+started=$("$binary" cluster start --dir "$cluster" --groups 3 -- --segment-bytes=32MiB --segment-pool=1)
+endpoint=${started##*[ ,]}
+for manifest in "$root"/tools/tests/releases/*/Cargo.toml; do
+    folder=$(dirname "$manifest")
+    cp "$root/Cargo.lock" "$folder" # the versions that this tree is tested with
+    timeout 1800 cargo run --quiet --manifest-path "$manifest" --target-dir "$build/releases/target" -- "$endpoint"
+    echo "the program of $(basename "$folder") works"
+done

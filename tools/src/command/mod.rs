@@ -313,7 +313,7 @@ mod tests {
         }
     }
 
-    /// Scripts rely on flags, so a retired flag stays for one release alongside its replacement.
+    /// Scripts rely on flags, so a flag of a release works in every later one. A better name stands beside it.
     #[test]
     fn flags_stay() {
         fn walk(command: &clap::Command, path: &str, found: &mut Vec<String>) {

@@ -65,7 +65,7 @@ impl Released {
             authority.user("admin", 1).unwrap();
         }
         let cluster = LocalCluster::open(folder.path(), binary(), Lifetime::Tied).unwrap();
-        Self { cluster, reported: json_of(&folder.path().join("reported.json")), folder, _place }
+        Self { cluster, reported: json_of(folder.path().join("reported.json")), folder, _place }
     }
 
     fn path(&self, name: &str) -> String {

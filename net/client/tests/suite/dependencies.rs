@@ -22,7 +22,7 @@ fn built_for(package: &str) -> BTreeSet<String> {
 #[test]
 fn the_client_needs_neither_glommio_nor_the_code_of_a_node() {
     let packages = built_for("ringraft-client");
-    assert!(!packages.iter().any(|name| name == "glommio" || name.contains("uring")), "{packages:?}");
+    assert!(!packages.iter().any(|name| name.contains("glommio") || name.contains("uring")), "{packages:?}");
     let own: Vec<_> = packages.iter().filter(|name| name.starts_with("ringraft")).collect();
     assert_eq!(own, ["ringraft-client", "ringraft-net"]);
 }

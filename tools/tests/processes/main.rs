@@ -31,6 +31,7 @@ mod operator;
 mod other_names;
 mod raw;
 mod recover;
+mod released_data;
 mod room;
 mod scripts;
 mod secured;

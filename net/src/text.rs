@@ -300,6 +300,7 @@ fn decode(bytes: &[u8]) -> io::Result<(String, Option<u64>)> {
 pub fn ascii(bytes: &[u8]) -> String {
     let kept = bytes.iter().filter_map(|byte| match byte {
         0xa0 => Some(' '), // the last byte of a no-break space
+        0x1a => None,      // `copy` of Windows ends a file with it
         1..0x80 => Some(char::from(*byte)),
         _ => None,
     });

@@ -49,9 +49,10 @@ impl Resolved {
     /// Puts the addresses without a host on loopback if all peers are. They stay on every address of the machine for a
     /// node that is meant for a network: by `open_network`, or by `tls`.
     pub(super) fn complete_hosts(&mut self) -> Result<(), NodeConfigError> {
-        let NodeConfig { id, peers, open_network, tls, .. } = &self.config;
-        let is_local =
-            peers.0.values().all(Address::is_loopback) && *open_network == Switch::Off && *tls != Mode::Require;
+        let NodeConfig { id, peers, moved, open_network, tls, .. } = &self.config;
+        let is_local = peers.0.values().chain(moved.0.iter().map(|(_, new)| new)).all(Address::is_loopback)
+            && *open_network == Switch::Off
+            && *tls != Mode::Require;
         let Some(own) = peers.0.get(id).or(peers.0.values().next()).filter(|_| is_local) else { return Ok(()) };
         let host = own.host.replace("localhost", "127.0.0.1");
         for (key, port) in std::mem::take(&mut self.without_host) {

@@ -18,7 +18,10 @@ struct Section {
 impl Section {
     fn parse<T: PemObject>(&self) -> Result<T, String> {
         T::from_pem_slice(self.text.as_bytes()).map_err(|_| {
-            format!("the {} that begins in line {} is damaged or not whole: copy it again", self.label, self.line)
+            format!(
+                "the {} that begins in line {} is damaged, not whole, or has lost its line breaks: copy it again",
+                self.label, self.line
+            )
         })
     }
 }
@@ -30,7 +33,13 @@ fn sections(file: &[u8]) -> Vec<Section> {
         let joined = whole.find(BEGIN).filter(|_| whole.starts_with("-----END "));
         for part in <[&str; 2]>::from(whole.split_at(joined.unwrap_or(whole.len()))) {
             if let Some(label) = part.strip_prefix(BEGIN) {
-                sections.push(Section { line, label: label.trim_end_matches('-').to_owned(), text: String::new() });
+                // Messages show the label. In a file that has lost its line breaks, a secret key follows it.
+                let is_label = |letter: &char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || *letter == ' ';
+                sections.push(Section {
+                    line,
+                    label: label.chars().take_while(is_label).collect(),
+                    text: String::new(),
+                });
             }
             if let Some(section) = sections.last_mut() {
                 section.text.extend([part, "\n"]);
@@ -43,6 +52,9 @@ fn sections(file: &[u8]) -> Vec<Section> {
 /// The certificates of a file: at least one.
 pub(super) fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let sections = sections(file);
+    if let Some(Section { line, label, .. }) = sections.iter().find(|section| section.label.ends_with(" CERTIFICATE")) {
+        return Err(format!("line {line} has `BEGIN {label}`; convert that one with `openssl x509 -in FILE -out NEW`"));
+    }
     let found = sections.iter().filter(|section| section.label == "CERTIFICATE").map(Section::parse);
     let found: Vec<_> = found.collect::<Result<_, _>>()?;
     if found.is_empty() { Err(instead("certificate", "x509", file, &sections)) } else { Ok(found) }

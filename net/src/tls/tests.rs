@@ -265,12 +265,13 @@ fn a_certificate_serves_the_usages_that_it_has_and_names_the_others() {
 fn both_authorities_count_however_their_files_were_saved_and_joined() {
     let (old, new) = (Authority::new("saved-old"), Authority::new("saved-new"));
     let files = [&old, &new].map(|authority| authority.files("node-1", vec![name(CLUSTER, None)]));
-    let ways: [fn(String) -> Vec<u8>; 6] = [
+    let ways: [fn(String) -> Vec<u8>; 7] = [
         |pem| pem.into(),
         |pem| format!("\u{feff}{}", pem.replace('\n', "\r\n")).into(),
         |pem| format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
         |pem| pem.replace('\n', "\r").into(),
         |pem| pem.trim_end().into(),
+        |pem| format!("{pem}\x1a").into(),
         |pem| format!("  {}", pem.replace(' ', "\u{a0}").replace('\n', " \n\t")).into(),
     ];
     let authorities = old.folder.join("both.pem");
@@ -295,12 +296,15 @@ fn a_file_of_another_kind_is_named_as_such() {
     let block =
         |label: &str, head: &str| format!("-----BEGIN {label}-----\n{head}AAAA\n-----END {label}-----\n").into();
     let other = KeyPair::generate().unwrap();
-    let cases: [(&PathBuf, Vec<u8>, &str); 10] = [
+    let cases: [(&PathBuf, Vec<u8>, &str); 13] = [
         (&files.certificate, format!("{between}{own}").into(), "wrong order: the own certificate is number 2"),
         (&files.certificate, authority.issuer.der().to_vec(), "it is DER, not PEM; convert it with `openssl x509"),
         (&files.certificate, b"\x30\x82\x04\x00\x02\x01\x03".to_vec(), "it is PKCS #12"),
         (&files.certificate, block("CERTIFICATE REQUEST", ""), "line 1 has `BEGIN CERTIFICATE REQUEST`"),
         (&files.authorities, format!("\n{}{own}", &between[..100]).replace("-----B", "\n-----B").into(), "in line 3"),
+        (&files.authorities, format!("{own}{}", between.replace('\n', " ")).into(), "has lost its line breaks"),
+        (&files.authorities, [own.into(), block("TRUSTED CERTIFICATE", "")].concat(), "`BEGIN TRUSTED CERTIFICATE`"),
+        (&files.key, other.serialize_pem().replace('\n', "\\n").into(), "has lost its line breaks"),
         (&files.key, block("ENCRYPTED PRIVATE KEY", ""), "the key in line 1 is encrypted"),
         (&files.key, block("EC PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\n"), "the key in line 1 is encrypted"),
         (&files.key, other.serialize_der(), "it is DER, not PEM; convert it with `openssl pkey"),
@@ -311,7 +315,7 @@ fn a_file_of_another_kind_is_named_as_such() {
         let good = fs::read(path).unwrap();
         fs::write(path, content).unwrap();
         let problem = Keys::read(CLUSTER, &files).unwrap_err().to_string();
-        assert!(problem.contains(says), "{says}: {problem}");
+        assert!(problem.contains(says) && !problem.contains("MIG"), "{says}, and no key: {problem}");
         fs::write(path, good).unwrap();
     }
 }

@@ -4,9 +4,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
+use std::path::{Path, PathBuf};
 use std::thread;
 
 use ringraft_engine::exit;
@@ -37,19 +39,26 @@ fn peer(address: &str, accepted: Option<u16>, count: usize) {
     });
 }
 
+fn files_in(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flat_map(|entry| files_in(&entry.unwrap().path())).collect(),
+        Err(_) => BTreeMap::from([(path.to_owned(), fs::read(path).unwrap())]),
+    }
+}
+
 #[test]
 fn a_node_keeps_its_old_log_while_a_peer_runs_e249d82() {
     let mut released = Released::unpack("e249d82/killed");
     let cluster = &mut released.cluster;
-    let (meta, address) = (cluster.data_directory(2).join("wal/shard-0/wal.meta"), &cluster.file().endpoints()[1]);
-    let before = fs::read(&meta).unwrap();
+    let (data, address) = (cluster.data_directory(2), &cluster.file().endpoints()[1]);
+    let before = files_in(&data);
     peer(address, Some(3), 2);
     cluster.start_node(2).unwrap();
     let ended = eventually(START_PATIENCE, || cluster.exit_status(2));
     let said = cluster.log_tail(2);
     assert_eq!(ended.and_then(|status| status.code()), Some(exit::USAGE), "{said}");
     assert!(said.contains(&format!("node 3 at {address} runs release e249d82")), "{said}");
-    assert!(fs::read(&meta).unwrap() == before, "the log is converted");
+    assert!(files_in(&data) == before, "the data has changed");
 }
 
 /// A node with `tls = require` answers so.

@@ -15,7 +15,7 @@
 //! because a line that an export can have written is changed only with `--tidy`. `reading.rs` has what may change others.
 
 use std::collections::VecDeque;
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use ringraft_net::text::{self, LINE_BYTES_MAX, Lines};
@@ -51,6 +51,8 @@ pub(crate) struct Items<R, W> {
     with_values: bool,
     /// Whether the file is not as exports are: UTF-8 without a byte order mark, and a first line that ends with LF.
     is_edited: bool,
+    /// Whether a CR without an LF is a part of its line. It ends lines only in a file that begins without any LF.
+    keeps_cr: bool,
     /// Whether no pair was found yet.
     is_first: bool,
     /// The pairs of a JSON document that are still to be returned.
@@ -67,6 +69,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             form: reading.format,
             with_values,
             is_edited: false,
+            keeps_cr: true,
             is_first: true,
             queued: VecDeque::new(),
             bytes_counted: 0,
@@ -77,15 +80,17 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         while self.queued.is_empty() {
             self.doubts.line = self.lines.number() + 1;
             if self.doubts.line == 1 {
-                let first = self.lines.peek()?;
-                let has_cr = first.ends_with(b"\r\n") || first.contains(&b'\r') && !first.ends_with(b"\n");
-                self.is_edited = has_cr || self.lines.is_unicode();
+                let hint = |error| anyhow!("{error}; if it is an export, say --exact --encoding bytes");
+                let first = self.lines.peek().map_err(|error| match error.kind() {
+                    ErrorKind::InvalidData => hint(error),
+                    _ => error.into(),
+                })?;
+                let (is_crlf, is_cr) = (first.ends_with(b"\r\n"), first.contains(&b'\r') && !first.ends_with(b"\n"));
+                let Reading { exact, tidy, encoding, .. } = self.doubts.reading;
+                self.keeps_cr = exact && encoding == Some(Charset::Bytes) || !is_cr && !tidy;
+                self.is_edited = is_crlf || is_cr || self.lines.is_unicode();
             }
-            // A value of an export may hold a CR.
-            let Reading { exact, tidy, encoding, .. } = self.doubts.reading;
-            let keeps_cr = exact && encoding == Some(Charset::Bytes)
-                || !self.is_edited && !tidy && (exact || self.form != Form::Pairs && has_tab(self.lines.peek()?));
-            let Some(line) = self.lines.next_line(keeps_cr)? else { return Ok(None) };
+            let Some(line) = self.lines.next_line(self.keeps_cr)? else { return Ok(None) };
             self.take(line)?;
         }
         let Some((key, value)) = self.queued.pop_front() else { return Ok(None) };
@@ -110,7 +115,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         let text = trimmed(&line);
         if text.is_empty() {
             // A key may consist of blanks.
-            let is_kept = match has_tab && is_exported {
+            let is_kept = match is_exported && !line.is_empty() {
                 true => !self.doubts.drop_if("a line of blanks", true),
                 false => self.doubts.reading.exact && (has_tab || !self.with_values) && !line.is_empty(),
             };
@@ -119,9 +124,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             }
         }
         let is_array = self.form == Form::Json && text.starts_with(b"[");
-        if is_array
-            || self.is_first && matches!(self.form, Form::Auto | Form::Json) && !has_tab && begins_document(text)
-        {
+        if is_array || self.is_first && matches!(self.form, Form::Auto | Form::Json) && begins_document(text) {
             return self.document(text.to_vec());
         }
         // `#fff=white` may be a pair.
@@ -175,16 +178,19 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
     /// Appends the lines that belong to a row because a quoted cell has line breaks.
     fn complete_row(&mut self, row: &mut Vec<u8>) -> Result<()> {
         let is_odd = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'"').count() % 2 == 1;
-        let has_quoted_cell = row.starts_with(b"\"") || row.windows(2).any(|pair| pair == b"\t\"");
-        let mut is_open = has_quoted_cell && is_odd(row) && self.doubts.drop_if(QUOTES, self.doubts.drops);
+        if behind_quoted_cells(row).is_some() || !self.doubts.drop_if(BROKEN_CELL, self.doubts.drops) {
+            return Ok(());
+        }
+        let mut is_open = true;
         while is_open {
             let next = self.lines.next_line(false)?.filter(|next| row.len() + next.len() < LINE_BYTES_MAX);
-            let next = next.context("a quotation mark is not closed: close it, or say --exact if it is meant")?;
-            let next = self.doubts.decoded(next, self.lines.is_unicode())?;
+            let next = self.doubts.decoded(next.context(NOT_CLOSED)?, self.lines.is_unicode())?;
             row.push(b'\n');
             row.extend(&next);
             is_open = !is_odd(&next);
         }
+        // Otherwise a stray mark would swallow the rows up to the next one.
+        ensure!(behind_quoted_cells(row).is_some_and(<[u8]>::is_empty), NOT_CLOSED);
         Ok(())
     }
 
@@ -231,6 +237,24 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
     }
 }
 
+const BROKEN_CELL: &str = "quotation marks that make one cell of this line and the next ones";
+const NOT_CLOSED: &str = "a quotation mark is not closed at the end of a cell: close it, or say --exact if it is meant";
+
+/// What follows the closing mark within a quoted cell of a row, which a spreadsheet never writes. `None` if the last
+/// cell is still open.
+fn behind_quoted_cells(mut row: &[u8]) -> Option<&[u8]> {
+    let mut behind: &[u8] = &[];
+    while !row.is_empty() {
+        let rest = if row.starts_with(b"\"") { quoted(row, b'"')?.1 } else { row };
+        let end = rest.iter().position(|byte| *byte == b'\t').unwrap_or(rest.len());
+        if rest.len() < row.len() && behind.is_empty() {
+            behind = rest[..end].trim_ascii();
+        }
+        row = rest.get(end + 1..).unwrap_or_default();
+    }
+    Some(behind)
+}
+
 const NO_JSON: &str = "it is no JSON object (if it is a key that begins so, say --format pairs or --format tsv)";
 
 fn no_separator(line: &[u8], is_table: bool) -> anyhow::Error {
@@ -266,7 +290,7 @@ pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     let line = value.map_or_else(|| key.to_vec(), |value| [key, b"\t", value].concat());
     let text = trimmed(&line);
     let is_other =
-        text.is_empty() || begins_object(&line) || value.is_none() && (begins_object(text) || begins_document(text));
+        text.is_empty() || begins_object(&line) || begins_document(text) || value.is_none() && begins_object(text);
     let is_whole = !key.contains(&b'\t') && !key.contains(&b'\r') && !line.contains(&b'\n') && !line.ends_with(b"\r");
     if is_whole && !is_other && text::is_plain_start(&line) { line } else { object_of(key, value) }
 }

@@ -137,9 +137,10 @@ fn word_end(text: &str) -> usize {
     text.bytes().position(is_end).unwrap_or(text.len())
 }
 
-/// A word means what it does in a POSIX shell if it has quotation marks or an escaped blank. So `C:\Users` stays whole.
+/// A word means what it does in a POSIX shell if it has quotation marks, or escapes a blank or a sign. So `C:\Users` stays whole.
 fn word(text: &str) -> Result<String, &'static str> {
-    if text.contains(['"', '\'', ' ', '\t']) {
+    let escapes = text.as_bytes().windows(2).any(|pair| pair[0] == b'\\' && pair[1].is_ascii_punctuation());
+    if escapes || text.contains(['"', '\'', ' ', '\t']) {
         let word = shlex::Shlex::new(text).next();
         return word
             .ok_or("a quotation mark is not closed; to mean the mark itself, put all in marks of the other kind");
@@ -197,6 +198,7 @@ mod tests {
         }
         assert_eq!(parse(r#"set C:\Users "say \"hi\" ""#), set(r"C:\Users", "say \"hi\" "));
         assert_eq!(parse(r"set my\ key 'it'\''s'"), set("my key", "it's"));
+        assert_eq!(parse(r"set \#a\\b\$ 1"), set(r"#a\b$", "1"));
         assert_eq!(parse("get k # why"), Ok(ShellCommand::Get { key: String::from("k") }));
         assert!(parse("set k\u{a0}hello world").unwrap_err().contains("no-break space"));
     }

@@ -138,6 +138,7 @@ fn encodings_line_ends_and_layouts_of_json_change_nothing_and_need_no_warning() 
         "{\"key\":\"url\",\"value\":\"http://h/?a=1\"}\n\t{\"key\":\"zoë\",\"value\":\"New York\"} \n",
         "[{\"key\":\"url\",\"value\":\"http://h/?a=1\"},{\"key\":\"zoë\",\"value\":\"New York\"}]\n",
         "[\n\t{\n\t\t\"key\": \"url\", \"value\": \"http://h/?a=1\"\n\t},\n\t{\"key\":\"zoë\",\"value\":\"New York\"}\n]",
+        "[{\"key\":\"url\",\t\"value\":\"http://h/?a=1\"},{\"key\":\"zoë\",\"value\":\"New York\"}]\n",
         "{\n\"key\":\"url\",\"value\":\"http://h/?a=1\"\n}\n{\n\"key\":\"zoë\",\"value\":\"New York\"\n}\n",
     ] {
         for text in ["\n", "\r\n", "\r"]
@@ -167,6 +168,7 @@ const AMBIGUOUS: &[(&[u8], &str, &str, &str, &str)] = &[
     (b"a\tK\xf6ln\r\n", "a→Köln", "read as Windows-1252", "a→K\u{fffd}ln", "a→Köln"),
     (b"a\t1\t\r\n", "a→1", "line 1: blanks", "a→1\t", "a→1"),
     (b"a\t\"say \"\"hi\"\" \"\r\n", "a→say \"hi\" ", "quotation marks", "a→\"say \"\"hi\"\" \"", "a→say \"hi\" "),
+    (b"a=1\nb=x\ry=2\n", "a→1|b→x\ry=2", "line 2: a CR", "a→1|b→x\ry=2", "a→1|b→x|y→2"),
     // An export can have written these.
     (b" \t\n", "", "line 1: a line of blanks", " →", ""),
     (b"a\tK\xf6ln\n", "a→K\u{fffd}ln", "--encoding windows-1252", "a→K\u{fffd}ln", "a→Köln"),
@@ -204,12 +206,16 @@ fn a_first_line_that_fits_two_formats_gets_a_warning() {
 fn a_cell_of_a_spreadsheet_may_hold_tabs_and_line_breaks() {
     assert_eq!(read(b"a\t1\r\n\"b\tc\"\t\"x\n\ny\"\r\nd\t5\" disk\r\n", "").0, "a→1|b\tc→x\n\ny|d→5\" disk");
     assert!(read(b"a\t1\r\nb\t\"x\r\nc\t2\r\n", "").0.starts_with("line 2: a quotation mark is not closed"));
+    assert_eq!(read(b"k\t\"x\" y\"\r\nj\t2\r\nl\t5\"\r\n", "").0, "k→\"x\" y\"|j→2|l→5\"");
+    assert!(read(b"k\t\"x\r\nj\t2\r\nl\t5\" disk\r\n", "--tidy").0.starts_with("line 1: a quotation mark is not"));
+    assert!(read(b"k\t\"x\r\ny\"\r\n", "").1.contains("line 1: quotation marks that make one cell"));
     assert!(read(b"a\t\"x\ny\"\n", "").0.ends_with("say --tidy"));
     assert_eq!(read(b"a\t\"x\ny\"\n", "--tidy").0, "a→x\ny");
 }
 
 #[test]
 fn an_encoding_can_be_named() {
+    assert!(read(b"\x1f\x8b\x08\t1\n", "").0.ends_with("if it is an export, say --exact --encoding bytes"));
     for (file, flags, expected) in [
         (&b"a\t\xcc\xee\xf1\xea\xe2\xe0\n"[..], "--encoding windows-1251", "a→Москва"),
         (b"a=\x95\x5c\r\n", "--encoding shift_jis", "a→表"),

@@ -47,6 +47,8 @@ pub(crate) struct AppliedState {
     fetching: Option<ReadTicket>,
     /// Everything that was committed before this replica started, or began to lead, is at or below this index.
     caught_up_at: Option<Index>,
+    /// The term of the latest leader that has sent entries or a probe, and its commit index in the first such message.
+    told_commit: Option<(Term, Index)>,
     /// The replica has caught up once. It serves no stale read and no watch before that (openraft #1511).
     serving: bool,
     /// The bytes of recent changes that the state machine keeps for watches.
@@ -66,6 +68,7 @@ impl AppliedState {
             since_snapshot: LogGrowth::default(),
             fetching: None,
             caught_up_at: None,
+            told_commit: None,
             serving: false,
             recent_bytes,
             log_time: LogTime::default(),
@@ -111,11 +114,22 @@ impl AppliedState {
         self.caught_up_at.is_some_and(|index| self.last_applied() >= index) && !self.machine.is_hollow()
     }
 
-    /// Learns from a leader's commit index how far this replica must apply before it serves.
+    /// Notes the commit index of an append. A leader sends one to every replica that has restarted, if only as a probe.
+    pub(super) fn note_append(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
+        if term >= core.term() && self.told_commit.is_none_or(|(told_in, _)| told_in < term) {
+            self.told_commit = Some((term, leader_commit));
+            self.caught_up_at.take_if(|_| !self.serving); // the former leader may have been cut off
+        }
+        self.note_leader_commit(term, leader_commit, core);
+    }
+
+    /// Learns from a leader's commit index how far this replica must apply before it serves. That of a heartbeat alone
+    /// does not tell: it is no higher than what this replica has acknowledged.
     pub(super) fn note_leader_commit(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
         if self.caught_up_at.is_none() && term >= core.term() && rules::covers_earlier_terms(leader_commit, term, core)
         {
-            self.caught_up_at = Some(leader_commit);
+            let told = self.told_commit.filter(|(told_in, _)| *told_in == term);
+            self.caught_up_at = told.map(|(_, index)| index.max(leader_commit));
         }
     }
 

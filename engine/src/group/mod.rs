@@ -194,8 +194,11 @@ impl Group {
         if matches!(message, Message::TimeoutNow { .. }) && !io.storage.wal.has_room(self.writes.entry_bytes_max) {
             return; // the old leader can at least serve reads
         }
-        if let Message::Heartbeat { term, leader_commit, .. } = message {
-            self.state.note_leader_commit(term, leader_commit, &self.replication.core);
+        let core = &self.replication.core;
+        match message {
+            Message::Heartbeat { term, leader_commit, .. } => self.state.note_leader_commit(term, leader_commit, core),
+            Message::AppendEntries { term, leader_commit, .. } => self.state.note_append(term, leader_commit, core),
+            _ => {}
         }
         self.replication.withdraw_if_full(&io.storage);
         self.replication.core.step(from, message);
@@ -227,7 +230,7 @@ impl Group {
             io.warnings.state("catching up", text);
             return Ok(());
         }
-        self.state.note_leader_commit(append.term, append.leader_commit, &self.replication.core);
+        self.state.note_append(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
                 io.rounds.received(Received { leader: from, bytes: records.len() - start, requests }, io.now_us);

@@ -175,6 +175,35 @@ fn a_restarted_voter_votes_for_nobody_while_it_may_have_promised() {
     }
 }
 
+/// A heartbeat names no higher commit index than the follower has acknowledged.
+#[test]
+fn a_restarted_follower_serves_only_with_what_was_committed_while_it_was_down() {
+    let (mut cluster, _, leader, [node, _]) = written();
+    cluster.crash(node);
+    // More than one message can hold.
+    for text in (0..40).map(|number| format!("{number}").repeat(50_000)).chain([String::from("new")]) {
+        assert!(matches!(cluster.ask(leader, &put("a", &text)), Some(Outcome::Done(_))));
+    }
+    cluster.restart(node);
+    cluster.nodes[leader as usize - 1].shard.tick();
+    for step in 0..400 {
+        if step % 3 == 0 {
+            cluster.nodes[leader as usize - 1].shard.tick();
+        }
+        (0..3).for_each(|place| _ = cluster.turn(place));
+        let (own, led) = (cluster.status(node, group_of("a")), cluster.status(leader, group_of("a")));
+        assert!(!own.serving || own.last_applied == led.commit_index, "{} of {}", own.last_applied, led.commit_index);
+    }
+    let stale = Request { consistency: Consistency::Stale, ..get("a") };
+    assert_eq!(cluster.ask(node, &stale), value("new"));
+    // It also becomes ready if it has missed nothing.
+    cluster.tick(4);
+    cluster.crash(node);
+    cluster.restart(node);
+    cluster.tick(12);
+    assert_eq!(cluster.ask(node, &stale), value("new"));
+}
+
 // Reads at followers.
 
 #[test]

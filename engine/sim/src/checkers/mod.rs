@@ -140,7 +140,7 @@ pub(crate) struct Checkers {
     durability: durability::Durability,
     bounds: bounds::ShardBounds,
     stalled: stalled_leader::StalledLeader,
-    readiness: readiness::Readiness,
+    pub(crate) readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
     pub(crate) losses: losses::Losses,
@@ -356,7 +356,9 @@ impl Checkers {
         for view in machine.group_views() {
             held.push(view.group);
             let replica = ReplicaKey { node, group: view.group };
-            self.readiness.starts(replica, &view);
+            let index = self.archive.last_index(view.group);
+            let term = self.archive.term_at(view.group, index).unwrap_or(0);
+            self.readiness.starts(replica, &view, EntryId { term, index });
             let term_at = |index| machine.term_at(view.group, index);
             if has_lost && let Some(last) = self.durability.lose(replica, &view, term_at) {
                 self.losses.begin(replica, last, view.hard_state);

@@ -292,6 +292,7 @@ impl World {
                 print_messages(&mut self.trace, now_us, node, peer, bytes);
             }
             if let Some(hazard) = self.active_faults.hazard {
+                self.checkers.readiness.has_loose_frames = true;
                 self.send_loose(node, shard, peer, bytes, hazard);
                 return Ok(bytes.len());
             }

@@ -127,7 +127,7 @@ impl Backlog {
         }
         let (now, later) = records.split_at(offset);
         *records = later;
-        let sent = Message::AppendEntries { term, prev, leader_commit, count: taken };
+        let sent = leader.message(term, prev, taken);
         peers.send_append(self.node, leader.group, &sent, |tail| {
             tail.extend_from_slice(now);
             true

@@ -493,6 +493,11 @@ impl EntrySender<'_> {
         term == self.core.term() && self.core.role() == Role::Leader
     }
 
+    /// A message that may have waited. It names the present commit index, by which a restarted follower becomes ready.
+    fn message(self, term: Term, prev: EntryId, count: u32) -> Message {
+        Message::AppendEntries { term, prev, leader_commit: self.core.commit_index(), count }
+    }
+
     /// Sends the entries of `message` straight from the WAL's cache. Returns `false`, and sends nothing, if some of them are
     /// only on the disk.
     fn send_cached<D: Disk>(self, to: NodeId, message: Message, wal: &Wal<D>, peers: &mut Peers) -> bool {
@@ -500,7 +505,7 @@ impl EntrySender<'_> {
         if !self.leads_in(term) {
             return true;
         }
-        peers.send_append(to, self.group, &message, |tail| {
+        peers.send_append(to, self.group, &self.message(term, prev, count), |tail| {
             for index in prev.index + 1..=prev.index + u64::from(count) {
                 let EntryBytes::Cached(record) = wal.entry_bytes(self.group.0, index) else { return false };
                 tail.extend_from_slice(record);

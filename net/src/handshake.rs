@@ -300,7 +300,7 @@ fn check_peer(identity: &Identity, hello: &Hello) -> Result<(), Refused> {
     if hello.config_digest != identity.config_digest {
         let message = format!(
             "settings that all nodes must share differ (digest {:016x} here, {:016x} there); make groups, shards, members \
-             and limits the same on every node",
+             and limits the same on every node (`ringraft config show` lists them; defaults differ with APP_PEERS)",
             identity.config_digest, hello.config_digest
         );
         return refuse(RefusalCode::Config, message);

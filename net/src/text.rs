@@ -5,6 +5,7 @@
 //! | begins with a byte order mark | has none |
 //! | is UTF-16, with a mark or beginning with a Latin character | is UTF-8 |
 //! | ends its lines with CRLF or CR | ends them with LF |
+//! | ends with Ctrl-Z, which `copy` of Windows appends | does not |
 //! | has a line that is not UTF-8 | has that line as Windows-1252 reads it, which includes Latin-1 |
 //! | is an archive, a workbook, rich text or UTF-32 | an error that says so |
 //!
@@ -23,6 +24,7 @@ pub const FILE_BYTES_MAX: usize = 4 << 20;
 pub const LINE_BYTES_MAX: usize = 8 << 20;
 
 const CHUNK_BYTES: usize = 64 << 10;
+const CTRL_Z: u8 = 0x1a;
 const MARK: char = '\u{feff}';
 /// What Windows-1252 has at 0x80 to 0x9f. Its other bytes are the code points themselves.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
@@ -105,6 +107,8 @@ pub struct Lines<R> {
     /// Whether the last line ended with CR, to which an LF may still belong.
     is_behind_cr: bool,
     is_ended: bool,
+    /// Whether the caller has asked for the bytes as they are.
+    is_raw: bool,
     number: u64,
     bytes_read: u64,
 }
@@ -121,6 +125,7 @@ impl<R: Read> Lines<R> {
             start: 0,
             is_behind_cr: false,
             is_ended: false,
+            is_raw: encoding == Some(Encoding::Bytes),
             number: 0,
             bytes_read: 0,
         }
@@ -166,6 +171,7 @@ impl<R: Read> Lines<R> {
             return Ok(None);
         }
         let mut line = rest[..length].to_vec();
+        line.pop_if(|last| *last == CTRL_Z && end.is_none() && !self.is_raw);
         while line.pop_if(|last| *last == b'\r').is_some() {}
         self.is_behind_cr = rest.get(length) == Some(&b'\r');
         self.start += length + usize::from(end.is_some());
@@ -300,7 +306,7 @@ fn decode(bytes: &[u8]) -> io::Result<(String, Option<u64>)> {
 pub fn ascii(bytes: &[u8]) -> String {
     let kept = bytes.iter().filter_map(|byte| match byte {
         0xa0 => Some(' '), // the last byte of a no-break space
-        0x1a => None,      // `copy` of Windows ends a file with it
+        &CTRL_Z => None,
         1..0x80 => Some(char::from(*byte)),
         _ => None,
     });

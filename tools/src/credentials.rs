@@ -60,6 +60,13 @@ impl Credentials {
     /// # Errors
     /// When it cannot be read or is damaged.
     pub fn read(path: &Path) -> Result<Self> {
+        let is_pem =
+            path.extension().is_some_and(|extension| ["pem", "crt", "key"].iter().any(|pem| extension == *pem));
+        ensure!(
+            !is_pem,
+            "{} is no credentials file: give the .json that names a certificate and a key",
+            path.display()
+        );
         if path.extension().is_some_and(|extension| !extension.eq_ignore_ascii_case("json")) {
             return Self::of_node(path);
         }

@@ -3,11 +3,13 @@
 //! Invariant: parsing the output of [`default_file`] yields the defaults.
 //! The keys are interpreted in `load.rs`.
 
-use std::fmt::Write as _;
+use std::collections::BTreeSet;
+use std::fmt::{self, Write as _};
 use std::io;
 use std::path::{self, Path};
 
 use ringraft_net::text::explained;
+use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Map, Value};
 
 use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, SettingInfo, yaml};
@@ -61,7 +63,9 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeC
             .parse::<toml::Table>()
             .map_err(|error| error.to_string())
             .and_then(|table| serde_json::to_value(table).map_err(|error| error.to_string())),
-        Format::Yaml => yaml::parse(text).map_err(|error| error.to_string()),
+        Format::Yaml => {
+            yaml::parse(text).map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
+        }
         Format::Json => serde_json::from_str(text).map_err(|error| error.to_string()),
     };
     let problem = match value {
@@ -74,6 +78,27 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeC
         path: path.into(),
         problem: format!("as {}: {}", format.name(), explained(problem, text)),
     })
+}
+
+/// The first key that a JSON object has twice. The parsers of the other formats refuse that themselves.
+pub(super) fn repeated_key(text: &str) -> Option<String> {
+    struct Repeated;
+    impl<'de> Visitor<'de> for Repeated {
+        type Value = Option<String>;
+
+        fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+            out.write_str("keys and values")
+        }
+
+        fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Self::Value, A::Error> {
+            let (mut keys, mut repeated) = (BTreeSet::new(), None);
+            while let Some((key, IgnoredAny)) = object.next_entry::<String, _>()? {
+                repeated = repeated.or(keys.replace(key));
+            }
+            Ok(repeated)
+        }
+    }
+    serde_json::Deserializer::from_str(text).deserialize_map(Repeated).ok()?
 }
 
 /// The text of a value: lists as `a,b`, tables as `key=value,...`.

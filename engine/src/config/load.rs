@@ -17,6 +17,9 @@ impl Resolved {
     fn take_file(&mut self, path: &Path, text: &str, id: Option<u64>) -> Result<(), NodeConfigError> {
         let table = file::parse(path, text)?;
         let origin = path.display().to_string();
+        if let Some(key) = file::repeated_key(text) {
+            self.warn(format!("{origin}: {key:?} stands there twice, and the last one counts: remove the other"));
+        }
         let (own, foreign): (Map<String, Value>, Map<String, Value>) = table
             .into_iter()
             .map(|(key, value)| (key.trim().to_owned(), value))

@@ -31,8 +31,10 @@ impl Resolved {
         let info = super::info(key);
         let mut text = value.trim().to_owned();
         self.without_host.remove(key);
-        if info.is_path() && text != value {
-            self.warn(format!("{key} = `{value}` (from {origin}): the blanks around it are a part of the path"));
+        if info.is_path() {
+            if let Some(doubt) = doubt_about_path(value) {
+                self.warn(format!("{key} = {value:?} (from {origin}): {doubt}"));
+            }
             value.clone_into(&mut text);
         } else if info.bounds == "host:port or empty" && text.starts_with(':') {
             self.without_host.insert(info.key, text.clone());
@@ -97,4 +99,18 @@ impl Resolved {
         }
         config.validate().map(drop)
     }
+}
+
+/// What makes a path look like a typing mistake. It is used as it stands: a node may have its files there already.
+fn doubt_about_path(path: &str) -> Option<&'static str> {
+    Some(match path {
+        _ if path.trim() != path => "the blanks around it are a part of the path",
+        _ if path.starts_with('~') => "`~` is a name here, not the home directory: write the whole path",
+        _ if path.contains(char::is_control) => "it has a control character: if you typed a backslash, use `/`",
+        _ if path.starts_with(['“', '„', '‘']) => "the typographic quotation marks are a part of the path",
+        _ if path.split_once(' ').is_some_and(|(_, rest)| rest.contains('=')) => {
+            "all of this is the path: is the next line indented by mistake?"
+        }
+        _ => return None,
+    })
 }

@@ -35,6 +35,12 @@ fn utf16_needs_no_mark_but_binary_keys_are_not_taken_for_it() {
 }
 
 #[test]
+fn only_a_ctrl_z_at_the_very_end_is_dropped() {
+    assert_eq!(lines_of(&b"a\x1a\nb\x1a"[..], None).unwrap(), [&b"a\x1a"[..], b"b"]);
+    assert_eq!(lines_of(&b"b\x1a"[..], Some(Encoding::Bytes)).unwrap(), [b"b\x1a"]);
+}
+
+#[test]
 fn a_line_that_is_not_utf8_is_windows_1252_and_is_named() {
     let read = decode(b"gr\xc3\xbcn\nf\xfcr 5 \x80 \x93\x9f\n\xef\xbb\xbfjoined").unwrap();
     assert_eq!(read, (String::from("grün\nfür 5 € “Ÿ\njoined\n"), Some(2)));

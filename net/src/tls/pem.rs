@@ -16,13 +16,22 @@ struct Section {
 }
 
 impl Section {
-    fn parse<T: PemObject>(&self) -> Result<T, String> {
-        T::from_pem_slice(self.text.as_bytes()).map_err(|_| {
+    fn parse<T: PemObject>(&self, der: fn(&T) -> &[u8]) -> Result<T, String> {
+        T::from_pem_slice(self.text.as_bytes()).ok().filter(|parsed| is_whole(der(parsed))).ok_or_else(|| {
             format!(
                 "the {} that begins in line {} is damaged, not whole, or has lost its line breaks: copy it again",
                 self.label, self.line
             )
         })
+    }
+}
+
+/// Whether DER has all the bytes that its head announces. Without one of its lines, PEM still decodes.
+fn is_whole(der: &[u8]) -> bool {
+    match der {
+        [0x30, length @ ..=0x7f, rest @ ..] | [0x30, 0x81, length, rest @ ..] => rest.len() >= usize::from(*length),
+        [0x30, 0x82, high, low, rest @ ..] => rest.len() >= usize::from(u16::from_be_bytes([*high, *low])),
+        _ => der.starts_with(&[0x30]),
     }
 }
 
@@ -55,7 +64,10 @@ pub(super) fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, 
     if let Some(Section { line, label, .. }) = sections.iter().find(|section| section.label.ends_with(" CERTIFICATE")) {
         return Err(format!("line {line} has `BEGIN {label}`; convert that one with `openssl x509 -in FILE -out NEW`"));
     }
-    let found = sections.iter().filter(|section| section.label == "CERTIFICATE").map(Section::parse);
+    let found = sections
+        .iter()
+        .filter(|section| section.label == "CERTIFICATE")
+        .map(|section| section.parse::<CertificateDer<'static>>(|der| der));
     let found: Vec<_> = found.collect::<Result<_, _>>()?;
     if found.is_empty() { Err(instead("certificate", "x509", file, &sections)) } else { Ok(found) }
 }
@@ -68,7 +80,7 @@ pub(super) fn key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     };
     let is_key = |section: &&Section| matches!(&*section.label, "PRIVATE KEY" | "RSA PRIVATE KEY" | "EC PRIVATE KEY");
     if let Some(key) = sections.iter().filter(is_key).find(|key| !is_encrypted(key)) {
-        return key.parse();
+        return key.parse(PrivateKeyDer::secret_der);
     }
     Err(match sections.iter().find(is_encrypted) {
         Some(Section { line, .. }) => format!(
@@ -90,6 +102,10 @@ fn instead(wanted: &str, tool: &str, file: &[u8], sections: &[Section]) -> Strin
         (None, [0x30, 0x80, 2, 1, 3, ..] | [0x30, 0x82, _, _, 2, 1, 3, ..]) => String::from(
             "it is PKCS #12 (.p12, .pfx), not PEM; convert it with `openssl pkcs12 -nodes -in FILE -out NEW`",
         ),
+        // In PKCS #7, an object identifier follows.
+        (None, [0x30, 0x80, 6, ..] | [0x30, 0x82, _, _, 6, ..]) => {
+            String::from("it is PKCS #7; convert it with `openssl pkcs7 -inform der -print_certs -in FILE -out NEW`")
+        }
         (None, [0x30, 0x80..=0x83, ..] | [0x30, _, 2, 1, ..]) => {
             format!("it is DER, not PEM; convert it with `openssl {tool} -inform der -in FILE -out NEW`")
         }

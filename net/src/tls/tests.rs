@@ -295,8 +295,9 @@ fn a_file_of_another_kind_is_named_as_such() {
     let (own, between) = chain.split_at(chain.rfind("-----BEGIN").unwrap());
     let block =
         |label: &str, head: &str| format!("-----BEGIN {label}-----\n{head}AAAA\n-----END {label}-----\n").into();
+    let without_third_line = |pem: &str| pem.replacen(&format!("{}\n", pem.lines().nth(2).unwrap()), "", 1).into();
     let other = KeyPair::generate().unwrap();
-    let cases: [(&PathBuf, Vec<u8>, &str); 13] = [
+    let cases: [(&PathBuf, Vec<u8>, &str); 16] = [
         (&files.certificate, format!("{between}{own}").into(), "wrong order: the own certificate is number 2"),
         (&files.certificate, authority.issuer.der().to_vec(), "it is DER, not PEM; convert it with `openssl x509"),
         (&files.certificate, b"\x30\x82\x04\x00\x02\x01\x03".to_vec(), "it is PKCS #12"),
@@ -305,6 +306,9 @@ fn a_file_of_another_kind_is_named_as_such() {
         (&files.authorities, format!("{own}{}", between.replace('\n', " ")).into(), "has lost its line breaks"),
         (&files.authorities, [own.into(), block("TRUSTED CERTIFICATE", "")].concat(), "`BEGIN TRUSTED CERTIFICATE`"),
         (&files.key, other.serialize_pem().replace('\n', "\\n").into(), "has lost its line breaks"),
+        (&files.key, without_third_line(&other.serialize_pem()), "PRIVATE KEY that begins in line 1 is damaged"),
+        (&files.certificate, without_third_line(own), "CERTIFICATE that begins in line 1 is damaged"),
+        (&files.authorities, b"\x30\x82\x04\x00\x06\x09".to_vec(), "`openssl pkcs7 -inform der"),
         (&files.key, block("ENCRYPTED PRIVATE KEY", ""), "the key in line 1 is encrypted"),
         (&files.key, block("EC PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\n"), "the key in line 1 is encrypted"),
         (&files.key, other.serialize_der(), "it is DER, not PEM; convert it with `openssl pkey"),

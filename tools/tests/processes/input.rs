@@ -90,6 +90,14 @@ fn configuration_files_are_valid_as_editors_save_them() {
 }
 
 #[test]
+fn a_check_warns_of_certificates_that_a_node_would_refuse() {
+    let file = b"id: 1\npeers: 1=:7100\ncluster_id: 000102030405060708090a0b0c0d0e0f\ndata_dir: d\ntls: require
+tls_certificate: node.yaml\ntls_key: node.yaml\ntls_authorities: node.yaml\n";
+    let (code, _, said) = with_file("node.yaml", file, "$R config check node.yaml");
+    assert!(code == 0 && said.contains("would not start here: node.yaml: there is no certificate"), "{said}");
+}
+
+#[test]
 fn a_node_keeps_a_directory_that_has_the_name_that_yaml_guesses() {
     for (made, expected) in [("other", "1.10"), ("1.1", "1.1"), ("1.1 1.10", "1.10")] {
         let line = format!("mkdir {made}; $R config show --config node.yaml");

@@ -39,7 +39,7 @@ pub(super) struct ScriptCall {
 }
 
 #[derive(Debug, Default)]
-struct Lane {
+struct ScriptLane {
     queued: VecDeque<ScriptCall>,
     in_flight: Vec<ScriptCall>,
 }
@@ -47,7 +47,7 @@ struct Lane {
 /// The scripts of one shard that are not answered yet.
 #[derive(Debug, Default)]
 pub(super) struct Lanes {
-    lanes: BTreeMap<LaneId, Lane>,
+    lanes: BTreeMap<LaneId, ScriptLane>,
     /// The lanes that have queued scripts and no request in flight, next first.
     pub(super) ready: VecDeque<LaneId>,
     /// The bytes of the scripts, and of the replies of those in flight.

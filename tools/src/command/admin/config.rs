@@ -35,7 +35,7 @@ Examples:
   ringraft config check raft.yaml --json
 
 Required settings that the file leaves out, such as the node id, are listed but are no error: flags may give them. \
-The environment is ignored.
+The environment is ignored. If the file is complete, its certificates are read too, and a fault in them is a warning.
 
 Exit code 1: a node would refuse the file; the message names the setting, its value and what is allowed.";
 
@@ -153,9 +153,12 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     let node = NodeArgs { config: Some(arguments.file.clone()), ..NodeArgs::default() };
     let resolved = node.resolve_file();
     let checked = resolved.as_ref().map_err(Clone::clone).and_then(|resolved| resolved.check());
-    let (missing, warnings) = resolved
-        .as_ref()
-        .map_or((Vec::new(), &[][..]), |resolved| (resolved.config.missing(), resolved.warnings.as_slice()));
+    let (missing, mut warnings) =
+        resolved.as_ref().map(|resolved| (resolved.config.missing(), resolved.warnings.clone())).unwrap_or_default();
+    // The file may be meant for another machine, so this is no error.
+    let valid = resolved.ok().and_then(|resolved| resolved.config.validate().ok());
+    let keys_problem = valid.and_then(|config| config.tls_keys().err());
+    warnings.extend(keys_problem.map(|problem| format!("a node would not start here: {problem}")));
     let problem = checked.err().map(|error| error.to_string());
     if arguments.json {
         println!(

@@ -19,6 +19,8 @@ use std::io::{ErrorKind, Read};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use ringraft_net::text::{self, LINE_BYTES_MAX, Lines};
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
 use super::reading::{COMMENT, Charset, Doubts, Form, HEADER, QUOTES, Reading, quoted, trimmed};
@@ -133,6 +135,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             return Ok(());
         }
         if is_json {
+            check_members::<Members>(text)?;
             let pair = self.json(&serde_json::from_slice(text).context(NO_JSON)?)?;
             self.queued.extend(pair);
             return Ok(());
@@ -204,6 +207,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             text.extend(self.doubts.decoded(line, self.lines.is_unicode())?);
             ensure!(text.len() <= LINE_BYTES_MAX, too_long());
         }
+        check_members::<Members>(&text).and(check_members::<Vec<Members>>(&text))?;
         let mut pairs = VecDeque::new();
         for value in serde_json::Deserializer::from_slice(&text).into_iter() {
             let value: Value = value.context(NO_JSON)?;
@@ -234,6 +238,22 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             return Ok(None);
         }
         Ok(Some((key, member(object, "value")?.context("there is no `value`")?)))
+    }
+}
+
+/// The members of which an object may have only one. [`Value`] would keep the last in silence.
+#[derive(Deserialize)]
+#[allow(dead_code, reason = "only their number matters")]
+struct Members {
+    key: Option<IgnoredAny>,
+    value: Option<IgnoredAny>,
+}
+
+fn check_members<T: DeserializeOwned>(text: &[u8]) -> Result<()> {
+    let error = serde_json::Deserializer::from_slice(text).into_iter::<T>().find_map(Result::err);
+    match error.map(|error| error.to_string()).filter(|error| error.starts_with("duplicate field")) {
+        Some(error) => bail!("{error} of the JSON: write one object for each pair"),
+        None => Ok(()),
     }
 }
 

@@ -16,7 +16,7 @@ impl ShellSession<'_> {
     /// Deletes every key. `said` means that the user has already confirmed.
     pub(super) fn clean(&self, said: bool, mut sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {
         if !said && !sure("This deletes every key of the cluster for good. Are you sure?") {
-            bail!("nothing was deleted: answer yes, or use `clean --yes` when commands come from a pipe");
+            bail!("nothing was deleted: answer yes at a terminal, or use `clean --yes`");
         }
         let (removed, failed) =
             self.block_on(remove(self.client(), RangeQuery::default(), |key| !key.starts_with(RESERVED)))?;

@@ -121,6 +121,8 @@ fn what_is_malformed_names_its_line() {
         ("{\"key_hex\":\"+6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
         ("{\"keys\":[],\"more\":false}\n", Form::Auto, "without --json"),
         ("{\"value\":\"a\"}\n", Form::Auto, "there is no `key`"),
+        ("{\"key\":\"a\",\"value\":\"1\",\"key\":\"b\"}\n", Form::Auto, "line 1: duplicate field `key`"),
+        ("[{\"key\":\"a\",\"value\":\"1\",\"value\":\"2\"}]\n", Form::Auto, "duplicate field `value`"),
         ("a=1\n", Form::Json, "line 1: it is no JSON object"),
     ] {
         let error = items(text.as_bytes(), form, true).find_map(Result::err).unwrap();

@@ -155,6 +155,7 @@ impl TestCluster {
 
     pub(crate) fn crash(&mut self, id: u64) {
         self.node(id).crash();
+        self.link(); // its links break, however soon it is back
     }
 
     /// Restarts a stopped node with its initial topology, as if its file were that old.

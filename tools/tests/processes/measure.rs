@@ -127,7 +127,8 @@ fn the_way_of_the_document_ends_at_functions() {
     // All rounds would take a minute, so check only that it reaches the first.
     let (code, text) = run(&compared, "--no-such-flag");
     assert!(code == Some(1) && text.contains("round 1") && text.contains("--no-such-flag"), "{code:?}: {text}");
-    let load = "--rate 300 --warmup 200ms --duration 1s";
+    // Too short for three busy shards to give the 1,000 samples that need no warning.
+    let load = "--rate 300 --warmup 200ms --duration 300ms";
     let (code, text) = run(&before, load);
     assert!(code == Some(0) && text.contains("own time") && text.contains("(leader)"), "{code:?}: {text}");
     assert!(!text.contains("of the stacks are whole"), "{text}");

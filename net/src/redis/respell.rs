@@ -84,6 +84,7 @@ fn score_bound(bound: &[u8]) -> &[u8] {
     let number = bound.strip_prefix(b"(").unwrap_or(bound);
     let open: &[u8] = match std::str::from_utf8(number).map(str::parse) {
         _ if number.is_empty() => b"(0",
+        _ if !number.iter().any(u8::is_ascii_digit) => return bound, // such as `+inf`
         Ok(Ok(f64::INFINITY)) => b"(inf",
         Ok(Ok(f64::NEG_INFINITY)) => b"(-inf",
         _ => return bound,
@@ -126,6 +127,7 @@ mod tests {
             "ZRANGE k 0 -1 LIMIT x -1 LIMIT 0 -1",
             "ZRANGE k ( + BYLEX LIMIT 0 -1",
             "ZCOUNT k nan ((",
+            "ZREMRANGEBYSCORE k (-Infinity +inf",
             "ZADD k 1e309 (",
         ] {
             assert_eq!(command(&words(same)), reply::command(&words(same)), "{same}");

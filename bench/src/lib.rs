@@ -23,6 +23,7 @@ pub mod figures;
 pub mod hgrm;
 pub mod host;
 pub mod machine;
+pub mod nodes;
 pub mod plot;
 pub mod progress;
 mod real_time;

@@ -113,6 +113,18 @@ pub trait LoadTarget {
     /// Queues an operation. Its completion carries `tag`; connections are chosen by tag.
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, now_ns: u64) -> Result<(), Busy>;
 
+    /// Like [`submit`](Self::submit) for a put that takes effect only if its key has the value `expected`. It then ends
+    /// as [`Observation::Written`], and otherwise as a get of the key would. By default it is never accepted.
+    fn compare_and_set(&mut self, _put: &Operation<'_>, _expected: &[u8], _tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        Err(Busy)
+    }
+
+    /// Like [`submit`](Self::submit) for a read of up to `keys` keys of the load with their values, in order from the key
+    /// of `get` on. It ends as that get would. By default it is never accepted.
+    fn scan(&mut self, _get: &Operation<'_>, _keys: u32, _tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        Err(Busy)
+    }
+
     /// Sends what is queued, then waits until something arrives or `timeout` has passed, and appends completions.
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError>;
 

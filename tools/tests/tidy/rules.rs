@@ -52,7 +52,7 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
-    ("ringraft-bench", "bench/", &["client", "net"], &["engine", "raft", "wal"]),
+    ("ringraft-bench", "bench/", &["client", "net", "sim"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",
         "tools/",

@@ -22,11 +22,14 @@
 //! where a reply needs it. A failed call has no effect. This also checks exactly-once: no order explains a write that
 //! took effect twice or a failed write that took effect, provided that values are unique or compare-and-sets act as
 //! counters.
+//!
+//! [`stream`] checks histories that are too long to keep.
 
 mod calls;
 mod model;
 mod pending;
 mod search;
+pub mod stream;
 mod values;
 mod violation;
 mod witness;

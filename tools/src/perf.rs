@@ -8,6 +8,11 @@
 //!   stack of a thread that stops running ─┐
 //!   the times it stops and resumes ───────┴─────▶ off_cpu   weight: microseconds
 //! ```
+//!
+//! The kernel follows frame pointers. Where the C library keeps other values in their register, as glibc 2.36 does in
+//! `send` and `recv`, a stack ends there. So a second, slower clock copies the top of the stack, and `perf` unwinds the
+//! copy with DWARF. A broken sample of `on_cpu` gets the callers that its thread showed last, which is an estimate. DWARF
+//! alone would need 8 KiB and more for every sample, and a `perf` that was built with an unwinder.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
@@ -28,6 +33,10 @@ pub const KERNEL: &str = "_[k]";
 const RUNS: &str = "cpu-clock";
 /// ... and to the stacks of threads that stop running.
 const STOPS: &str = "cs/period=1/";
+/// The name of samples with a copy of the top of the stack. They show who calls whom, and have no weight.
+const CALLS: &str = "calls";
+/// How these are taken. 1 KiB reaches well beyond the C library.
+const CALLS_TERMS: &str = "freq=251,call-graph=dwarf,stack-size=1024";
 /// Thread entry points: a stack that reaches one of them is complete.
 /// Most of those in the C library have names only with its debug symbols, so Rust's own count too.
 const BEGINNINGS: [&str; 9] = [
@@ -103,7 +112,7 @@ pub struct Recording {
 pub enum RecordMode {
     /// Samples of running threads.
     OnCpu,
-    /// Also every context switch, which produces much more data.
+    /// Also every context switch, and the callers of functions without frame pointers. This produces much more data.
     OnAndOffCpu,
 }
 
@@ -131,6 +140,8 @@ pub fn record(
     command.args(["record", "-q", "-N", "--call-graph", "fp", "-e", RUNS]);
     if looks == RecordMode::OnAndOffCpu {
         command.args(["-e", STOPS, "--switch-events"]);
+        // Without `--data`, `perf` does not note where the unwind tables are mapped.
+        command.args(["-e", &format!("{RUNS}/name={CALLS},{CALLS_TERMS}/"), "--data"]);
     }
     command.args(["-F", &FREQUENCY.to_string(), "-p", &pids.join(","), "-o"]).arg(data);
     // `perf` records until this process closes the input of `cat`, so it never outlives this process.
@@ -226,6 +237,8 @@ struct Event {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SampleKind {
     Runs,
+    /// The innermost functions of a running thread, unwound without frame pointers.
+    Calls,
     /// The stack of a thread that is about to stop running.
     Stops,
     /// The thread is switched out. `preempted` means that it is still runnable.
@@ -254,6 +267,7 @@ impl Event {
             ("PERF_RECORD_SWITCH", Some("OUT"), how) => SampleKind::Out { preempted: how == Some("preempt") },
             (event, ..) => match event.trim_end_matches(':') {
                 RUNS => SampleKind::Runs,
+                CALLS => SampleKind::Calls,
                 STOPS => SampleKind::Stops,
                 _ => return None,
             },
@@ -277,6 +291,8 @@ struct PerfScriptReader {
     frames: Vec<String>,
     /// By thread: its stack when it stopped running, and the time of that.
     stopped: HashMap<u32, (String, Option<u64>)>,
+    /// By thread and function: its latest known caller.
+    callers: HashMap<u32, HashMap<String, String>>,
     /// The time of the first event.
     began_us: Option<u64>,
     stacks: Stacks,
@@ -290,6 +306,7 @@ impl PerfScriptReader {
             event: None,
             frames: Vec::new(),
             stopped: HashMap::new(),
+            callers: HashMap::new(),
             began_us: None,
             stacks: Stacks::default(),
         }
@@ -305,7 +322,7 @@ impl PerfScriptReader {
         let began_us = *self.began_us.get_or_insert(event.at_us);
         self.stacks.duration = Duration::from_micros(event.at_us.saturating_sub(began_us));
         match event.kind {
-            SampleKind::Runs | SampleKind::Stops => self.event = Some(event),
+            SampleKind::Runs | SampleKind::Calls | SampleKind::Stops => self.event = Some(event),
             SampleKind::Out { preempted } => {
                 if let Some((stack, since)) = self.stopped.get_mut(&event.thread) {
                     *since = Some(event.at_us);
@@ -332,8 +349,15 @@ impl PerfScriptReader {
         if frames.is_empty() {
             frames.push(String::from(UNKNOWN));
         }
-        let outermost = frames.last().and_then(|function| function.rsplit("::").next());
-        let is_whole = outermost.is_some_and(|name| BEGINNINGS.contains(&name));
+        let callers = self.callers.entry(event.thread).or_default();
+        match event.kind {
+            SampleKind::Calls => return note_callers(callers, &frames, 0),
+            // The innermost function may have no frame, and then the next one is not its direct caller.
+            SampleKind::Runs if is_whole(&frames) => note_callers(callers, &frames, 1),
+            SampleKind::Runs => add_callers(callers, &mut frames),
+            _ => {}
+        }
+        let is_whole = is_whole(&frames);
         frames.extend([self.thread_name(&event), self.process_name(event.pid)]);
         frames.reverse();
         let stack = frames.join(";");
@@ -361,6 +385,25 @@ impl PerfScriptReader {
     fn finish(mut self) -> Stacks {
         self.end_event();
         self.stacks
+    }
+}
+
+/// Whether a stack, innermost first, reaches the beginning of its thread.
+fn is_whole(frames: &[String]) -> bool {
+    frames.last().and_then(|function| function.rsplit("::").next()).is_some_and(|name| BEGINNINGS.contains(&name))
+}
+
+/// Notes the caller of each named function outside the kernel, except for the `skipped` innermost ones.
+fn note_callers(callers: &mut HashMap<String, String>, frames: &[String], skipped: usize) {
+    let functions = frames.iter().filter(|function| !function.ends_with(KERNEL)).skip(skipped);
+    let named = functions.filter(|function| *function != UNKNOWN).cloned();
+    callers.extend(named.clone().zip(named.skip(1)));
+}
+
+/// Continues a broken stack as far as callers are known. It repeats no function, because calls can form a circle.
+fn add_callers(callers: &HashMap<String, String>, frames: &mut Vec<String>) {
+    while let Some(caller) = frames.last().and_then(|last| callers.get(last)).filter(|next| !frames.contains(next)) {
+        frames.push(caller.clone());
     }
 }
 
@@ -421,6 +464,45 @@ a line of another kind
         let worker = "node 1;shard-0-2: io_uring worker;submit_bio_wait_[k];[waits for a processor]";
         let waiting = "node 1;shard-0-2;syscall;io_cqring_wait_[k]";
         assert_eq!(stacks.off_cpu, BTreeMap::from([(worker.to_owned(), 1_000_000), (waiting.to_owned(), 1_000)]));
+    }
+
+    /// Reads samples of process 7: thread, event, and functions with the innermost first.
+    fn read_samples(samples: &[(u32, &str, &str)]) -> Stacks {
+        let mut reader = PerfScriptReader::new(Recording { processes: Vec::new(), threads: HashMap::new() });
+        for (thread, event, functions) in samples {
+            reader.line(&format!("t{thread} 7/{thread} 1.000000: {event}:"));
+            functions.split(' ').for_each(|function| reader.line(&format!("\t1000 {function}")));
+        }
+        reader.finish()
+    }
+
+    #[test]
+    fn a_broken_stack_gets_the_callers_that_its_thread_showed_last() {
+        let stacks = read_samples(&[
+            (8, RUNS, "apply turn main"),
+            (8, CALLS, "send reply turn [unknown]"),
+            (8, RUNS, "tcp_[k] send [unknown]"),
+            (8, CALLS, "tcp_[k] send replicate turn"),
+            // `send` has no frame here, so `replicate` is missing.
+            (8, RUNS, "send turn main"),
+            (8, RUNS, "send"),
+            (9, RUNS, "send"),
+        ]);
+        let expected = [
+            "t8;main;turn;apply",
+            "t8;main;turn;reply;send;tcp_[k]",
+            "t8;main;turn;send",
+            "t8;main;turn;replicate;send",
+            "t9;send",
+        ];
+        assert_eq!(stacks.on_cpu, expected.map(|stack| (format!("process 7;{stack}"), 1)).into());
+        assert_eq!((stacks.whole, stacks.off_cpu.len()), (4, 0));
+    }
+
+    #[test]
+    fn callers_in_a_circle_end_the_stack() {
+        let stacks = read_samples(&[(8, CALLS, "send a b a"), (8, RUNS, "send")]);
+        assert_eq!((stacks.on_cpu, stacks.whole), ([(String::from("process 7;t8;b;a;send"), 1)].into(), 0));
     }
 
     #[test]

@@ -109,6 +109,27 @@ fn may_look() -> bool {
 }
 
 #[test]
+#[ignore = "needs perf with a DWARF unwinder, and the right to profile the kernel"]
+fn time_in_send_and_recv_is_attributed_to_callers() {
+    let _one = exclusive();
+    let folder = tempfile::tempdir().expect("a folder");
+    let run = ["profile", "--duration", "4s", "--", "--closed", "--clients", "4", "--warmup", "200ms"];
+    let output = Command::new(binary()).args(run).current_dir(folder.path()).output().expect("it runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let stacks = fs::read_to_string(folder.path().join("profile/on-cpu.folded")).expect("the stacks");
+    let (mut all, mut attributed) = (0, 0);
+    for line in stacks
+        .lines()
+        .filter(|line| ["__send;", "__libc_recv;", ";send;", ";recv;"].iter().any(|name| line.contains(name)))
+    {
+        let samples: u64 = line.rsplit(' ').next().and_then(|word| word.parse().ok()).expect("a weight");
+        all += samples;
+        attributed += if line.contains("glommio") { samples } else { 0 };
+    }
+    assert!(attributed * 2 > all, "{attributed} of {all} samples");
+}
+
+#[test]
 #[ignore = "needs perf, and the right to profile the kernel"]
 fn the_way_of_the_document_ends_at_functions() {
     let _one = exclusive();

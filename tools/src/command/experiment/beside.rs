@@ -4,10 +4,13 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, anyhow, bail, ensure};
 use ringraft_bench::RunSignals;
+use ringraft_bench::clock::{Clock, MonotonicClock};
+use ringraft_tools::local_cluster::LocalCluster;
+use ringraft_tools::status;
 
 /// The interval for polling whether the load has started.
 const BEGIN_LOOK: Duration = Duration::from_millis(5);
@@ -57,6 +60,61 @@ pub(super) fn beside<L: Send, S>(
             loaded??;
             bail!("the load ended by itself")
         }
+    }
+}
+
+/// The context for work that runs during a load.
+pub(super) struct LoadContext<'a> {
+    pub(super) cluster: &'a mut LocalCluster,
+    pub(super) clock: MonotonicClock,
+    pub(super) stop: &'a AtomicBool,
+    /// Longest wait for anything the cluster has to do.
+    pub(super) patience: Duration,
+    /// The polling interval.
+    pub(super) look: Duration,
+}
+
+impl LoadContext<'_> {
+    /// Now, by the load's clock.
+    pub(super) fn now(&self) -> u64 {
+        self.clock.now()
+    }
+
+    /// Lets time pass.
+    pub(super) fn sleep(&self, duration: Duration) -> Result<()> {
+        let end = Instant::now() + duration;
+        while let Some(left) = end.checked_duration_since(Instant::now()) {
+            ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
+            thread::sleep(left.min(self.look));
+        }
+        Ok(())
+    }
+
+    /// Polls until `look` returns a value.
+    pub(super) fn wait<T>(&self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
+        let deadline = Instant::now() + self.patience;
+        loop {
+            if let Some(answer) = look()? {
+                return Ok(answer);
+            }
+            ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
+            if Instant::now() > deadline {
+                bail!("waited {:?} in vain for {what}", self.patience);
+            }
+            thread::sleep(self.look);
+        }
+    }
+
+    /// Addresses of all nodes but one.
+    pub(super) fn addresses_without(&self, id: u64) -> Vec<String> {
+        let nodes = self.cluster.file().nodes.iter().filter(|node| node.id != id);
+        nodes.flat_map(|node| node.addresses.clone()).collect()
+    }
+
+    /// The node that leads the group.
+    pub(super) fn leader(&self) -> Result<u64> {
+        let addresses = self.cluster.file().addresses();
+        self.wait("a leader", || Ok(status::cluster(&addresses).leaders().get(&0).map(|(node, _)| *node)))
     }
 }
 

@@ -17,13 +17,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use comfy_table::{Table, presets};
+use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunSignals};
 use ringraft_tools::local_cluster::LocalCluster;
-use ringraft_tools::status::{self, ClusterStatus};
-use rustix::process::Signal;
 use serde::Serialize;
 
-use super::beside::{LOAD_MAX, beside};
+use super::beside::{LOAD_MAX, LoadContext, beside};
+use super::outage::{Outage, OutageKind};
 
 /// Longest a step may take.
 const STEP_PATIENCE: Duration = Duration::from_secs(300);
@@ -141,12 +141,15 @@ pub(super) fn prepare_output(course: Course, bench: &BenchArgs) -> Result<()> {
 pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster, stop: &AtomicBool) -> Result<bool> {
     let steps = course.steps();
     let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, ..bench.clone() };
-    let (mut phases, mut all_written) = (Vec::new(), true);
+    // A step that has begun is not interrupted, so that its phase is reported.
+    let (clock, never) = (MonotonicClock::start(), AtomicBool::new(false));
+    let mut meanwhile = LoadContext { cluster, clock, stop: &never, patience: STEP_PATIENCE, look: LOOK };
+    let (mut phases, mut all_written, mut outage) = (Vec::new(), true, None);
     for (&step, output) in steps.iter().zip(outputs(course, bench)) {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let Some((phase, ended)) = measured(&load, cluster, step, stop)? else { break };
+        let Some((phase, ended)) = measured(&load, &mut meanwhile, &mut outage, step, stop)? else { break };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
             eprintln!("ringraft: {error}");
@@ -162,16 +165,17 @@ pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster,
 /// Measures one step under load. Returns `None` if stopped before the step.
 fn measured(
     load: &BenchArgs,
-    cluster: &mut LocalCluster,
+    meanwhile: &mut LoadContext<'_>,
+    outage: &mut Option<Outage>,
     step: CourseStep,
     stop: &AtomicBool,
 ) -> Result<Option<(Phase, Ended)>> {
-    let endpoints = cluster.file().endpoints();
+    let endpoints = meanwhile.cluster.file().endpoints();
     let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_until(load, &all, signals)?);
     let taken = beside(run, BEFORE, stop, || {
         let start = Instant::now();
-        take(cluster, step).map(|name| (name, start.elapsed()))
+        take(meanwhile, outage, step).map(|name| (name, start.elapsed()))
     });
     let Some((ended, (name, took))) = taken.with_context(|| format!("step `{}`", step.word()))? else {
         return Ok(None);
@@ -180,7 +184,7 @@ fn measured(
     let latency = &report.system.latency_us;
     let phase = Phase {
         step: name,
-        nodes: cluster.file().nodes.len(),
+        nodes: meanwhile.cluster.file().nodes.len(),
         step_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
         operations: report.system.operations,
         errors: report.system.errors,
@@ -191,8 +195,9 @@ fn measured(
     Ok(Some((phase, ended)))
 }
 
-/// Executes a step and returns its name.
-fn take(cluster: &mut LocalCluster, step: CourseStep) -> Result<String> {
+/// Executes a step and returns its name. `outage` holds the follower that is away from one step to the next.
+fn take(meanwhile: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: CourseStep) -> Result<String> {
+    let cluster = &mut *meanwhile.cluster;
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
     match step {
@@ -217,74 +222,21 @@ fn take(cluster: &mut LocalCluster, step: CourseStep) -> Result<String> {
             let id = cluster.add_node(Some(old), STEP_PATIENCE, tell)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
-        CourseStep::Sleep => {
-            let id = follower(cluster)?;
-            cluster.signal(id, Signal::STOP)?;
+        CourseStep::Sleep | CourseStep::Kill => {
+            let (way, does) = match step {
+                CourseStep::Sleep => (OutageKind::Sleep, "sleeps"),
+                _ => (OutageKind::Kill, "is down"),
+            };
+            let id = outage.insert(Outage::begin(meanwhile, way)?).node;
             thread::sleep(OUTAGE);
-            Ok(format!("node {id} sleeps"))
+            Ok(format!("node {id} {does}"))
         }
-        CourseStep::Wake => {
-            let id = absent(cluster)?;
-            cluster.signal(id, Signal::CONT)?;
-            Ok(format!("node {id} wakes, {} entries behind", catch_up(cluster, id, tell)?))
-        }
-        CourseStep::Kill => {
-            let id = follower(cluster)?;
-            cluster.kill(id)?;
-            thread::sleep(OUTAGE);
-            Ok(format!("node {id} is down"))
-        }
-        CourseStep::Start => {
-            let id = absent(cluster)?;
-            cluster.start_node(id)?;
-            Ok(format!("node {id} starts, {} entries behind", catch_up(cluster, id, tell)?))
+        CourseStep::Wake | CourseStep::Start => {
+            let Outage { node, behind, .. } = outage.take().context("no node is away")?.end(meanwhile, LAG_MAX)?;
+            let does = if matches!(step, CourseStep::Wake) { "wakes" } else { "starts" };
+            Ok(format!("node {node} {does}, {behind} entries behind"))
         }
     }
-}
-
-/// The node that does not answer.
-fn absent(cluster: &LocalCluster) -> Result<u64> {
-    let status = status::cluster(&cluster.file().addresses());
-    let answers = |id| status.shards.iter().any(|shard| shard.node == id);
-    let ids = cluster.file().nodes.iter().map(|node| node.id);
-    ids.into_iter().find(|id| !answers(*id)).context("all nodes answer")
-}
-
-/// A node that does not lead group 0.
-fn follower(cluster: &LocalCluster) -> Result<u64> {
-    let leaders = status::cluster(&cluster.file().addresses()).leaders();
-    let (leader, _) = leaders.get(&0).context("group 0 has no leader")?;
-    let others = cluster.file().nodes.iter().map(|node| node.id).filter(|id| id != leader);
-    others.max().context("the cluster has one node")
-}
-
-/// Waits until a node has caught up. Returns its lag, in entries, when it first answered.
-fn catch_up(cluster: &LocalCluster, id: u64, tell: impl Fn(&str)) -> Result<u64> {
-    let deadline = Instant::now() + STEP_PATIENCE;
-    let mut first = None;
-    loop {
-        let lag = lag_of(&status::cluster(&cluster.file().addresses()), id, cluster.file().groups);
-        if let (None, Some(lag)) = (first, lag) {
-            tell(&format!("node {id} lacks {lag} entries"));
-            first = Some(lag);
-        }
-        if let (Some(first), Some(..=LAG_MAX)) = (first, lag) {
-            return Ok(first);
-        }
-        ensure!(Instant::now() < deadline, "node {id} has not caught up in time: {lag:?} entries are missing");
-        thread::sleep(LOOK);
-    }
-}
-
-/// A node's lag in entries, summed over all groups; `None` if it does not answer.
-fn lag_of(status: &ClusterStatus, id: u64, groups: u32) -> Option<u64> {
-    status.shards.iter().find(|shard| shard.node == id)?;
-    let lag = |group| {
-        let applied = status.replicas(group).find(|(node, _)| *node == id)?.1.last_applied;
-        let committed = status.replicas(group).map(|(_, replica)| replica.commit_index).max()?;
-        Some(committed.saturating_sub(applied))
-    };
-    Some((0..groups).filter_map(lag).sum())
 }
 
 fn print(phases: &[Phase], as_json: bool) -> Result<()> {

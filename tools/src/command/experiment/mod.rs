@@ -9,6 +9,7 @@ mod idle;
 mod interrupt;
 mod local_run;
 pub(super) mod matrix;
+mod outage;
 pub(super) mod profile;
 mod reports;
 pub(super) mod sim;

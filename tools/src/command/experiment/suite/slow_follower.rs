@@ -7,19 +7,17 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ringraft_bench::Sampled;
-use ringraft_bench::clock::Clock;
 use ringraft_bench::figures::count;
 use ringraft_bench::plot::{self, Moments, OverTime, PlotLine};
 use ringraft_bench::samples::{self, OperationSample};
-use ringraft_tools::status::{self, ClusterStatus};
-use rustix::process::Signal;
 use serde::Serialize;
 use serde_json::json;
 
 use super::section::{self, Grid, Plot, Section};
-use super::testbed::{LoadContext, Testbed};
+use super::testbed::Testbed;
+use crate::command::experiment::outage::{Outage, OutageKind};
 
 const CALM: Duration = Duration::from_secs(2);
 /// The polling interval while a node is away.
@@ -29,42 +27,24 @@ const LAG_TIME: Duration = Duration::from_millis(50);
 /// The tolerated lag is at least this many entries.
 const LAG_MIN: u64 = 100;
 
-/// How a follower goes away.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum OutageKind {
-    Sleep,
-    Kill,
-}
-
-/// A follower that was away.
-#[derive(Clone, Copy, Debug)]
-struct Absence {
-    way: OutageKind,
-    node: u64,
-    left_ns: u64,
-    returned_ns: u64,
-    caught_up_ns: u64,
-    /// Entries it lacked when it first answered.
-    behind: u64,
-}
-
-/// Entries that the follower lacks, over time.
-type Lags = Vec<(u64, u64)>;
-
 /// Runs the benchmark.
 pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let load = testbed.load()?;
     let away = testbed.suite.absence;
     let lag_max = ((load.rate as f64 * LAG_TIME.as_secs_f64()) as u64).max(LAG_MIN);
-    let (sampled, (absences, lags)) = testbed.run_during(&load, |meanwhile| {
-        let mut lags = Lags::new();
+    let (sampled, absences) = testbed.run_during(&load, |meanwhile| {
         let mut absences = Vec::new();
         meanwhile.sleep(CALM)?;
         for way in [OutageKind::Sleep, OutageKind::Kill] {
-            absences.push(leave_and_return(meanwhile, way, away, lag_max, &mut lags)?);
+            let mut outage = Outage::begin(meanwhile, way)?;
+            while meanwhile.now() < outage.left_ns + away.as_nanos() as u64 {
+                outage.look(meanwhile);
+                meanwhile.sleep(SLOW_LOOK)?;
+            }
+            absences.push(outage.end(meanwhile, lag_max)?);
             meanwhile.sleep(CALM)?;
         }
-        Ok((absences, lags))
+        Ok(absences)
     })?;
     let about = format!(
         "{} puts per second (open loop) while a follower sleeps (SIGSTOP) for {} s and wakes, then is killed (kill -9) and \
@@ -74,67 +54,8 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     );
     let mut section = Section::new("slow_follower_recovery", about);
     section.expect_no_errors("slow_follower_recovery", &sampled);
-    fill(&mut section, &sampled, &absences, &lags)?;
+    fill(&mut section, &sampled, &absences)?;
     Ok(section)
-}
-
-fn leave_and_return(
-    meanwhile: &mut LoadContext<'_>,
-    way: OutageKind,
-    away: Duration,
-    lag_max: u64,
-    lags: &mut Lags,
-) -> Result<Absence> {
-    let leader = meanwhile.leader()?;
-    let others = meanwhile.cluster.file().nodes.iter().map(|node| node.id).filter(|id| *id != leader);
-    let node = others.max().context("the cluster has one node")?;
-    let addresses = meanwhile.addresses_without(node);
-    let applied = replica(&status::cluster(&meanwhile.cluster.file().addresses()), node)
-        .with_context(|| format!("node {node} does not answer"))?
-        .0;
-    let left_ns = meanwhile.now();
-    match way {
-        OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::STOP)?,
-        OutageKind::Kill => meanwhile.cluster.kill(node)?,
-    }
-    let end_ns = left_ns + away.as_nanos() as u64;
-    while meanwhile.now() < end_ns {
-        let committed = committed(&status::cluster(&addresses));
-        lags.push((meanwhile.now(), committed.saturating_sub(applied)));
-        meanwhile.sleep(SLOW_LOOK)?;
-    }
-    let returned_ns = meanwhile.now();
-    match way {
-        OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::CONT)?,
-        OutageKind::Kill => meanwhile.cluster.start_node(node)?,
-    }
-    let (behind, caught_up_ns) = catch_up(meanwhile, node, lag_max, lags)?;
-    eprintln!("  node {node} lacked {behind} entries and has them after {:.2} s", seconds(caught_up_ns, returned_ns));
-    Ok(Absence { way, node, left_ns, returned_ns, caught_up_ns, behind })
-}
-
-/// Waits for a node to catch up. Returns its lag when it first answered, and the time at which it caught up.
-fn catch_up(meanwhile: &LoadContext<'_>, node: u64, lag_max: u64, lags: &mut Lags) -> Result<(u64, u64)> {
-    let addresses = meanwhile.cluster.file().addresses();
-    let mut first = None;
-    meanwhile.wait(&format!("node {node} to catch up"), || {
-        let status = status::cluster(&addresses);
-        let Some((applied, _)) = replica(&status, node) else { return Ok(None) };
-        let (lag, now_ns) = (committed(&status).saturating_sub(applied), meanwhile.clock.now());
-        lags.push((now_ns, lag));
-        let first = *first.get_or_insert(lag);
-        Ok((lag <= lag_max).then_some((first, now_ns)))
-    })
-}
-
-/// The applied index and the commit index of a node.
-fn replica(status: &ClusterStatus, node: u64) -> Option<(u64, u64)> {
-    let found = status.replicas(0).find(|(id, _)| *id == node)?.1;
-    Some((found.last_applied, found.commit_index))
-}
-
-fn committed(status: &ClusterStatus) -> u64 {
-    status.replicas(0).map(|(_, replica)| replica.commit_index).max().unwrap_or(0)
 }
 
 fn seconds(at_ns: u64, start_ns: u64) -> f64 {
@@ -160,7 +81,7 @@ struct Recovery {
     catch_up_ms: f64,
 }
 
-fn fill(section: &mut Section, sampled: &Sampled, absences: &[Absence], lags: &Lags) -> Result<()> {
+fn fill(section: &mut Section, sampled: &Sampled, absences: &[Outage]) -> Result<()> {
     let start_ns = sampled.window_start_ns;
     let mut grid = Grid::new(&["follower", "node", "away", "entries behind", "caught up after"]);
     let recoveries: Vec<Recovery> = absences.iter().map(recovery).collect();
@@ -175,11 +96,11 @@ fn fill(section: &mut Section, sampled: &Sampled, absences: &[Absence], lags: &L
     section.figures["recoveries"] = json!(recoveries);
     section.figures["load"] = section::load_figures(sampled);
     section.plots.push(section::over_time("puts: latency over time", sampled, moments(absences, start_ns))?);
-    section.plots.push(lag_plot(absences, lags, start_ns)?);
+    section.plots.push(lag_plot(absences, start_ns)?);
     Ok(())
 }
 
-fn recovery(absence: &Absence) -> Recovery {
+fn recovery(absence: &Outage) -> Recovery {
     Recovery {
         way: absence.way.word(),
         node: absence.node,
@@ -190,7 +111,7 @@ fn recovery(absence: &Absence) -> Recovery {
 }
 
 /// The latencies per phase. An operation belongs to the phase of its intended start.
-fn phases(sampled: &Sampled, absences: &[Absence]) -> Grid {
+fn phases(sampled: &Sampled, absences: &[Outage]) -> Grid {
     let mut grid = Grid::new(&["puts meanwhile", "operations", "failed", "p50", "p99", "max"]);
     let mut row = |name: String, from_ns: u64, to_ns: u64| {
         let within = |sample: &&OperationSample| (from_ns..to_ns).contains(&sample.intended_ns);
@@ -213,8 +134,8 @@ fn phases(sampled: &Sampled, absences: &[Absence]) -> Grid {
     grid
 }
 
-fn moments(absences: &[Absence], start_ns: u64) -> Vec<Moments<'static>> {
-    let of = |name, read: fn(&Absence) -> u64| Moments {
+fn moments(absences: &[Outage], start_ns: u64) -> Vec<Moments<'static>> {
+    let of = |name, read: fn(&Outage) -> u64| Moments {
         name,
         at_s: absences.iter().map(|absence| seconds(read(absence), start_ns)).collect(),
     };
@@ -225,8 +146,9 @@ fn moments(absences: &[Absence], start_ns: u64) -> Vec<Moments<'static>> {
     ]
 }
 
-fn lag_plot(absences: &[Absence], lags: &Lags, start_ns: u64) -> Result<Plot> {
-    let points = lags.iter().map(|(at_ns, lag)| (seconds(*at_ns, start_ns), *lag as f64)).collect();
+fn lag_plot(absences: &[Outage], start_ns: u64) -> Result<Plot> {
+    let lags = absences.iter().flat_map(|absence| &absence.lags);
+    let points = lags.map(|(at_ns, lag)| (seconds(*at_ns, start_ns), *lag as f64)).collect();
     let lines = vec![PlotLine { name: "entries behind", points }];
     let moments = moments(absences, start_ns);
     let drawing = OverTime {

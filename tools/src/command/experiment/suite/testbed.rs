@@ -5,17 +5,17 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Command, FromArgMatches};
-use ringraft_bench::clock::{Clock, MonotonicClock};
+use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::system::DeviceNumber;
 use ringraft_bench::{BenchArgs, RunSignals, Sampled};
-use ringraft_tools::local_cluster::{Http, LocalCluster, Shape};
-use ringraft_tools::status;
+use ringraft_tools::local_cluster::{Http, Shape};
 
 use super::Suite;
+pub(super) use crate::command::experiment::beside::LoadContext;
 use crate::command::experiment::local_run::{LocalRun, servers};
 
 /// Longest wait for anything the cluster has to do.
@@ -31,13 +31,6 @@ pub(super) struct Testbed<'a> {
     stop: &'a AtomicBool,
     local: LocalRun,
     devices: BTreeSet<DeviceNumber>,
-}
-
-/// The context for work that runs during a load.
-pub(super) struct LoadContext<'a> {
-    pub(super) cluster: &'a mut LocalCluster,
-    pub(super) clock: MonotonicClock,
-    stop: &'a AtomicBool,
 }
 
 impl<'a> Testbed<'a> {
@@ -113,7 +106,13 @@ impl<'a> Testbed<'a> {
                     RunSignals { begun: &begun, stop: &done },
                 )
             });
-            let mut meanwhile = LoadContext { cluster: &mut self.local.cluster, clock, stop: self.stop };
+            let mut meanwhile = LoadContext {
+                cluster: &mut self.local.cluster,
+                clock,
+                stop: self.stop,
+                patience: PATIENCE,
+                look: LOOK,
+            };
             let worked = meanwhile
                 .wait("the window of the load", || {
                     ensure!(!loading.is_finished(), "the load ended by itself");
@@ -132,48 +131,4 @@ impl<'a> Testbed<'a> {
 
 fn command_defaults(command: Command) -> Result<clap::ArgMatches> {
     command.try_get_matches_from(std::iter::empty::<&str>()).context("the defaults of a load")
-}
-
-impl LoadContext<'_> {
-    /// Now, by the load's clock.
-    pub(super) fn now(&self) -> u64 {
-        self.clock.now()
-    }
-
-    /// Lets time pass.
-    pub(super) fn sleep(&self, duration: Duration) -> Result<()> {
-        let end = Instant::now() + duration;
-        while let Some(left) = end.checked_duration_since(Instant::now()) {
-            ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
-            thread::sleep(left.min(LOOK));
-        }
-        Ok(())
-    }
-
-    /// Polls until `look` returns a value.
-    pub(super) fn wait<T>(&self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            if let Some(answer) = look()? {
-                return Ok(answer);
-            }
-            ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
-            if Instant::now() > deadline {
-                bail!("waited {PATIENCE:?} in vain for {what}");
-            }
-            thread::sleep(LOOK);
-        }
-    }
-
-    /// Addresses of all nodes but one.
-    pub(super) fn addresses_without(&self, id: u64) -> Vec<String> {
-        let nodes = self.cluster.file().nodes.iter().filter(|node| node.id != id);
-        nodes.flat_map(|node| node.addresses.clone()).collect()
-    }
-
-    /// The node that leads the group.
-    pub(super) fn leader(&self) -> Result<u64> {
-        let addresses = self.cluster.file().addresses();
-        self.wait("a leader", || Ok(status::cluster(&addresses).leaders().get(&0).map(|(node, _)| *node)))
-    }
 }

@@ -1,6 +1,7 @@
 //! Durations as people write them: `15s`, `500ms`, `2m`, `1h30m`, `1.5s`.
 //!
-//! A bare number is refused, because its unit would be a guess.
+//! A bare number is refused, because its unit would be a guess. `humantime` cannot do this work: it refuses `.5s`,
+//! `1.s` and `0.001h`, and reads `1 5s` as 15 seconds.
 
 use std::time::Duration;
 
@@ -68,6 +69,9 @@ pub fn format(duration: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
+    use rand::{Rng as _, SeedableRng as _};
+    use rand_xoshiro::Xoshiro256PlusPlus;
+
     use super::*;
 
     #[test]
@@ -79,6 +83,9 @@ mod tests {
             ("1h30m", 5_400_000),
             ("1m 30s", 90_000),
             ("1.5s", 1_500),
+            (".5s", 500),
+            ("1.s", 1_000),
+            ("0.001h", 3_600),
             ("0s", 0),
             ("3s", 3_000),
         ] {
@@ -94,11 +101,43 @@ mod tests {
         assert_eq!(parse(""), Err(DurationError::Empty));
         assert_eq!(parse("15"), Err(DurationError::Unit(String::new())));
         assert_eq!(parse("15 parsecs"), Err(DurationError::Unit(String::new())));
+        assert_eq!(parse("1 5s"), Err(DurationError::Unit(String::new())));
         assert_eq!(parse("15d"), Err(DurationError::Unit("d".to_owned())));
         assert_eq!(parse("s"), Err(DurationError::Number("s".to_owned())));
         assert_eq!(parse("-1s"), Err(DurationError::Number("-1s".to_owned())));
         assert_eq!(parse("1.2.3s"), Err(DurationError::Number("1.2.3s".to_owned())));
         assert_eq!(parse("25h"), Err(DurationError::TooLong));
+    }
+
+    #[test]
+    fn a_sum_of_any_parts_is_exact() {
+        let units = [("us", 1), ("µs", 1), ("ms", 1_000), ("s", 1_000_000), ("sec", 1_000_000)];
+        let units = [&units[..], &[("m", 60_000_000), ("min", 60_000_000), ("h", 3_600_000_000)]].concat();
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
+        for _ in 0..5_000 {
+            let (mut text, mut nanoseconds) = (String::new(), 0);
+            for _ in 0..random.random_range(1..4) {
+                let (unit, microseconds) = units[random.random_range(0..units.len())];
+                let thousandths: u64 = random.random_range(0..30_000);
+                let space = if random.random() { " " } else { "" };
+                text = format!("{text}{}.{:03}{unit}{space}", thousandths / 1_000, thousandths % 1_000);
+                nanoseconds += thousandths * microseconds;
+            }
+            let sum = Duration::from_nanos(nanoseconds);
+            let expected = if sum.as_secs_f64() > SECONDS_MAX { Err(DurationError::TooLong) } else { Ok(sum) };
+            assert_eq!(parse(&text), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn any_text_is_refused_or_within_the_bound() {
+        let pieces = ["0", "7", "99999999999", ".", " ", "\u{a0}", "-", "e", "µ", "u", "m", "s", "h"];
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(2);
+        for _ in 0..20_000 {
+            let length = random.random_range(0..7);
+            let text: String = (0..length).map(|_| pieces[random.random_range(0..pieces.len())]).collect();
+            assert!(parse(&text).unwrap_or_default().as_secs_f64() <= SECONDS_MAX, "{text}");
+        }
     }
 
     #[test]

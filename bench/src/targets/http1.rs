@@ -3,6 +3,7 @@
 //! Invariant: the parser never allocates, never panics, and gives the same answers however the bytes were split; `None`
 //! means that more bytes are needed.
 //! A response must tell its length (`content-length`): a chunked one is an error here, gateways send none.
+//! `httparse` is stricter than this parser, and needs a bound on the number of headers.
 
 use std::io::Write as _;
 
@@ -103,6 +104,9 @@ fn percent_encode(output: &mut Vec<u8>, key: &[u8]) {
 
 #[cfg(test)]
 mod tests {
+    use rand::{Rng as _, SeedableRng as _};
+    use rand_xoshiro::Xoshiro256PlusPlus;
+
     use super::*;
 
     const STREAM: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\nx: y\r\n\r\nva\r\n\r\nHTTP/1.1 404 Not Found\r\n\
@@ -155,6 +159,31 @@ mod tests {
         }
         let endless = [b"HTTP/1.1 200 OK\r\nx: ".as_slice(), &[b'y'; HEAD_BYTES_MAX]].concat();
         assert_eq!(parse(&endless), Err(HttpError));
+    }
+
+    #[test]
+    fn sloppy_and_long_heads_are_read() {
+        for head in ["200OK", "200 OK\r\nx y: z", "200 OK\r\nx: \x01", &format!("200 OK{}", "\r\nx:".repeat(4_000))] {
+            let bytes = format!("HTTP/1.1 {head}\r\ncontent-length: 1\r\n\r\nv").into_bytes();
+            assert_eq!(parse(&bytes), Ok(Some((Response { status: 200, body: b"v" }, bytes.len()))), "{head}");
+        }
+    }
+
+    #[test]
+    fn more_bytes_never_change_the_answer_to_a_damaged_stream() {
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
+        for _ in 0..1_000 {
+            let mut bytes = STREAM[..80].to_vec();
+            for _ in 0..random.random_range(1..4) {
+                let byte = if random.random() { random.random() } else { STREAM[random.random_range(0..STREAM.len())] };
+                bytes[random.random_range(0..80)] = byte;
+            }
+            let answer = parse(&bytes);
+            for end in 0..bytes.len() {
+                let early = parse(&bytes[..end]);
+                assert!(early == Ok(None) || early == answer, "{end} bytes of {}", bytes.escape_ascii());
+            }
+        }
     }
 
     #[test]

@@ -12,9 +12,18 @@ use crate::ports::io::Now;
 
 /// Microseconds since the machine was started.
 pub(super) fn now_us() -> u64 {
-    let now = clock_gettime(ClockId::Boottime);
+    read_us(ClockId::Boottime) + 1
+}
+
+/// The CPU time that all threads of this process have used, in microseconds.
+pub(super) fn cpu_us() -> u64 {
+    read_us(ClockId::ProcessCPUTime)
+}
+
+fn read_us(clock: ClockId) -> u64 {
+    let now = clock_gettime(clock);
     let (seconds, nanoseconds) = (now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs());
-    seconds * 1_000_000 + nanoseconds / 1_000 + 1
+    seconds * 1_000_000 + nanoseconds / 1_000
 }
 
 /// Reads both this clock and the wall clock.

@@ -121,7 +121,8 @@ async fn run_shard(
         return Ok(());
     }
     let loaded = loaded?;
-    let machine = restore(shard, config, &node, opened, loaded).map_err(start_error)?;
+    let mut machine = restore(shard, config, &node, opened, loaded).map_err(start_error)?;
+    machine.cpu_clock = Some(super::clock::cpu_us);
     let listener = listen(shard, config).await.map_err(start_error)?;
     let local = Local {
         cluster: config.cluster_id.0,

@@ -99,6 +99,8 @@ pub struct Shard<D: Disk> {
     stopping: bool,
     founding: Founding,
     changes: Changes,
+    /// Reads the CPU time of the process, only for the status. A simulated host gives none.
+    pub(crate) cpu_clock: Option<fn() -> u64>,
 }
 
 impl<D: Disk> Shard<D> {
@@ -145,6 +147,7 @@ impl<D: Disk> Shard<D> {
             flush_progress_tick: 0,
             read_progress_tick: 0,
             stalled: false,
+            cpu_clock: None,
             stopping: false,
             founding,
             changes: Changes::default(),

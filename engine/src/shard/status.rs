@@ -77,6 +77,15 @@ pub struct ShardStatus {
     pub wal: WalStatus,
 }
 
+/// What a client gets: the state of the shard, and what only the host knows.
+#[derive(serde::Serialize)]
+struct HostedStatus {
+    #[serde(flatten)]
+    shard: ShardStatus,
+    /// The CPU time of the node's process since its start, all shards together.
+    process_cpu_us: Option<u64>,
+}
+
 impl<D: Disk> Shard<D> {
     /// The state of this shard.
     #[must_use]
@@ -196,7 +205,8 @@ impl<D: Disk> Shard<D> {
     }
 
     pub(super) fn status_json(&self) -> String {
-        serde_json::to_string(&self.status()).unwrap_or_else(|error| error_json(&error.to_string()))
+        let status = HostedStatus { shard: self.status(), process_cpu_us: self.cpu_clock.map(|read| read()) };
+        serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))
     }
 
     /// Leader of every group as far as this shard knows, for the `Welcome` of a client: (group, node).

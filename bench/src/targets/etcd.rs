@@ -1,13 +1,12 @@
-//! etcd v3: KV Put, DeleteRange and linearizable Range over gRPC.
+//! etcd v3: KV Put, DeleteRange, Txn and linearizable Range over gRPC.
 //!
 //! The messages are declared by hand, with only the fields that are used: etcd's API is stable and the rest would only
 //! cost decoding.
 
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget, kind_of};
-use super::{Observation, TargetFacts};
+use super::{KEYS_END, Observation, TargetFacts};
 use crate::recorder::ErrorKind;
-use crate::workload::mark_of;
 
 /// An etcd cluster under load.
 pub type EtcdTarget = GrpcTarget<EtcdApi>;
@@ -28,11 +27,21 @@ struct PutRequest {
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutResponse {}
 
-/// `serializable` stays false: a linearizable read.
+/// Without a range end: one key. `serializable` stays false: a linearizable read.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeRequest {
     #[prost(bytes = "vec", tag = "1")]
     key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    range_end: Vec<u8>,
+    #[prost(int64, tag = "3")]
+    limit: i64,
+}
+
+impl RangeRequest {
+    fn of_key(key: Vec<u8>) -> Self {
+        Self { key, ..Self::default() }
+    }
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -45,6 +54,60 @@ struct KeyValue {
 struct RangeResponse {
     #[prost(message, repeated, tag = "2")]
     kvs: Vec<KeyValue>,
+}
+
+impl RangeResponse {
+    fn observation(&self) -> Observation {
+        Observation::of_read(self.kvs.first().map(|found| found.value.as_slice()))
+    }
+}
+
+/// `Compare.CompareTarget.VALUE`.
+const COMPARE_VALUE: i32 = 3;
+
+/// `result` stays `EQUAL`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Compare {
+    #[prost(int32, tag = "2")]
+    target: i32,
+    #[prost(bytes = "vec", tag = "3")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", optional, tag = "7")]
+    value: Option<Vec<u8>>,
+}
+
+/// Only one of the fields is set.
+#[derive(Clone, PartialEq, prost::Message)]
+struct RequestOp {
+    #[prost(message, optional, tag = "1")]
+    range: Option<RangeRequest>,
+    #[prost(message, optional, tag = "2")]
+    put: Option<PutRequest>,
+}
+
+/// In etcd each field is a list. A list of one is encoded like an optional field.
+#[derive(Clone, PartialEq, prost::Message)]
+struct TxnRequest {
+    #[prost(message, optional, tag = "1")]
+    compare: Option<Compare>,
+    #[prost(message, optional, tag = "2")]
+    success: Option<RequestOp>,
+    #[prost(message, optional, tag = "3")]
+    failure: Option<RequestOp>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct ResponseOp {
+    #[prost(message, optional, tag = "1")]
+    range: Option<RangeResponse>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct TxnResponse {
+    #[prost(bool, tag = "2")]
+    succeeded: bool,
+    #[prost(message, optional, tag = "3")]
+    response: Option<ResponseOp>,
 }
 
 /// Without a range end: one key.
@@ -79,12 +142,29 @@ impl Api for EtcdApi {
     }
 
     async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
-        let answer: Result<RangeResponse, _> = unary(channel, "/etcdserverpb.KV/Range", RangeRequest { key }).await;
-        let answer = answer.map_err(|status| kind_of(&status))?;
-        Ok(answer.kvs.first().map_or(Observation::Missing, |found| Observation::Value {
-            length: found.value.len(),
-            mark: mark_of(&found.value),
-        }))
+        range(channel, RangeRequest::of_key(key)).await
+    }
+
+    async fn compare_and_set(
+        self,
+        channel: Channel,
+        key: Vec<u8>,
+        expected: Vec<u8>,
+        value: Vec<u8>,
+    ) -> Result<Observation, ErrorKind> {
+        let request = TxnRequest {
+            compare: Some(Compare { target: COMPARE_VALUE, key: key.clone(), value: Some(expected) }),
+            success: Some(RequestOp { range: None, put: Some(PutRequest { key: key.clone(), value }) }),
+            failure: Some(RequestOp { range: Some(RangeRequest::of_key(key)), put: None }),
+        };
+        let answer: Result<TxnResponse, _> = unary(channel, "/etcdserverpb.KV/Txn", request).await;
+        let TxnResponse { succeeded, response } = answer.map_err(|status| kind_of(&status))?;
+        let found = response.and_then(|response| response.range).map(|found| found.observation());
+        if succeeded { Ok(Observation::Written) } else { found.ok_or(ErrorKind::Protocol) }
+    }
+
+    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
+        range(channel, RangeRequest { key: start, range_end: KEYS_END.into(), limit: keys.into() }).await
     }
 
     async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
@@ -102,4 +182,9 @@ impl Api for EtcdApi {
         facts.settings.insert("version".to_owned(), status.version);
         Ok(())
     }
+}
+
+async fn range(channel: Channel, request: RangeRequest) -> Result<Observation, ErrorKind> {
+    let answer: Result<RangeResponse, _> = unary(channel, "/etcdserverpb.KV/Range", request).await;
+    answer.map(|found| found.observation()).map_err(|status| kind_of(&status))
 }

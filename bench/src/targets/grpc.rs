@@ -1,4 +1,4 @@
-//! gRPC targets: puts and gets as unary calls, on a current-thread tokio runtime.
+//! gRPC targets: operations as unary calls, on a current-thread tokio runtime.
 //!
 //! Each channel is one HTTP/2 connection. Channels are spread round robin over the endpoints, so followers forward
 //! calls as they would for clients that know only one address. An [`Api`] defines the calls.
@@ -44,6 +44,27 @@ pub trait Api: Copy + Send + 'static {
     /// Deletes a key.
     fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
 
+    /// Does a [`LoadTarget::compare_and_set`]. By default it fails as a bad request.
+    fn compare_and_set(
+        self,
+        _channel: Channel,
+        _key: Vec<u8>,
+        _expected: Vec<u8>,
+        _value: Vec<u8>,
+    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send {
+        async { Err(ErrorKind::BadRequest) }
+    }
+
+    /// Does a [`LoadTarget::scan`]. By default it fails as a bad request.
+    fn scan(
+        self,
+        _channel: Channel,
+        _start: Vec<u8>,
+        _keys: u32,
+    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send {
+        async { Err(ErrorKind::BadRequest) }
+    }
+
     /// Queries the system for the facts shown in the report.
     fn ask(self, channel: Channel, facts: &mut TargetFacts) -> impl Future<Output = Result<(), tonic::Status>> + Send;
 }
@@ -69,10 +90,16 @@ impl TaskResults {
 
 /// An operation that has not begun.
 struct QueuedCall {
-    kind: OperationKind,
+    kind: CallKind,
     key: Vec<u8>,
     value: Vec<u8>,
     tag: u64,
+}
+
+enum CallKind {
+    Plain(OperationKind),
+    CompareAndSet { expected: Vec<u8> },
+    Scan { keys: u32 },
 }
 
 /// A cluster under load.
@@ -125,23 +152,33 @@ impl<A: Api> GrpcTarget<A> {
 }
 
 impl<A: Api> GrpcTarget<A> {
+    fn queue(&mut self, kind: CallKind, operation: &Operation<'_>, tag: u64) -> Result<(), Busy> {
+        self.queued.push(QueuedCall { kind, key: operation.key.to_vec(), value: operation.value.to_vec(), tag });
+        Ok(())
+    }
+
     /// Spawns the queued calls from inside the runtime. Returns the emptied list for reuse.
     fn begin(&self, mut queued: Vec<QueuedCall>) -> Vec<QueuedCall> {
         for QueuedCall { kind, key, value, tag } in queued.drain(..) {
             let channel = self.channels[(tag as u32) as usize % self.channels.len()].clone();
-            let (api, shared, timeout) = (self.api, Arc::clone(&self.shared), self.timeout);
-            tokio::spawn(async move {
-                let call = async move {
-                    match kind {
-                        OperationKind::Put => api.put(channel, key, value).await,
-                        OperationKind::Get => api.get(channel, key).await,
-                        OperationKind::Delete => api.delete(channel, key).await,
-                    }
-                };
-                shared.complete(tag, within(timeout, call).await);
-            });
+            match kind {
+                CallKind::Plain(OperationKind::Put) => self.spawn(tag, self.api.put(channel, key, value)),
+                CallKind::Plain(OperationKind::Get) => self.spawn(tag, self.api.get(channel, key)),
+                CallKind::Plain(OperationKind::Delete) => self.spawn(tag, self.api.delete(channel, key)),
+                CallKind::CompareAndSet { expected } => {
+                    self.spawn(tag, self.api.compare_and_set(channel, key, expected, value));
+                }
+                CallKind::Scan { keys } => self.spawn(tag, self.api.scan(channel, key, keys)),
+            }
         }
         queued
+    }
+
+    /// Runs a call with a timeout, so that unanswered calls do not accumulate. Each kind of call has its own kind of
+    /// task, so a large one does not make the others larger.
+    fn spawn(&self, tag: u64, call: impl Future<Output = Result<Observation, ErrorKind>> + Send + 'static) {
+        let (shared, call) = (Arc::clone(&self.shared), tokio::time::timeout(self.timeout, call));
+        tokio::spawn(async move { shared.complete(tag, call.await.unwrap_or(Err(ErrorKind::Timeout))) });
     }
 }
 
@@ -167,14 +204,6 @@ pub(super) fn kind_of(status: &tonic::Status) -> ErrorKind {
         tonic::Code::Cancelled => ErrorKind::Disconnected,
         _ => ErrorKind::ServerError,
     }
-}
-
-/// Applies a timeout to a call, so that unanswered calls do not accumulate.
-async fn within(
-    timeout: Duration,
-    call: impl Future<Output = Result<Observation, ErrorKind>>,
-) -> Result<Observation, ErrorKind> {
-    tokio::time::timeout(timeout, call).await.unwrap_or(Err(ErrorKind::Timeout))
 }
 
 /// Waits until the timer fires.
@@ -206,9 +235,15 @@ fn arm(timer: &Receiver, timeout: Duration) -> std::io::Result<()> {
 
 impl<A: Api> LoadTarget for GrpcTarget<A> {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, _now_ns: u64) -> Result<(), Busy> {
-        let (key, value) = (operation.key.to_vec(), operation.value.to_vec());
-        self.queued.push(QueuedCall { kind: operation.kind, key, value, tag });
-        Ok(())
+        self.queue(CallKind::Plain(operation.kind), operation, tag)
+    }
+
+    fn compare_and_set(&mut self, put: &Operation<'_>, expected: &[u8], tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        self.queue(CallKind::CompareAndSet { expected: expected.to_vec() }, put, tag)
+    }
+
+    fn scan(&mut self, get: &Operation<'_>, keys: u32, tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        self.queue(CallKind::Scan { keys }, get, tag)
     }
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {

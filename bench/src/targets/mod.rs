@@ -24,7 +24,10 @@ use std::time::Duration;
 use thiserror::Error;
 
 use crate::recorder::ErrorKind;
-use crate::workload::Operation;
+use crate::workload::{Operation, mark_of};
+
+/// Where scans end: the first key behind all that begin with [`KEY_PREFIX`](crate::workload::KEY_PREFIX).
+const KEYS_END: &str = "bench.";
 
 /// The target cannot accept more now: poll, then retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +49,13 @@ pub enum Observation {
         /// Its first eight bytes.
         mark: u64,
     },
+}
+
+impl Observation {
+    /// The result of a read that found this value, or none.
+    fn of_read(value: Option<&[u8]>) -> Self {
+        value.map_or(Self::Missing, |value| Self::Value { length: value.len(), mark: mark_of(value) })
+    }
 }
 
 /// The end of one operation.
@@ -120,7 +130,8 @@ pub trait LoadTarget {
     }
 
     /// Like [`submit`](Self::submit) for a read of up to `keys` keys of the load with their values, in order from the key
-    /// of `get` on. It ends as that get would. By default it is never accepted.
+    /// of `get` on. `keys` is at least 1. It ends as a get of the smallest key found would, or as
+    /// [`Observation::Missing`] if it finds none. By default it is never accepted.
     fn scan(&mut self, _get: &Operation<'_>, _keys: u32, _tag: u64, _now_ns: u64) -> Result<(), Busy> {
         Err(Busy)
     }

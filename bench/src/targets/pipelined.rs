@@ -40,6 +40,28 @@ pub trait Wire {
 
     /// Reads the first answer, to a request of this kind; `None`: more bytes are needed.
     fn answer(&self, kind: OperationKind, input: &[u8]) -> Result<Option<Parsed>, Malformed>;
+
+    /// Appends a [`LoadTarget::compare_and_set`]. Its answer is read as that to a put. By default it is never accepted.
+    fn compare_and_set(&self, _output: &mut Vec<u8>, _put: &Operation<'_>, _expected: &[u8]) -> Result<(), Busy> {
+        Err(Busy)
+    }
+
+    /// Appends a [`LoadTarget::scan`]. By default it is never accepted.
+    fn scan(&self, _output: &mut Vec<u8>, _get: &Operation<'_>, _keys: u32) -> Result<(), Busy> {
+        Err(Busy)
+    }
+
+    /// Like [`answer`](Self::answer) for a scan.
+    fn scan_answer(&self, _input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+        Err(Malformed)
+    }
+}
+
+/// How an answer is to be read.
+#[derive(Clone, Copy)]
+enum Awaited {
+    Answer(OperationKind),
+    Scan,
 }
 
 struct Pipeline {
@@ -49,7 +71,7 @@ struct Pipeline {
     /// The link broke and its requests have been failed. It accepts nothing until it has reconnected.
     mending: bool,
     /// Requests sent and not answered, oldest first.
-    waiting: VecDeque<(u64, OperationKind)>,
+    waiting: VecDeque<(u64, Awaited)>,
     dirty: bool,
     /// During a reconnect: when to start the next attempt, or when the current one times out.
     next_at: Instant,
@@ -122,6 +144,28 @@ impl<W: Wire> PipelinedTarget<W> {
         }
     }
 
+    /// Lets `encode` append a request to the link of this tag, if that has room.
+    fn queue(
+        &mut self,
+        tag: u64,
+        awaited: Awaited,
+        encode: impl FnOnce(&W, &mut Vec<u8>) -> Result<(), Busy>,
+    ) -> Result<(), Busy> {
+        let number = (tag as u32) as usize % self.links.len();
+        let link = &mut self.links[number];
+        let is_made = !link.mending;
+        let Some(connection) = link.connection.as_mut().filter(|connection| is_made && connection.has_room()) else {
+            return Err(Busy);
+        };
+        encode(&self.wire, connection.output())?;
+        link.waiting.push_back((tag, awaited));
+        if !link.dirty {
+            link.dirty = true;
+            self.dirty.push(number);
+        }
+        Ok(())
+    }
+
     fn receive(&mut self, number: usize, completions: &mut Vec<Completion>) {
         let link = &mut self.links[number];
         let Some(connection) = &mut link.connection else { return };
@@ -135,8 +179,12 @@ impl<W: Wire> PipelinedTarget<W> {
         }
         let at_ns = self.clock.now();
         while !connection.input().is_empty() {
-            let Some(&(tag, kind)) = link.waiting.front() else { return self.broken.push(number) };
-            let (result, consumed) = match self.wire.answer(kind, connection.input()) {
+            let Some(&(tag, awaited)) = link.waiting.front() else { return self.broken.push(number) };
+            let parsed = match awaited {
+                Awaited::Answer(kind) => self.wire.answer(kind, connection.input()),
+                Awaited::Scan => self.wire.scan_answer(connection.input()),
+            };
+            let (result, consumed) = match parsed {
                 Ok(None) => return,
                 Ok(Some(parsed)) => parsed,
                 Err(Malformed) => return self.broken.push(number),
@@ -212,23 +260,22 @@ impl Pipeline {
 
 impl<W: Wire> LoadTarget for PipelinedTarget<W> {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, _now_ns: u64) -> Result<(), Busy> {
-        let number = (tag as u32) as usize % self.links.len();
-        let link = &mut self.links[number];
-        let is_made = !link.mending;
-        let Some(connection) = link.connection.as_mut().filter(|connection| is_made && connection.has_room()) else {
-            return Err(Busy);
-        };
-        match operation.kind {
-            OperationKind::Put => self.wire.put(connection.output(), operation.key, operation.value),
-            OperationKind::Get => self.wire.get(connection.output(), operation.key),
-            OperationKind::Delete => self.wire.delete(connection.output(), operation.key),
-        }
-        link.waiting.push_back((tag, operation.kind));
-        if !link.dirty {
-            link.dirty = true;
-            self.dirty.push(number);
-        }
-        Ok(())
+        self.queue(tag, Awaited::Answer(operation.kind), |wire, output| {
+            match operation.kind {
+                OperationKind::Put => wire.put(output, operation.key, operation.value),
+                OperationKind::Get => wire.get(output, operation.key),
+                OperationKind::Delete => wire.delete(output, operation.key),
+            }
+            Ok(())
+        })
+    }
+
+    fn compare_and_set(&mut self, put: &Operation<'_>, expected: &[u8], tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        self.queue(tag, Awaited::Answer(OperationKind::Put), |wire, output| wire.compare_and_set(output, put, expected))
+    }
+
+    fn scan(&mut self, get: &Operation<'_>, keys: u32, tag: u64, _now_ns: u64) -> Result<(), Busy> {
+        self.queue(tag, Awaited::Scan, |wire, output| wire.scan(output, get, keys))
     }
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {

@@ -1,20 +1,27 @@
 //! Redis, Valkey and others that speak RESP2: SET, GET and DEL, pipelined over a few connections.
 //!
+//! A compare-and-set is a script. Redis has no scan in the order of keys, but the keys of the load are consecutive
+//! numbers, so a scan is an MGET of them. It fails at ringraft and in a Redis Cluster, which want all keys in one slot.
+//!
 //! It reports which server answered and how it is configured (`appendonly`, `appendfsync`), because figures without
 //! `always` compare a memory cache with a durable store.
 
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::resp::{self, RespReply};
 use super::socket::resolve;
-use super::{Observation, TargetError};
+use super::{Busy, Observation, TargetError};
 use crate::clock::MonotonicClock;
 use crate::recorder::ErrorKind;
-use crate::workload::{OperationKind, mark_of};
+use crate::workload::{KEY_BYTES, KEY_PREFIX, Operation, OperationKind};
+
+/// Answers as SET does if the key has the first argument as its value, and otherwise as GET does.
+const COMPARE_AND_SET: &[u8] =
+    b"local v=redis.call('GET',KEYS[1]) if v==ARGV[1] then return redis.call('SET',KEYS[1],ARGV[2]) end return v";
 
 /// A Redis or a Valkey under load.
 pub type RedisTarget = PipelinedTarget<RedisWire>;
 
-/// SET, GET and DEL.
+/// SET, GET, DEL, EVAL and MGET.
 #[derive(Clone, Copy, Debug)]
 pub struct RedisWire;
 
@@ -34,6 +41,50 @@ impl Wire for RedisWire {
     fn answer(&self, _kind: OperationKind, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
         let parsed = resp::parse(input).map_err(|_| Malformed)?;
         Ok(parsed.map(|(reply, consumed)| (judge(reply), consumed)))
+    }
+
+    fn compare_and_set(&self, output: &mut Vec<u8>, put: &Operation<'_>, expected: &[u8]) -> Result<(), Busy> {
+        resp::encode(output, &[b"EVAL", COMPARE_AND_SET, b"1", put.key, expected, put.value]);
+        Ok(())
+    }
+
+    fn scan(&self, output: &mut Vec<u8>, get: &Operation<'_>, keys: u32) -> Result<(), Busy> {
+        resp::header(output, b'*', 1 + keys as usize);
+        resp::append_word(output, b"MGET");
+        let mut key = *get.key;
+        for _ in 0..keys {
+            resp::append_word(output, &key);
+            count_up(&mut key);
+        }
+        Ok(())
+    }
+
+    fn scan_answer(&self, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+        let (count, mut consumed) = match resp::parse(input).map_err(|_| Malformed)? {
+            Some((RespReply::Array(count), consumed)) => (count, consumed),
+            Some((RespReply::Error(_), consumed)) => return Ok(Some((Err(ErrorKind::ServerError), consumed))),
+            Some(_) => return Err(Malformed),
+            None => return Ok(None),
+        };
+        let mut first = None;
+        for _ in 0..count {
+            let Some((reply, bytes)) = resp::parse(&input[consumed..]).map_err(|_| Malformed)? else { return Ok(None) };
+            let RespReply::Bulk(value) = reply else { return Err(Malformed) };
+            first = first.or(value);
+            consumed += bytes;
+        }
+        Ok(Some((Ok(Observation::of_read(first)), consumed)))
+    }
+}
+
+/// Makes the next key of the load. The last one is followed by a key that no load has.
+fn count_up(key: &mut [u8; KEY_BYTES]) {
+    for digit in key[KEY_PREFIX.len() - 1..].iter_mut().rev() {
+        if *digit != b'9' {
+            *digit = digit.wrapping_add(1);
+            return;
+        }
+        *digit = b'0';
     }
 }
 
@@ -81,9 +132,9 @@ fn leader_of_all(nodes: &str) -> Option<&str> {
 fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
     match reply {
         RespReply::Simple(b"OK") => Ok(Observation::Written),
-        RespReply::Bulk(None) | RespReply::Integer(0) => Ok(Observation::Missing),
+        RespReply::Integer(0) => Ok(Observation::Missing),
         RespReply::Integer(1) => Ok(Observation::Deleted),
-        RespReply::Bulk(Some(value)) => Ok(Observation::Value { length: value.len(), mark: mark_of(value) }),
+        RespReply::Bulk(value) => Ok(Observation::of_read(value)),
         RespReply::Error(_) => Err(ErrorKind::ServerError),
         RespReply::Simple(_) | RespReply::Integer(_) | RespReply::Array(_) => Err(ErrorKind::Protocol),
     }
@@ -145,7 +196,26 @@ fn ask(target: &mut RedisTarget, command: &[&[u8]], replies: usize) -> Result<Ve
 
 #[cfg(test)]
 mod tests {
-    use super::{identity, leader_of_all};
+    use super::*;
+
+    #[test]
+    fn a_scan_asks_for_consecutive_keys() {
+        let (mut output, mut expected) = (Vec::new(), Vec::new());
+        let get = Operation { kind: OperationKind::Get, key: b"bench-0000000098", value: &[] };
+        RedisWire.scan(&mut output, &get, 3).unwrap();
+        resp::encode(&mut expected, &[b"MGET", b"bench-0000000098", b"bench-0000000099", b"bench-0000000100"]);
+        assert_eq!(output, expected);
+    }
+
+    #[test]
+    fn a_scan_ends_with_its_first_value_once_all_have_come() {
+        let answer = b"*3\r\n$-1\r\n$1\r\na\r\n$2\r\nbc\r\n";
+        assert!((0..answer.len()).all(|bytes| RedisWire.scan_answer(&answer[..bytes]) == Ok(None)));
+        let first = Observation::of_read(Some(b"a"));
+        assert_eq!(RedisWire.scan_answer(&answer.repeat(2)), Ok(Some((Ok(first), answer.len()))));
+        assert_eq!(RedisWire.scan_answer(b"-ERR\r\n"), Ok(Some((Err(ErrorKind::ServerError), 6))));
+        assert_eq!(RedisWire.scan_answer(b"*1\r\n*1\r\n"), Err(Malformed));
+    }
 
     #[test]
     fn the_leader_of_all_slots_is_found() {

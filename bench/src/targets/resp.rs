@@ -97,13 +97,18 @@ fn number(line: &[u8]) -> Result<i64, RespError> {
 pub fn encode(output: &mut Vec<u8>, words: &[&[u8]]) {
     header(output, b'*', words.len());
     for word in words {
-        header(output, b'$', word.len());
-        output.extend_from_slice(word);
-        output.extend_from_slice(b"\r\n");
+        append_word(output, word);
     }
 }
 
-fn header(output: &mut Vec<u8>, kind: u8, number: usize) {
+/// Appends one word of a command.
+pub(super) fn append_word(output: &mut Vec<u8>, word: &[u8]) {
+    header(output, b'$', word.len());
+    output.extend_from_slice(word);
+    output.extend_from_slice(b"\r\n");
+}
+
+pub(super) fn header(output: &mut Vec<u8>, kind: u8, number: usize) {
     output.push(kind);
     if number < 10 {
         output.push(b'0' + number as u8);

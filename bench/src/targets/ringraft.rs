@@ -8,19 +8,22 @@
 //! deadlines, whose time is part of the latency.
 //!
 //! Requests go from the core's send buffer to the socket without another copy.
+//! A scan is one request to every group, all under its tag, because keys are spread over the groups by their hash.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::time::{Duration, Instant};
 
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Results, Submission};
+use ringraft_net::limits::RANGE_KEYS_MAX;
 use ringraft_net::tls::Tls;
-use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef};
+use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef, items};
 
 use super::socket::{BufferedSocket, Poller, in_turn, resolve};
-use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
+use super::{Busy, Completion, KEYS_END, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::recorder::ErrorKind;
-use crate::workload::{Operation, OperationKind, mark_of};
+use crate::workload::{Operation, OperationKind};
 
 /// Timeout for discovering the cluster at startup.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -41,6 +44,39 @@ struct NativeClient {
     tls: Tls,
     /// How often each address of the topology was dialed.
     attempts: BTreeMap<Address, usize>,
+    /// The scans in flight, by tag.
+    scans: BTreeMap<u64, Scan>,
+}
+
+/// What the groups have answered to one scan so far.
+#[derive(Default)]
+struct Scan {
+    /// Groups that have yet to answer.
+    missing: u32,
+    smallest: Option<(Vec<u8>, Observation)>,
+    error: Option<ErrorKind>,
+}
+
+impl Scan {
+    /// Takes the answer of one group.
+    fn take(&mut self, result: &Result<Results<'_>, ClientError>) {
+        self.missing -= 1;
+        match result {
+            Ok(Results::One(OperationResultRef::Items { items, .. })) => match items::items(items).next() {
+                Some(Ok(item)) if self.smallest.as_ref().is_none_or(|(key, _)| item.key < key.as_slice()) => {
+                    self.smallest = Some((item.key.to_vec(), Observation::of_read(item.value)));
+                }
+                Some(Ok(_)) | None => {}
+                Some(Err(_)) => self.error = Some(ErrorKind::Protocol),
+            },
+            Ok(_) => self.error = Some(ErrorKind::Protocol),
+            Err(error) => self.error = Some(kind_of(error)),
+        }
+    }
+
+    fn result(self) -> Result<Observation, ErrorKind> {
+        self.error.map_or(Ok(self.smallest.map_or(Observation::Missing, |(_, found)| found)), Err)
+    }
 }
 
 /// A ringraft cluster under load.
@@ -80,7 +116,8 @@ impl RingraftTarget {
                 ..Options::default()
             };
             let core = Core::new(options).map_err(|error| failed(&addresses, &error.to_string()))?;
-            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone(), attempts: BTreeMap::new() });
+            let (attempts, scans) = (BTreeMap::new(), BTreeMap::new());
+            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone(), attempts, scans });
         }
         let (ready, refused) = (Vec::new(), Vec::new());
         let mut target = Self { clock, poller: Poller::new()?, ready, clients, consistency, refused };
@@ -102,6 +139,31 @@ impl RingraftTarget {
             }
             self.poll(TICK, &mut none).map_err(|error| error.to_string())?;
         }
+        Ok(())
+    }
+
+    fn client_of(&mut self, tag: u64) -> &mut NativeClient {
+        let number = (tag as u32) as usize % self.clients.len();
+        &mut self.clients[number]
+    }
+
+    fn request(&mut self, operation: OperationRef<'_>, tag: u64, now_ns: u64) -> Result<(), ClientError> {
+        let operations = [operation];
+        let submission = Submission { consistency: self.consistency, ..Submission::new(tag, &operations) };
+        self.client_of(tag).core.submit(&submission, now_ns / 1_000)
+    }
+
+    /// Submits an operation that is one request.
+    fn submit_one(&mut self, operation: OperationRef<'_>, tag: u64, now_ns: u64) -> Result<(), Busy> {
+        self.request(operation, tag, now_ns).or_else(|error| self.refuse(&error, tag, now_ns))
+    }
+
+    /// Deals with an operation of which the core took nothing.
+    fn refuse(&mut self, error: &ClientError, tag: u64, now_ns: u64) -> Result<(), Busy> {
+        if matches!(error, ClientError::Overloaded { .. }) {
+            return Err(Busy);
+        }
+        self.refused.push(Completion { tag, at_ns: now_ns, result: Err(kind_of(error)), entry: None });
         Ok(())
     }
 
@@ -214,6 +276,18 @@ impl NativeClient {
 
     fn collect(&mut self, at_ns: u64, completions: &mut Vec<Completion>) {
         while let Some(completion) = self.core.next_completion() {
+            if let Entry::Occupied(mut scan) = self.scans.entry(completion.tag) {
+                scan.get_mut().take(&completion.result);
+                if scan.get().missing == 0 {
+                    completions.push(Completion {
+                        tag: completion.tag,
+                        at_ns,
+                        result: scan.remove().result(),
+                        entry: None,
+                    });
+                }
+                continue;
+            }
             let result = judge(&completion.result);
             let entry = Some((completion.position.group, completion.position.index));
             completions.push(Completion { tag: completion.tag, at_ns, result, entry });
@@ -223,13 +297,13 @@ impl NativeClient {
 
 fn judge(result: &Result<Results<'_>, ClientError>) -> Result<Observation, ErrorKind> {
     match result {
-        Ok(Results::One(OperationResultRef::Put { .. })) => Ok(Observation::Written),
-        Ok(Results::One(OperationResultRef::Value(None) | OperationResultRef::Deleted { existed: false })) => {
-            Ok(Observation::Missing)
+        Ok(Results::One(OperationResultRef::Put { .. } | OperationResultRef::Compared { swapped: true, .. })) => {
+            Ok(Observation::Written)
         }
+        Ok(Results::One(OperationResultRef::Deleted { existed: false })) => Ok(Observation::Missing),
         Ok(Results::One(OperationResultRef::Deleted { existed: true })) => Ok(Observation::Deleted),
-        Ok(Results::One(OperationResultRef::Value(Some(value)))) => {
-            Ok(Observation::Value { length: value.len(), mark: mark_of(value) })
+        Ok(Results::One(OperationResultRef::Value(value) | OperationResultRef::Compared { current: value, .. })) => {
+            Ok(Observation::of_read(*value))
         }
         Ok(_) => Err(ErrorKind::Protocol),
         Err(error) => Err(kind_of(error)),
@@ -250,22 +324,39 @@ fn kind_of(error: &ClientError) -> ErrorKind {
 
 impl LoadTarget for RingraftTarget {
     fn submit(&mut self, operation: &Operation<'_>, tag: u64, now_ns: u64) -> Result<(), Busy> {
-        let number = (tag as u32) as usize % self.clients.len();
-        let client = &mut self.clients[number];
-        let operations = [match operation.kind {
+        let operation = match operation.kind {
             OperationKind::Put => OperationRef::Put { key: operation.key, value: operation.value },
             OperationKind::Get => OperationRef::Get { key: operation.key },
             OperationKind::Delete => OperationRef::Delete { key: operation.key },
-        }];
-        let submission = Submission { consistency: self.consistency, ..Submission::new(tag, &operations) };
-        match client.core.submit(&submission, now_ns / 1_000) {
-            Ok(()) => Ok(()),
-            Err(ClientError::Overloaded { .. }) => Err(Busy),
-            Err(error) => {
-                self.refused.push(Completion { tag, at_ns: now_ns, result: Err(kind_of(&error)), entry: None });
-                Ok(())
+        };
+        self.submit_one(operation, tag, now_ns)
+    }
+
+    fn compare_and_set(&mut self, put: &Operation<'_>, expected: &[u8], tag: u64, now_ns: u64) -> Result<(), Busy> {
+        let operation = OperationRef::CompareAndSet { key: put.key, expected: Some(expected), value: put.value };
+        self.submit_one(operation, tag, now_ns)
+    }
+
+    fn scan(&mut self, get: &Operation<'_>, keys: u32, tag: u64, now_ns: u64) -> Result<(), Busy> {
+        let core = &self.client_of(tag).core;
+        let groups = core.groups().max(1);
+        if core.in_flight() + groups as usize > IN_FLIGHT_MAX {
+            return Err(Busy);
+        }
+        // As in a listing of the client library: keys are spread evenly, so a group is asked for its share and a margin.
+        let limit = (keys / groups).saturating_add(8).saturating_mul(2).min(keys).min(RANGE_KEYS_MAX as u32);
+        let mut scan = Scan::default();
+        for group in 0..groups {
+            let range =
+                OperationRef::Range { group, start: get.key, end: KEYS_END.as_bytes(), limit, keys_only: false };
+            match self.request(range, tag, now_ns) {
+                Ok(()) => scan.missing += 1,
+                Err(error) if scan.missing == 0 => return self.refuse(&error, tag, now_ns),
+                Err(error) => scan.error = Some(kind_of(&error)),
             }
         }
+        self.client_of(tag).scans.insert(tag, scan);
+        Ok(())
     }
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {

@@ -7,9 +7,8 @@ use ringraft_net::wire::Consistency;
 
 use super::channel::{Channel, unary};
 use super::grpc::{Api, Empty, GrpcTarget, kind_of};
-use super::{Observation, TargetFacts};
+use super::{KEYS_END, Observation, TargetFacts};
 use crate::recorder::ErrorKind;
-use crate::workload::mark_of;
 
 /// A ringraft cluster under load through its gateways.
 pub type RingraftGrpcTarget = GrpcTarget<RingraftApi>;
@@ -62,6 +61,48 @@ struct DeleteResponse {
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
+struct CompareAndSetRequest {
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    value: Vec<u8>,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    expected_value: Option<Vec<u8>>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct CompareAndSetResponse {
+    #[prost(bool, tag = "2")]
+    swapped: bool,
+    #[prost(bytes = "vec", optional, tag = "3")]
+    current: Option<Vec<u8>>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct RangeRequest {
+    #[prost(bytes = "vec", tag = "1")]
+    start: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    end: Vec<u8>,
+    #[prost(uint32, tag = "4")]
+    limit: u32,
+    #[prost(int32, tag = "6")]
+    consistency: i32,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct RangeItem {
+    #[prost(bytes = "vec", tag = "2")]
+    value: Vec<u8>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct RangeResponse {
+    #[prost(message, repeated, tag = "1")]
+    items: Vec<RangeItem>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
 struct ClusterStatusResponse {
     #[prost(uint32, tag = "4")]
     total_nodes: u32,
@@ -79,13 +120,34 @@ impl Api for RingraftApi {
         let request = GetRequest { key, consistency: number_of(self.consistency) };
         let answer: Result<GetResponse, _> = unary(channel, "/kv.v1.KVService/Get", request).await;
         let GetResponse { found, value } = answer.map_err(|status| kind_of(&status))?;
-        Ok(if found { Observation::Value { length: value.len(), mark: mark_of(&value) } } else { Observation::Missing })
+        Ok(Observation::of_read(found.then_some(&value)))
     }
 
     async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let answer: Result<DeleteResponse, _> = unary(channel, "/kv.v1.KVService/Delete", DeleteRequest { key }).await;
         let answer = answer.map_err(|status| kind_of(&status))?;
         Ok(if answer.existed { Observation::Deleted } else { Observation::Missing })
+    }
+
+    async fn compare_and_set(
+        self,
+        channel: Channel,
+        key: Vec<u8>,
+        expected: Vec<u8>,
+        value: Vec<u8>,
+    ) -> Result<Observation, ErrorKind> {
+        let request = CompareAndSetRequest { key, value, expected_value: Some(expected) };
+        let answer: Result<CompareAndSetResponse, _> = unary(channel, "/kv.v1.KVService/CompareAndSet", request).await;
+        let CompareAndSetResponse { swapped, current } = answer.map_err(|status| kind_of(&status))?;
+        Ok(if swapped { Observation::Written } else { Observation::of_read(current.as_deref()) })
+    }
+
+    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
+        let request =
+            RangeRequest { start, end: KEYS_END.into(), limit: keys, consistency: number_of(self.consistency) };
+        let answer: Result<RangeResponse, _> = unary(channel, "/kv.v1.KVService/Range", request).await;
+        let answer = answer.map_err(|status| kind_of(&status))?;
+        Ok(Observation::of_read(answer.items.first().map(|item| item.value.as_slice())))
     }
 
     /// Number of nodes and groups.

@@ -2,21 +2,27 @@
 //!
 //! Connections are spread round robin over all nodes and never follow redirects. The nodes must forward writes
 //! (`http_proxy`); otherwise followers answer `307`, which counts as an error.
+//! A compare-and-set and a scan have no raw form: their values travel in JSON, as base64.
 
+use std::io::Write as _;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use ringraft_net::wire::Consistency;
+use serde::Deserialize;
 
 use super::http1::{self, Response};
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::socket::resolve;
-use super::{Observation, TargetError};
+use super::{Busy, KEYS_END, Observation, TargetError};
 use crate::clock::MonotonicClock;
 use crate::recorder::ErrorKind;
-use crate::workload::{OperationKind, mark_of};
+use crate::workload::{Operation, OperationKind};
 
 /// A ringraft cluster under load through its gateways.
 pub type RingraftHttpTarget = PipelinedTarget<HttpWire>;
 
-/// Puts and gets of the gateway.
+/// The requests of the gateway.
 #[derive(Clone, Copy, Debug)]
 pub struct HttpWire {
     consistency: Consistency,
@@ -39,6 +45,48 @@ impl Wire for HttpWire {
         let parsed = http1::parse(input).map_err(|_| Malformed)?;
         Ok(parsed.map(|(response, consumed)| (judge(kind, response), consumed)))
     }
+
+    fn compare_and_set(&self, output: &mut Vec<u8>, put: &Operation<'_>, expected: &[u8]) -> Result<(), Busy> {
+        let (value, expected) = (STANDARD.encode(put.value), STANDARD.encode(expected));
+        let body = format!(r#"{{"valueBase64":"{value}","expectedBase64":"{expected}"}}"#);
+        // The keys of the load need no percent-encoding, and writing to a vector does not fail.
+        let _ = write!(output, "PUT /kv/{} HTTP/1.1\r\nhost: ringraft\r\n", put.key.escape_ascii());
+        let _ = write!(output, "content-type: application/json\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+        Ok(())
+    }
+
+    fn scan(&self, output: &mut Vec<u8>, get: &Operation<'_>, keys: u32) -> Result<(), Busy> {
+        let (start, consistency) = (get.key.escape_ascii(), self.consistency.name());
+        let _ = write!(output, "GET /kv?start={start}&end={KEYS_END}&limit={keys}&consistency={consistency}");
+        output.extend_from_slice(b" HTTP/1.1\r\nhost: ringraft\r\n\r\n");
+        Ok(())
+    }
+
+    fn scan_answer(&self, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+        let parsed = http1::parse(input).map_err(|_| Malformed)?;
+        Ok(parsed.map(|(response, consumed)| (judge_scan(response), consumed)))
+    }
+}
+
+/// A value in a JSON answer: that of a listed key, or the one that a compare-and-set found.
+#[derive(Deserialize)]
+struct JsonValue {
+    #[serde(rename = "value", alias = "current")]
+    text: Option<String>,
+    #[serde(rename = "valueBase64", alias = "currentBase64")]
+    base64: Option<String>,
+}
+
+impl JsonValue {
+    fn observation(self) -> Result<Observation, ErrorKind> {
+        let decoded = self.base64.map(|text| STANDARD.decode(text)).transpose().map_err(|_| ErrorKind::Protocol)?;
+        Ok(Observation::of_read(decoded.or(self.text.map(String::into_bytes)).as_deref()))
+    }
+}
+
+#[derive(Deserialize)]
+struct Listing {
+    items: Vec<JsonValue>,
 }
 
 impl RingraftHttpTarget {
@@ -89,13 +137,28 @@ fn judge(kind: OperationKind, response: Response<'_>) -> Result<Observation, Err
             let was_there = !response.body.windows(ABSENT.len()).any(|part| part == ABSENT);
             Ok(if was_there { Observation::Deleted } else { Observation::Missing })
         }
-        200 => Ok(Observation::Value { length: response.body.len(), mark: mark_of(response.body) }),
+        200 => Ok(Observation::of_read(Some(response.body))),
         404 if kind == OperationKind::Get => Ok(Observation::Missing),
-        307 => Err(ErrorKind::NotLeader),
-        400 | 405 | 413 | 415 => Err(ErrorKind::BadRequest),
-        429 => Err(ErrorKind::Overloaded),
-        503 => Err(ErrorKind::Unavailable),
-        504 => Err(ErrorKind::OutcomeUnknown),
-        _ => Err(ErrorKind::ServerError),
+        412 => serde_json::from_slice(response.body).map_or(Err(ErrorKind::Protocol), JsonValue::observation),
+        status => Err(kind_of(status)),
+    }
+}
+
+fn judge_scan(response: Response<'_>) -> Result<Observation, ErrorKind> {
+    if response.status != 200 {
+        return Err(kind_of(response.status));
+    }
+    let listing: Listing = serde_json::from_slice(response.body).map_err(|_| ErrorKind::Protocol)?;
+    listing.items.into_iter().next().map_or(Ok(Observation::Missing), JsonValue::observation)
+}
+
+fn kind_of(status: u16) -> ErrorKind {
+    match status {
+        307 => ErrorKind::NotLeader,
+        400 | 405 | 413 | 415 => ErrorKind::BadRequest,
+        429 => ErrorKind::Overloaded,
+        503 => ErrorKind::Unavailable,
+        504 => ErrorKind::OutcomeUnknown,
+        _ => ErrorKind::ServerError,
     }
 }

@@ -28,6 +28,7 @@ mod machines;
 mod measure;
 mod moved_node;
 mod names;
+mod node_news;
 mod operator;
 mod other_names;
 mod raw;

@@ -9,6 +9,7 @@ mod idle;
 mod interrupt;
 mod local_run;
 pub(super) mod matrix;
+mod nodes;
 mod outage;
 pub(super) mod profile;
 mod reports;

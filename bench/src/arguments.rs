@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use ringraft_net::wire::Consistency;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::driver::{LoadSpec, Pacing};
@@ -14,7 +14,7 @@ use crate::duration;
 use crate::workload::{KEYS_MAX, KeyDistribution, WorkloadOptions};
 
 /// The system that is measured first, which rivals are compared with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TargetName {
     /// The cluster of `--endpoints`, or a temporary one.
@@ -41,7 +41,7 @@ impl TargetName {
 }
 
 /// The protocol between the generator and ringraft.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
     /// The binary protocol of the shards.
@@ -97,6 +97,12 @@ const EXAMPLES: &str = "Examples:
       puts over gRPC, compared with etcd; one connection per client
   ringraft bench --endpoints 10.0.0.1:7000,10.0.0.2:7000,10.0.0.3:7000 --json
       measures a running cluster; prints the report as JSON
+  ringraft bench --workload a --verify --output results
+      YCSB's workload A; checks that the answers are linearizable; results/report.html has the plots
+  ringraft bench --fail-if 'p99>10ms' --fail-if 'achieved<9900'
+      for a CI job: the exit code is 1 if the cluster is too slow
+  ringraft bench merge first second --output both
+      one report of two generators that were given the same --start-at
   ringraft bench suite --out results
       six benchmarks: write, read and delete latency, failover, staleness, recovery of a follower
   ringraft bench --grow --rate 5000
@@ -256,7 +262,7 @@ pub struct BenchArgs {
     #[arg(long, help_heading = "Output")]
     pub json: bool,
 
-    /// Write report.json, latency.svg, and one .hgrm file per system and kind of operation to this folder
+    /// Write report.html, report.json, the plots, and HdrHistogram's files (.hlog, .hgrm) to this folder
     #[arg(long, value_name = "DIR", help_heading = "Output")]
     pub output: Option<PathBuf>,
 

@@ -11,25 +11,30 @@
 //!   target busy, the loop late) it stays due and its latency grows;
 //! - every operation of the window ends as exactly one success or one error, at the latest after `timeout_ns`;
 //! - a blocked connection does not delay the others: its slots are skipped;
-//! - no allocation per operation: slots are made once, completions go through one reused vector.
+//! - no allocation per operation: completions go through one reused vector, and the journal allocates per page.
 //!
 //! It does not spin: with nothing due it sleeps in the target's poll, at least `wake_ns_min`, so an open loop sends at
 //! most that late (plus the kernel's timer slack), and the lateness is inside the latency it reports.
 
+mod flights;
+pub(crate) mod journal;
 mod load_spec;
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use self::flights::Flights;
+use self::journal::{Finished, Journal};
 pub use self::load_spec::{LoadSpec, Pacing};
 use crate::clock::Clock;
 use crate::recorder::{ErrorKind, Recorder};
 use crate::samples::OperationSample;
 use crate::schedule::Schedule;
+use crate::share::Share;
 use crate::steps::AcknowledgedWrite;
-use crate::targets::{Busy, Completion, LoadTarget, Observation, TargetError};
-use crate::workload::{OperationKind, Workload};
+use crate::targets::{Busy, Completion, LoadTarget, TargetError};
+use crate::workload::{LoadKind, Workload};
 
 /// Observes a run: samples the servers at the start and end of the window, and shows progress.
 pub trait Observer {
@@ -80,24 +85,11 @@ pub struct Measurement {
 const BURST: usize = 512;
 /// The servers are sampled this long before the window, so that sampling falls into the warm-up.
 const EARLY_NS: u64 = 3_000_000;
-/// Maximum slots skipped per turn because their connections are busy. The next turn continues after them.
-const PASSED_OVER_MAX: usize = 256;
 /// Timeout scans are at least the timeout divided by this number apart.
 const TIMEOUT_SHARE: u64 = 100;
 /// Wait when nothing can be sent before an answer comes.
 const BLOCKED_WAIT: Duration = Duration::from_millis(1);
 const SECOND_NS: u64 = 1_000_000_000;
-
-#[derive(Clone, Copy)]
-struct Slot {
-    /// In a closed loop: when the slot became free, which is when its next operation is meant to start.
-    intended_ns: u64,
-    sent_ns: u64,
-    mark: u64,
-    kind: OperationKind,
-    generation: u32,
-    in_use: bool,
-}
 
 /// What to do after a round of submissions.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -116,19 +108,28 @@ pub struct Driver<'a, T: ?Sized, C> {
     clock: &'a C,
     workload: &'a mut Workload,
     load: LoadSpec,
-    slots: Vec<Slot>,
-    /// First in, first out: operations spread over all slots, hence over all connections.
-    free: VecDeque<u32>,
+    share: Share,
+    journal: Option<&'a mut Journal>,
+    flights: Flights,
     /// No operation in flight can time out before this time.
     expiry_ns: u64,
     completions: Vec<Completion>,
     /// The workload's current operation has not been accepted yet.
     held: bool,
+    /// Due and unsent.
+    backlog: u64,
+    /// When the latest poll returned. Unlike a target's timestamp, this is never before the answers were read.
+    polled_ns: u64,
     recorder: Recorder,
+    /// The first errors.
+    failures: Vec<ErrorKind>,
+    /// While keys are read back: those whose read failed, and is to be repeated.
+    unread: Option<Vec<u64>>,
     samples: Vec<OperationSample>,
     writes: VecDeque<AcknowledgedWrite>,
     start_ns: u64,
     completed: u64,
+    failed: u64,
     achieved: u64,
     offered: u64,
 }
@@ -141,26 +142,37 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             Pacing::Closed { outstanding } => outstanding,
         };
         let start_ns = clock.now();
-        let slot =
-            Slot { intended_ns: start_ns, sent_ns: 0, mark: 0, kind: OperationKind::Put, generation: 0, in_use: false };
         Self {
             target,
             clock,
             workload,
             load,
-            slots: vec![slot; outstanding],
-            free: (0..outstanding as u32).collect(),
+            share: Share::WHOLE,
+            journal: None,
+            flights: Flights::new(outstanding, start_ns, 0),
             expiry_ns: start_ns.saturating_add(load.timeout_ns),
             completions: Vec::with_capacity(outstanding.min(BURST * 8)),
             held: false,
+            backlog: 0,
+            polled_ns: start_ns,
             recorder: Recorder::new(),
+            failures: Vec::new(),
+            unread: None,
             samples: Vec::new(),
             writes: VecDeque::new(),
             start_ns,
             completed: 0,
+            failed: 0,
             achieved: 0,
             offered: 0,
         }
+    }
+
+    /// Makes it one of several loops, which all start at `start_ns`. Of the rate it takes its share; the other figures
+    /// of its load must be its own.
+    pub(crate) fn in_team(self, start_ns: u64, share: Share, journal: &'a mut Journal) -> Self {
+        let flights = Flights::new(self.flights.capacity(), start_ns, 0);
+        Self { start_ns, share, journal: Some(journal), flights, ..self }
     }
 
     fn window_start_ns(&self) -> u64 {
@@ -176,15 +188,16 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     }
 
     fn outstanding(&self) -> usize {
-        self.slots.len() - self.free.len()
+        self.flights.outstanding()
     }
 
     /// Runs warm-up, window and drain. `stop` ends the run early, with what was measured until then.
     pub fn run(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Measurement, TargetError> {
         let mut schedule = match self.load.pace {
-            Pacing::Open { rate, .. } => Some(Schedule::new(self.start_ns, rate)),
+            Pacing::Open { rate, .. } => Some(Schedule::new(self.start_ns, rate).shared(self.share)),
             Pacing::Closed { .. } => None,
         };
+        self.await_start(stop)?;
         let mut window_begun = false;
         let mut next_second_ns = self.start_ns + SECOND_NS;
         let mut interrupted = false;
@@ -214,10 +227,14 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             if last_turn {
                 break;
             }
+            if let Some(schedule) = &schedule {
+                let is_behind = !matches!(next, Next::Until(_));
+                self.backlog =
+                    if is_behind { schedule.count_before(now_ns).saturating_sub(schedule.next_number()) } else { 0 };
+            }
             if now_ns >= next_second_ns {
                 next_second_ns += SECOND_NS;
-                let backlog = schedule.as_ref().map_or(0, |s| s.count_before(now_ns).saturating_sub(s.next_number()));
-                self.show(observer, now_ns, backlog);
+                self.show(observer, now_ns);
             }
             let timeout = self.wait(next, now_ns);
             self.turn(timeout)?;
@@ -228,6 +245,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         if let Some(schedule) = schedule.as_ref().filter(|_| !self.all_are_sent()) {
             self.account_unsent(schedule);
         }
+        self.send_page();
         Ok(Measurement {
             window_start_ns: self.window_start_ns(),
             offered: self.offered,
@@ -240,8 +258,18 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         })
     }
 
-    fn show(&self, observer: &mut impl Observer, now_ns: u64, backlog: u64) {
-        let (completed, outstanding) = (self.completed, self.outstanding());
+    /// Keeps the connections alive until the start.
+    fn await_start(&mut self, stop: &AtomicBool) -> Result<(), TargetError> {
+        while let Some(left_ns) = self.start_ns.checked_sub(self.clock.now()).filter(|left_ns| *left_ns > 0)
+            && !stop.load(Ordering::Relaxed)
+        {
+            self.target.poll(Duration::from_nanos(left_ns).min(10 * BLOCKED_WAIT), &mut self.completions)?;
+        }
+        Ok(())
+    }
+
+    fn show(&self, observer: &mut impl Observer, now_ns: u64) {
+        let (completed, outstanding, backlog) = (self.completed, self.outstanding(), self.backlog);
         observer.second(&ProgressView { now_ns, completed, outstanding, backlog, recorder: &self.recorder });
     }
 
@@ -289,116 +317,121 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
     /// Sends the next operation in the first free slot whose connection accepts it. Without `intended_ns`, the intended
     /// start is the time the slot became free.
     fn send(&mut self, intended_ns: Option<u64>, now_ns: u64, passed_over: &mut usize) -> Result<(), Busy> {
-        if self.all_are_sent() || self.free.is_empty() {
+        if self.all_are_sent() || self.flights.is_full() {
             return Err(Busy);
         }
         if !self.held {
             self.workload.advance();
             self.held = true;
         }
-        let intended_ns = self.submit_held(intended_ns, now_ns, passed_over)?;
+        let intended_ns = self.flights.send(self.target, self.workload, intended_ns, now_ns, passed_over)?;
+        self.held = false;
         if self.in_window(intended_ns) {
             self.offered += 1;
         }
         Ok(())
     }
 
-    /// Submits the held operation in the first free slot that accepts it. Returns its intended start.
-    fn submit_held(&mut self, intended_ns: Option<u64>, now_ns: u64, passed_over: &mut usize) -> Result<u64, Busy> {
-        while let Some(&slot) = self.free.front()
-            && *passed_over < self.free.len().min(PASSED_OVER_MAX)
-        {
-            let intended_ns = intended_ns.unwrap_or(self.slots[slot as usize].intended_ns);
-            if self.submit_current(slot, intended_ns, now_ns).is_ok() {
-                self.held = false;
-                return Ok(intended_ns);
-            }
-            *passed_over += 1;
-            self.free.rotate_left(1);
-        }
-        Err(Busy)
-    }
-
-    fn submit_current(&mut self, slot_number: u32, intended_ns: u64, now_ns: u64) -> Result<(), Busy> {
-        let slot = &mut self.slots[slot_number as usize];
-        let operation = self.workload.current();
-        let tag = u64::from(slot.generation) << 32 | u64::from(slot_number);
-        self.target.submit(&operation, tag, now_ns)?;
-        slot.intended_ns = intended_ns;
-        slot.sent_ns = now_ns;
-        slot.kind = operation.kind;
-        slot.mark = self.workload.current_mark();
-        slot.in_use = true;
-        self.free.pop_front();
-        Ok(())
-    }
-
     /// One poll of the target and the accounting of what it completed.
     fn turn(&mut self, timeout: Duration) -> Result<(), TargetError> {
+        if self.flights.has_second_steps() {
+            self.flights.send_second_steps(self.target, self.workload, self.clock.now());
+        }
         let mut completions = std::mem::take(&mut self.completions);
         self.target.poll(timeout, &mut completions)?;
+        self.polled_ns = self.clock.now();
         for completion in completions.drain(..) {
             self.complete(completion);
         }
         self.completions = completions;
-        self.expire();
+        if self.polled_ns >= self.expiry_ns {
+            self.expire(self.load.timeout_ns);
+        }
+        self.send_page_if_due();
         Ok(())
     }
 
-    /// Fails the operations that timed out, and returns their number. Late answers to them are ignored.
-    fn expire(&mut self) -> usize {
-        let (now_ns, timeout_ns) = (self.clock.now(), self.load.timeout_ns);
-        if now_ns < self.expiry_ns {
-            return 0;
+    fn send_page_if_due(&mut self) {
+        if self.journal.as_ref().is_some_and(|journal| journal.is_due(self.polled_ns)) {
+            self.send_page();
         }
-        let (mut expired, mut oldest_ns) = (0, now_ns);
-        for number in 0..self.slots.len() {
-            let Slot { sent_ns, generation, in_use, .. } = self.slots[number];
-            if in_use && now_ns.saturating_sub(sent_ns) >= timeout_ns {
-                let tag = u64::from(generation) << 32 | number as u64;
-                self.complete(Completion { tag, at_ns: now_ns, result: Err(ErrorKind::Timeout), entry: None });
-                expired += 1;
-            } else if in_use {
-                oldest_ns = oldest_ns.min(sent_ns);
+    }
+
+    fn send_page(&mut self) {
+        let Some(journal) = &mut self.journal else { return };
+        let oldest_ns = if journal.takes_calls { self.flights.oldest_request_ns() } else { None };
+        journal.send(self.polled_ns, oldest_ns.unwrap_or(self.polled_ns), self.flights.outstanding(), self.backlog);
+    }
+
+    /// Fails the operations that have waited for `timeout_ns`. Late answers to them are ignored.
+    fn expire(&mut self, timeout_ns: u64) {
+        let now_ns = self.clock.now();
+        let mut oldest_ns = now_ns;
+        for number in 0..self.flights.capacity() {
+            match self.flights.sent(number) {
+                Some((tag, sent_ns)) if now_ns.saturating_sub(sent_ns) >= timeout_ns => {
+                    self.complete(Completion { tag, at_ns: now_ns, result: Err(ErrorKind::Timeout), entry: None });
+                }
+                Some((_, sent_ns)) => oldest_ns = oldest_ns.min(sent_ns),
+                None => {}
             }
         }
         let next_ns = oldest_ns.saturating_add(timeout_ns);
         self.expiry_ns = next_ns.max(now_ns.saturating_add(timeout_ns / TIMEOUT_SHARE));
-        expired
     }
 
-    /// Ends an operation; `None` when the completion is of an earlier use of its slot.
-    fn complete(&mut self, completion: Completion) -> Option<Result<(), ErrorKind>> {
-        let slot_number = completion.tag as u32;
-        let slot = self.slots.get_mut(slot_number as usize)?;
-        if !slot.in_use || u64::from(slot.generation) != completion.tag >> 32 {
-            return None;
+    /// Takes the answer to a request. That ends its operation, unless a second step follows.
+    fn complete(&mut self, completion: Completion) {
+        let Completion { tag, at_ns, result, entry } = completion;
+        let Some(flight) = self.flights.get(tag) else { return };
+        if let Some(journal) = self.journal.as_mut().filter(|journal| journal.takes_calls)
+            && let Some(call) = flight.call(result, self.polled_ns, self.workload)
+        {
+            journal.call(call);
         }
-        let Slot { intended_ns, sent_ns, mark, kind, .. } = *slot;
-        slot.in_use = false;
-        slot.generation = slot.generation.wrapping_add(1);
-        slot.intended_ns = completion.at_ns;
-        self.free.push_back(slot_number);
+        let judged =
+            |seen| if self.load.verify_values { flight.judge(seen, self.workload).map(|()| seen) } else { Ok(seen) };
+        let result = result.and_then(judged);
+        if result.is_ok_and(|seen| self.flights.go_on(tag, seen)) {
+            return;
+        }
+        self.flights.end(tag, at_ns);
         self.completed += 1;
-        let result = completion.result.and_then(|seen| self.judge(seen, mark));
-        if result.is_ok() && self.in_window(completion.at_ns) {
-            self.achieved += 1;
-        }
-        if self.in_window(intended_ns) {
-            let at_ns = completion.at_ns;
-            let latency_ns = at_ns.saturating_sub(intended_ns);
-            self.keep(OperationSample { intended_ns, latency_ns, good: result.is_ok() });
-            match result {
-                Ok(()) => {
-                    self.recorder.success(kind, latency_ns, at_ns.saturating_sub(sent_ns));
-                    if let Some(entry) = completion.entry.filter(|_| kind != OperationKind::Get) {
-                        self.keep_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns: at_ns, entry });
-                    }
+        let (kind, intended_ns, sent_ns) = (flight.kind, flight.intended_ns, flight.sent_ns);
+        let is_measured = self.in_window(intended_ns);
+        match result {
+            Ok(seen) => {
+                self.achieved += u64::from(self.in_window(at_ns));
+                self.recorder.conflicts += u64::from(is_measured && flight.is_conflict(seen));
+                if kind == LoadKind::Insert {
+                    self.workload.inserted(flight.key_number);
                 }
-                Err(error) => self.recorder.failure(kind, error, latency_ns),
+            }
+            Err(error) => {
+                self.failed += 1;
+                match &mut self.unread {
+                    Some(unread) => unread.push(flight.key_number),
+                    None => self.failures.extend(Some(error).filter(|_| self.failed <= FAILURES_MAX as u64)),
+                }
             }
         }
-        Some(result)
+        let entry = entry.filter(|_| result.is_ok() && kind.is_one_write());
+        self.record(Finished { kind, error: result.err(), is_measured, intended_ns, sent_ns, ended_ns: at_ns, entry });
+    }
+
+    fn record(&mut self, operation: Finished) {
+        if let Some(journal) = &mut self.journal {
+            journal.finished(operation);
+        }
+        let Finished { kind, error, is_measured: true, intended_ns, sent_ns, ended_ns, entry } = operation else {
+            return;
+        };
+        let latency_ns = ended_ns.saturating_sub(intended_ns);
+        self.keep(OperationSample { intended_ns, latency_ns, good: error.is_none() });
+        self.recorder.record(kind, error.map_or(Ok(ended_ns.saturating_sub(sent_ns)), Err), latency_ns);
+        if let Some(entry) = entry {
+            self.keep_write(AcknowledgedWrite { intended_ns, sent_ns, ended_ns, entry });
+        }
     }
 
     fn keep(&mut self, sample: OperationSample) {
@@ -416,38 +449,13 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         }
     }
 
-    /// Records an operation that never got an answer.
-    fn unanswered(&mut self, kind: OperationKind, error: ErrorKind, intended_ns: u64, now_ns: u64) {
-        let latency_ns = now_ns.saturating_sub(intended_ns);
-        self.keep(OperationSample { intended_ns, latency_ns, good: false });
-        self.recorder.failure(kind, error, latency_ns);
-    }
-
-    /// Turns a successful answer with a wrong or missing value into an error.
-    fn judge(&self, seen: Observation, expected_mark: u64) -> Result<(), ErrorKind> {
-        match seen {
-            Observation::Missing if self.load.verify_values => Err(ErrorKind::MissingValue),
-            Observation::Value { length, mark } if self.load.verify_values => {
-                let right = length == self.workload.options().value_bytes && mark == expected_mark;
-                if right { Ok(()) } else { Err(ErrorKind::WrongValue) }
-            }
-            Observation::Written | Observation::Deleted | Observation::Missing | Observation::Value { .. } => Ok(()),
-        }
-    }
-
     /// Waits for the operations in flight. Those that stay unanswered count as timeouts.
     fn drain(&mut self) -> Result<(), TargetError> {
         let give_up_ns = self.clock.now().saturating_add(self.load.timeout_ns);
         while self.outstanding() > 0 && self.clock.now() < give_up_ns {
             self.turn(BLOCKED_WAIT)?;
         }
-        let now_ns = self.clock.now();
-        for index in 0..self.slots.len() {
-            let slot = self.slots[index];
-            if slot.in_use && self.in_window(slot.intended_ns) {
-                self.unanswered(slot.kind, ErrorKind::Timeout, slot.intended_ns, now_ns);
-            }
-        }
+        self.expire(0);
         Ok(())
     }
 
@@ -462,72 +470,92 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
                     self.workload.advance();
                 }
                 self.held = false;
-                let kind = self.workload.current().kind;
-                self.unanswered(kind, ErrorKind::Overrun, intended_ns, now_ns);
+                let (kind, error) = (self.workload.planned().kind, Some(ErrorKind::Overrun));
+                let (sent_ns, ended_ns) = (now_ns, now_ns);
+                self.record(Finished { kind, error, is_measured: true, intended_ns, sent_ns, ended_ns, entry: None });
+                self.send_page_if_due();
             }
         }
     }
 
     /// Writes every key once, in a closed loop, before the measurement. Gives up after too many failures, or after
     /// twice the timeout without progress.
-    pub fn preload(mut self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Preload, TargetError> {
-        let keys = self.workload.options().keys;
-        let mut next_key = 0;
-        let mut written = 0;
-        let mut failures = Vec::new();
+    pub fn preload(self, observer: &mut impl Observer, stop: &AtomicBool) -> Result<Preload, TargetError> {
+        let keys = self.workload.own_keys();
+        self.visit(keys, Workload::put_of, observer, stop)
+    }
+
+    /// Reads every key that the workload has written, after the measurement, so that the checker sees the last writes.
+    pub(crate) fn read_back(
+        self,
+        observer: &mut impl Observer,
+        journal: &'a mut Journal,
+    ) -> Result<Preload, TargetError> {
+        // Late answers to the measured operations must not fit these slots.
+        let flights = Flights::new(self.flights.capacity(), self.start_ns, 1 << 31);
+        journal.takes_finished = false;
+        let keys = self.workload.written_keys();
+        Self { flights, journal: Some(journal), unread: Some(Vec::new()), ..self }.visit(
+            keys,
+            Workload::get_of,
+            observer,
+            &AtomicBool::new(false),
+        )
+    }
+
+    /// Sends one operation for each key.
+    fn visit(
+        mut self,
+        mut keys: impl Iterator<Item = u64>,
+        plan: fn(&mut Workload, u64),
+        observer: &mut impl Observer,
+        stop: &AtomicBool,
+    ) -> Result<Preload, TargetError> {
         let mut next_second_ns = self.start_ns + SECOND_NS;
-        let mut progress_ns = self.start_ns;
-        while written < keys && failures.len() < PRELOAD_FAILURES_MAX && !stop.load(Ordering::Relaxed) {
+        let (mut good, mut progress_ns) = (0, self.start_ns);
+        while self.failures.len() < FAILURES_MAX && !stop.load(Ordering::Relaxed) {
             let now_ns = self.clock.now();
             let mut passed_over = 0;
             for _ in 0..BURST {
-                if self.free.is_empty() {
-                    break;
-                }
-                if !self.held && next_key < keys {
-                    self.workload.put_of(next_key);
-                    next_key += 1;
+                if !self.held
+                    && let Some(key) = keys.next().or_else(|| self.unread.as_mut()?.pop())
+                {
+                    plan(self.workload, key);
                     self.held = true;
                 }
-                if !self.held || self.submit_held(Some(now_ns), now_ns, &mut passed_over).is_err() {
+                if !self.held || self.flights.send(self.target, self.workload, None, now_ns, &mut passed_over).is_err()
+                {
                     break;
                 }
+                self.held = false;
+            }
+            if !self.held && self.outstanding() == 0 {
+                break;
             }
             if now_ns >= next_second_ns {
                 next_second_ns += SECOND_NS;
-                self.show(observer, now_ns, keys - next_key);
+                self.backlog = keys.size_hint().0 as u64;
+                self.show(observer, now_ns);
             }
-            let mut completions = std::mem::take(&mut self.completions);
-            self.target.poll(BLOCKED_WAIT, &mut completions)?;
-            for completion in completions.drain(..) {
-                match self.complete(completion) {
-                    Some(Ok(())) => {
-                        written += 1;
-                        progress_ns = now_ns;
-                    }
-                    Some(Err(error)) => failures.push(error),
-                    None => {}
-                }
-            }
-            self.completions = completions;
-            let expired = self.expire();
-            failures.extend(std::iter::repeat_n(ErrorKind::Timeout, expired));
-            if written + failures.len() as u64 == keys {
-                break;
+            self.turn(BLOCKED_WAIT)?;
+            if self.completed - self.failed > good {
+                (good, progress_ns) = (self.completed - self.failed, now_ns);
             }
             // This also covers a target that accepts nothing, where no operation can time out.
             if now_ns.saturating_sub(progress_ns) > self.load.timeout_ns.saturating_mul(2) {
-                failures.push(ErrorKind::Timeout);
+                self.failures.push(ErrorKind::Timeout);
                 break;
             }
         }
+        let failures = std::mem::take(&mut self.failures);
         self.drain()?;
-        Ok(Preload { written, failures })
+        self.send_page();
+        Ok(Preload { written: good, failures })
     }
 }
 
-/// Failed puts after which a preload gives up.
-const PRELOAD_FAILURES_MAX: usize = 100;
+/// Failures after which a preload gives up.
+const FAILURES_MAX: usize = 100;
 
 /// The result of a preload.
 #[derive(Debug)]

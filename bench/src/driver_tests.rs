@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::*;
-use crate::targets::TargetFacts;
-use crate::workload::{KeyDistribution, Operation, WorkloadOptions, mark_of};
+use crate::targets::{Observation, TargetFacts};
+use crate::workload::{KeyDistribution, Operation, OperationKind, WorkloadOptions, mark_of};
 
 const MILLISECOND: u64 = 1_000_000;
 const MICROSECOND: u64 = 1_000;

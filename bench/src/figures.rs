@@ -1,10 +1,10 @@
 //! Helpers for reported figures: latency percentiles, rounding and formatting.
 
 use hdrhistogram::Histogram;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// Percentiles of a histogram in microseconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LatencyPercentiles {
     /// Median.
     pub p50: f64,

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::system::DeviceNumber;
 
 /// The machine.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct HostFacts {
     /// Its name.
     pub hostname: String,
@@ -27,7 +27,7 @@ pub struct HostFacts {
 }
 
 /// A disk that holds server files.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DiskFacts {
     /// Name of the block device.
     pub device: String,

@@ -2,7 +2,8 @@
 //!
 //! It runs outside the servers and sees them as any client does.
 //!
-//! One generator thread runs one event loop ([`driver`]) over one [`targets::LoadTarget`] at a time.
+//! Each load thread runs one event loop ([`driver`]) over one [`targets::LoadTarget`] at a time, and tells a collector
+//! thread what has ended.
 //! The loop decides when an operation is due and what its latency is; a target only turns operations into bytes and
 //! bytes into completions, so that every system is measured by the same code.
 //!
@@ -17,33 +18,49 @@
 
 pub mod arguments;
 pub mod clock;
+mod collector;
+pub mod conditions;
 pub mod driver;
 pub mod duration;
+mod ended;
+mod error;
 pub mod figures;
+mod findings;
 pub mod hgrm;
+mod hlog;
 pub mod host;
+pub mod html;
 pub mod machine;
+pub mod merge;
 pub mod nodes;
+mod pictures;
 pub mod plot;
 pub mod progress;
 mod real_time;
 pub mod recorder;
 pub mod report;
+mod report_page;
 pub mod run;
+pub mod run_arguments;
 pub mod samples;
 pub mod schedule;
 pub mod scratch;
+mod share;
 pub mod steal;
 pub mod steps;
 pub mod system;
 pub mod table;
 pub mod targets;
+mod timeline;
 pub mod verdict;
+mod verification;
 pub mod workload;
 
 pub use arguments::{BenchArgs, Protocol, TargetName};
 pub use report::{BenchReport, Floor};
 pub use run::{
-    BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled, run_until,
+    BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled,
+    run_until, run_with,
 };
+pub use run_arguments::RunArgs;
 pub use system::ServerProcess;

@@ -12,10 +12,11 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use rustix::fs::OFlags;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::clock::{Clock, MonotonicClock};
-use crate::figures::rounded;
+use crate::figures::{rounded, time};
+use crate::nodes::EventKind;
 use crate::scratch::Scratch;
 use crate::system::{steal_us, waited_for_processor_us};
 
@@ -31,7 +32,7 @@ const BEFORE: Duration = Duration::from_secs(1);
 const BLOCKS: u64 = 256;
 
 /// A baseline taken just before the load, with idle nodes: back-to-back 4 KiB flushes for one second.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct BareReport {
     /// Median flush time.
     pub flush_p50_us: u64,
@@ -46,7 +47,7 @@ pub struct BareReport {
 }
 
 /// Machine measurements taken during the windows.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MachineReport {
     /// The machine before the load.
     pub before_load: Option<BareReport>,
@@ -157,6 +158,25 @@ impl Watched {
         self.steal.retain(|reading| window.contains(&reading.at_ns));
         self.flushes.retain(|(at_ns, _)| window.contains(at_ns));
         self
+    }
+
+    /// The disk stalls, and each stretch of steal that was felt, with the times at which they began.
+    pub(crate) fn events(&self) -> Vec<(u64, EventKind, String)> {
+        let stalls = self.flushes.iter().filter(|flush| flush.1 > STALL_US);
+        let stalls = stalls.map(|it| (it.0, EventKind::DiskStall, format!("a flush took {}", time(it.1 as f64))));
+        let is_felt =
+            |looks: &&[StealReading]| Stretch::between(looks[0], looks[1]).stolen_percent(processors()) >= FELT_PERCENT;
+        let felt: Vec<&[StealReading]> = self.steal.windows(2).filter(is_felt).collect();
+        let steals = felt.chunk_by(|one, next| one[1] == next[0]).map(|steps| {
+            let stretch = Stretch::between(steps[0][0], steps[steps.len() - 1][1]);
+            let (percent, length) = (stretch.stolen_percent(processors()), time(stretch.length_us as f64));
+            (
+                steps[0][0].at_ns,
+                EventKind::Steal,
+                format!("the host took {percent:.0}% of the processor time for {length}"),
+            )
+        });
+        stalls.chain(steals).collect()
     }
 
     /// Steal over a sliding one-second window.
@@ -274,6 +294,18 @@ mod tests {
             steal_percent: None,
         };
         assert_eq!(bare_report(took_us, Duration::from_secs(1), None), expected);
+    }
+
+    #[test]
+    fn stalls_and_stretches_of_steal_are_events() {
+        let total_us = |look: u64| look.clamp(3, 6) * 10_000_000;
+        let steal = (0..10).map(|look| StealReading { at_ns: look * 100 * MS, total_us: total_us(look) }).collect();
+        let events = Watched { steal, flushes: vec![(1, 80), (2, 45_000)], ..Watched::default() }.events();
+        assert_eq!(events[0], (2, EventKind::DiskStall, "a flush took 45.00 ms".to_owned()));
+        assert!(
+            matches!(&events[1..], [(300_000_000, EventKind::Steal, text)] if text.ends_with("300.00 ms")),
+            "{events:?}"
+        );
     }
 
     #[test]

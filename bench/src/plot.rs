@@ -59,9 +59,12 @@ pub struct OverTime<'a> {
 
 type DrawError = Box<dyn std::error::Error>;
 
-const SIZE: (u32, u32) = (960, 440);
-/// Height of title and legend.
-const HEAD: u32 = 62;
+/// The size of a plot, and that for a narrow screen.
+pub(crate) const WIDE: (u32, u32) = (960, 440);
+pub(crate) const NARROW: (u32, u32) = (440, 400);
+/// Height of the title, and of a line of the legend.
+const TITLE: i32 = 38;
+const LEGEND_LINE: i32 = 22;
 /// Where the axis begins.
 const LEFT: i32 = 84;
 /// Approximate width of a legend character.
@@ -77,26 +80,41 @@ const COLORS: [RGBColor; 6] = [
     RGBColor(110, 110, 110),
 ];
 /// Colours of event lines.
-const MOMENTS: [RGBColor; 3] = [RGBColor(190, 20, 20), RGBColor(230, 159, 0), RGBColor(20, 140, 40)];
+const MOMENTS: [RGBColor; 6] = [
+    RGBColor(190, 20, 20),
+    RGBColor(230, 159, 0),
+    RGBColor(20, 140, 40),
+    RGBColor(110, 60, 180),
+    RGBColor(140, 90, 40),
+    RGBColor(150, 150, 150),
+];
 /// Least value on a logarithmic axis.
 const LEAST: f64 = 1e-3;
 
 /// Draws latency by percentile; empty series are left out.
 pub fn svg(title: &str, series: &[Series<'_>]) -> Result<String, PlotError> {
+    by_percentile_in(WIDE, title, series)
+}
+
+pub(crate) fn by_percentile_in(size: (u32, u32), title: &str, series: &[Series<'_>]) -> Result<String, PlotError> {
     let lines: Vec<PlotLine<'_>> = series
         .iter()
         .filter(|series| !series.histogram.is_empty())
         .map(|series| PlotLine { name: series.name.as_str(), points: points(series.histogram) })
         .collect();
     let mut text = String::new();
-    draw_percentiles(&mut text, title, &lines).map_err(|error| PlotError(error.to_string()))?;
+    draw_percentiles(&mut text, size, title, &lines).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
 }
 
 /// Draws a plot over time.
 pub fn over_time(plot: &OverTime<'_>) -> Result<String, PlotError> {
+    over_time_in(WIDE, plot)
+}
+
+pub(crate) fn over_time_in(size: (u32, u32), plot: &OverTime<'_>) -> Result<String, PlotError> {
     let mut text = String::new();
-    draw_over_time(&mut text, plot).map_err(|error| PlotError(error.to_string()))?;
+    draw_over_time(&mut text, size, plot).map_err(|error| PlotError(error.to_string()))?;
     Ok(text)
 }
 
@@ -129,10 +147,10 @@ fn bounds(lines: &[PlotLine<'_>]) -> (f64, f64) {
     (least, greatest)
 }
 
-fn draw_percentiles(text: &mut String, title: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
+fn draw_percentiles(text: &mut String, size: (u32, u32), title: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
     let x_max = lines.iter().flat_map(|line| &line.points).map(|(x, _)| *x).fold(100.0, f64::max);
     let (y_min, y_max) = bounds(lines);
-    let area = SVGBackend::with_string(text, SIZE).into_drawing_area();
+    let area = SVGBackend::with_string(text, size).into_drawing_area();
     let rest = headed(&area, title, lines, &[])?;
     let mut chart = builder(&rest).build_cartesian_2d((1.0..x_max).log_scale(), (y_min..y_max).log_scale())?;
     let y = "latency from intended start, ms";
@@ -146,7 +164,7 @@ fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[PlotLine<'_>
     let rates = || lines.iter().flat_map(|line| &line.points).map(|(rate, _)| *rate);
     let (x_min, x_max) = (rates().fold(f64::INFINITY, f64::min).clamp(1.0, 1e6), rates().fold(10.0, f64::max));
     let (y_min, y_max) = bounds(lines);
-    let area = SVGBackend::with_string(text, SIZE).into_drawing_area();
+    let area = SVGBackend::with_string(text, WIDE).into_drawing_area();
     let rest = headed(&area, title, lines, &[])?;
     let x = (x_min.min(x_max / 10.0)..x_max).log_scale();
     let mut chart = builder(&rest).build_cartesian_2d(x, (y_min..y_max).log_scale())?;
@@ -156,11 +174,11 @@ fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[PlotLine<'_>
     Ok(())
 }
 
-fn draw_over_time(text: &mut String, plot: &OverTime<'_>) -> Result<(), DrawError> {
+fn draw_over_time(text: &mut String, size: (u32, u32), plot: &OverTime<'_>) -> Result<(), DrawError> {
     let times = plot.lines.iter().flat_map(|line| line.points.iter().map(|(x, _)| *x));
     let x_max = times.chain(plot.moments.iter().flat_map(|moments| moments.at_s.iter().copied())).fold(1.0, f64::max);
     let (y_min, y_max) = bounds(&plot.lines);
-    let area = SVGBackend::with_string(text, SIZE).into_drawing_area();
+    let area = SVGBackend::with_string(text, size).into_drawing_area();
     let rest = headed(&area, plot.title, &plot.lines, &plot.moments)?;
     if plot.logarithmic {
         let chart = builder(&rest).build_cartesian_2d(0.0..x_max, (y_min..y_max).log_scale())?;
@@ -185,21 +203,26 @@ fn headed<'b>(
     moments: &[Moments<'_>],
 ) -> Result<Area<'b>, DrawError> {
     area.fill(&WHITE)?;
-    let (head, rest) = area.split_vertically(HEAD);
-    head.draw(&Text::new(title.to_owned(), (LEFT, 10), (FONT, 17)))?;
+    let width = area.dim_in_pixel().0;
+    let left = if width < WIDE.0 { 8 } else { LEFT };
+    area.draw(&Text::new(title.to_owned(), (left, 10), (FONT, 17)))?;
     let lines = lines
         .iter()
         .zip(COLORS.iter().cycle())
         .map(|(line, color)| (line.name, [(0, 7), (20, 7)], color.stroke_width(2)));
     let moments = moments.iter().zip(MOMENTS.iter().cycle());
     let moments = moments.map(|(moments, color)| (moments.name, [(10, 0), (10, 14)], color.stroke_width(2)));
-    let mut x = LEFT;
+    let (mut x, mut y) = (left, TITLE);
     for (name, mark, style) in lines.chain(moments) {
-        head.draw(&PathElement::new(mark.map(|(right, down)| (x + right, 38 + down)), style))?;
-        head.draw(&Text::new(name.to_owned(), (x + 27, 39), (FONT, 13)))?;
-        x += 27 + CHARACTER * name.chars().count() as i32 + 20;
+        let length = 27 + CHARACTER * name.chars().count() as i32;
+        if x > left && x + length > width as i32 {
+            (x, y) = (left, y + LEGEND_LINE);
+        }
+        area.draw(&PathElement::new(mark.map(|(right, down)| (x + right, y + down)), style))?;
+        area.draw(&Text::new(name.to_owned(), (x + 27, y + 1), (FONT, 13)))?;
+        x += length + 20;
     }
-    Ok(rest)
+    Ok(area.split_vertically(y + LEGEND_LINE + 2).1)
 }
 
 fn builder<'a, 'b>(area: &'a Area<'b>) -> ChartBuilder<'a, 'b, SVGBackend<'b>> {
@@ -219,7 +242,9 @@ where
     X: Ranged<ValueType = f64> + ValueFormatter<f64>,
     Y: Ranged<ValueType = f64> + ValueFormatter<f64>,
 {
+    let x_labels = (chart.plotting_area().dim_in_pixel().0 as usize / 50).min(11);
     let mut mesh = chart.configure_mesh();
+    mesh.x_labels(x_labels);
     mesh.x_desc(x).y_desc(y).label_style((FONT, 13)).axis_desc_style((FONT, 14));
     mesh.max_light_lines(1).bold_line_style(BLACK.mix(0.12)).axis_style(BLACK.mix(0.6));
     mesh.x_label_formatter(x_label).y_label_formatter(y_label).draw()?;

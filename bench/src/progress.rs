@@ -8,14 +8,12 @@ use std::sync::mpsc::Sender;
 
 use crate::driver::{Observer, ProgressView};
 use crate::system::{ResourceSample, Sampler};
-use crate::workload::OperationKind;
 
 /// Shows progress and takes the servers' figures at the edges of the window.
 pub struct RunObserver<'a> {
     sampler: &'a Sampler,
     label: String,
     enabled: bool,
-    terminal: bool,
     last: (u64, u64),
     /// Set when the window begins, for callers that act during the run.
     pub begun: Option<&'a AtomicBool>,
@@ -31,8 +29,7 @@ impl<'a> RunObserver<'a> {
     /// With `enabled`, progress lines are shown even if standard error is not a terminal.
     #[must_use]
     pub fn new(sampler: &'a Sampler, label: String, enabled: bool) -> Self {
-        let terminal = std::io::stderr().is_terminal();
-        Self { sampler, label, enabled, terminal, last: (0, 0), begun: None, edge: None, before: None, after: None }
+        Self { sampler, label, enabled, last: (0, 0), begun: None, edge: None, before: None, after: None }
     }
 
     fn tell_edge(&self) {
@@ -44,20 +41,11 @@ impl<'a> RunObserver<'a> {
         let (last_ns, last_completed) = std::mem::replace(&mut self.last, (view.now_ns, view.completed));
         let seconds = view.now_ns.saturating_sub(last_ns).max(1) as f64 / 1e9;
         let rate = (view.completed - last_completed.min(view.completed)) as f64 / seconds;
-        let phase = if self.before.is_none() { " warm-up" } else { "" };
-        let mut line = format!("{}{phase} {rate:>9.0} ops/s", self.label);
-        for (kind, name) in OperationKind::NAMED {
-            let response = &view.recorder.kind(kind).response;
-            if !response.is_empty() {
-                let p99_ms = response.value_at_quantile(0.99) as f64 / 1e6;
-                line.push_str(&format!("  {name} p99 {p99_ms:.3} ms"));
-            }
-        }
+        let mut line = format!("{} {rate:>9.0} ops/s", self.label);
         line.push_str(&format!("  outstanding {}", view.outstanding));
         if view.backlog > 0 {
             line.push_str(&format!("  behind {}", view.backlog));
         }
-        line.push_str(&format!("  errors {}", view.recorder.errors()));
         line
     }
 }
@@ -74,20 +62,32 @@ impl Observer for RunObserver<'_> {
     fn window_ended(&mut self, completed: u64) {
         self.after = Some(self.sampler.sample(completed));
         self.tell_edge();
-        if self.enabled && self.terminal {
-            // Clears the line, so that what follows begins on a clean one.
-            let _ = write!(std::io::stderr(), "\r\x1b[2K");
+        if self.enabled {
+            clear_line();
         }
     }
 
     fn second(&mut self, view: &ProgressView<'_>) {
-        if !self.enabled {
-            return;
+        if self.enabled {
+            show_line(&self.line(view));
         }
-        let line = self.line(view);
-        let mut stderr = std::io::stderr().lock();
-        // A closed standard error must not end a run.
-        let _ = if self.terminal { write!(stderr, "\r\x1b[2K{line}") } else { writeln!(stderr, "{line}") };
-        let _ = stderr.flush();
+    }
+}
+
+pub(crate) fn show_line(line: &str) {
+    let mut stderr = std::io::stderr().lock();
+    // A closed standard error must not end a run. A line that wrapped could not be rewritten, so wrapping is off.
+    let _ = if stderr.is_terminal() {
+        write!(stderr, "\r\x1b[2K\x1b[?7l{line}\x1b[?7h")
+    } else {
+        writeln!(stderr, "{line}")
+    };
+    let _ = stderr.flush();
+}
+
+/// Lets what follows begin on a clean line.
+pub(crate) fn clear_line() {
+    if std::io::stderr().is_terminal() {
+        let _ = write!(std::io::stderr(), "\r\x1b[2K");
     }
 }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 
-use crate::workload::OperationKind;
+use crate::workload::{LoadKind, OperationKind};
 
-const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
+pub(crate) const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
 /// Refusals faster than this are left out of the histograms.
 const FAST_REFUSAL_NS: u64 = 10_000_000;
@@ -72,9 +72,11 @@ impl ErrorKind {
         Self::Overrun,
     ];
 
-    /// Whether no answer arrived, so that the true latency is unknown.
-    fn is_unanswered(self) -> bool {
-        matches!(self, Self::OutcomeUnknown | Self::Disconnected | Self::Timeout | Self::Overrun)
+    /// Whether the wait for this failure counts as a latency. It is a lower bound of one, and goes into the histograms
+    /// so that failures do not improve the percentiles. A fast refusal would improve them, so it is only counted.
+    pub(crate) fn is_a_latency(self, waited_ns: u64) -> bool {
+        let is_unanswered = matches!(self, Self::OutcomeUnknown | Self::Disconnected | Self::Timeout | Self::Overrun);
+        is_unanswered || waited_ns >= FAST_REFUSAL_NS
     }
 
     /// The name in reports.
@@ -117,9 +119,10 @@ impl KindRecorder {
 /// Everything measured in the window.
 #[derive(Clone, Debug)]
 pub struct Recorder {
-    puts: KindRecorder,
-    gets: KindRecorder,
-    deletes: KindRecorder,
+    /// By [`LoadKind`]. Those of puts, gets and deletes are always there.
+    kinds: [Option<KindRecorder>; LoadKind::ALL.len()],
+    /// Compare-and-sets that found another value.
+    pub(crate) conflicts: u64,
     errors: [u64; ErrorKind::ALL.len()],
     /// Operations of the window that succeeded.
     pub succeeded: u64,
@@ -135,43 +138,47 @@ impl Recorder {
     /// Nothing measured yet.
     #[must_use]
     pub fn new() -> Self {
-        let errors = [0; ErrorKind::ALL.len()];
-        let [puts, gets, deletes] = [KindRecorder::new(), KindRecorder::new(), KindRecorder::new()];
-        Self { puts, gets, deletes, errors, succeeded: 0 }
+        let kinds = LoadKind::ALL.map(|kind| (kind <= LoadKind::Delete).then(KindRecorder::new));
+        Self { kinds, conflicts: 0, errors: [0; ErrorKind::ALL.len()], succeeded: 0 }
     }
 
     /// The histograms of one kind.
     #[must_use]
     pub fn kind(&self, kind: OperationKind) -> &KindRecorder {
-        match kind {
-            OperationKind::Put => &self.puts,
-            OperationKind::Get => &self.gets,
-            OperationKind::Delete => &self.deletes,
-        }
+        self.kinds[load_kind(kind) as usize].as_ref().expect("it is always there")
     }
 
-    fn kind_mut(&mut self, kind: OperationKind) -> &mut KindRecorder {
-        match kind {
-            OperationKind::Put => &mut self.puts,
-            OperationKind::Get => &mut self.gets,
-            OperationKind::Delete => &mut self.deletes,
-        }
+    /// The kinds that have latencies.
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = (LoadKind, &KindRecorder)> {
+        let kinds = LoadKind::ALL.into_iter().filter_map(|kind| Some((kind, self.kinds[kind as usize].as_ref()?)));
+        kinds.filter(|(_, recorder)| !recorder.response.is_empty())
+    }
+
+    pub(crate) fn kind_mut(&mut self, kind: LoadKind) -> &mut KindRecorder {
+        self.kinds[kind as usize].get_or_insert_with(KindRecorder::new)
     }
 
     /// An operation that succeeded.
     pub fn success(&mut self, kind: OperationKind, response_ns: u64, service_ns: u64) {
-        self.succeeded += 1;
-        let recorder = self.kind_mut(kind);
-        recorder.response.saturating_record(response_ns.max(1));
-        recorder.service.saturating_record(service_ns.max(1));
+        self.record(load_kind(kind), Ok(service_ns), response_ns);
     }
 
-    /// Records a failure. Its wait is a lower bound on its latency, and goes into the response histogram so that
-    /// failures do not improve the percentiles. A fast refusal would improve them, so it is only counted.
+    /// Records a failure. Its wait goes into the response histogram, unless it was a fast refusal.
     pub fn failure(&mut self, kind: OperationKind, error: ErrorKind, waited_ns: u64) {
-        self.errors[error as usize] += 1;
-        if error.is_unanswered() || waited_ns >= FAST_REFUSAL_NS {
-            self.kind_mut(kind).response.saturating_record(waited_ns.max(1));
+        self.record(load_kind(kind), Err(error), waited_ns);
+    }
+
+    /// Records an operation. The result of a success is its service time.
+    pub(crate) fn record(&mut self, kind: LoadKind, result: Result<u64, ErrorKind>, response_ns: u64) {
+        match result {
+            Ok(service_ns) => {
+                self.succeeded += 1;
+                self.kind_mut(kind).service.saturating_record(service_ns.max(1));
+            }
+            Err(error) => self.errors[error as usize] += 1,
+        }
+        if result.err().is_none_or(|error| error.is_a_latency(response_ns)) {
+            self.kind_mut(kind).response.saturating_record(response_ns.max(1));
         }
     }
 
@@ -200,19 +207,19 @@ impl Recorder {
     /// Response latencies of all kinds together.
     #[must_use]
     pub fn response(&self) -> Histogram<u64> {
-        sum([&self.puts.response, &self.gets.response, &self.deletes.response])
+        sum(self.kinds().map(|(_, recorder)| &recorder.response))
     }
 
     /// Service times of all kinds together.
     #[must_use]
     pub fn service(&self) -> Histogram<u64> {
-        sum([&self.puts.service, &self.gets.service, &self.deletes.service])
+        sum(self.kinds().map(|(_, recorder)| &recorder.service))
     }
 
-    /// Adds what another round measured.
+    /// Adds what another round or thread measured.
     pub fn merge(&mut self, other: &Self) {
-        let Self { puts, gets, deletes, .. } = self;
-        for (mine, theirs) in [(puts, &other.puts), (gets, &other.gets), (deletes, &other.deletes)] {
+        for (kind, theirs) in other.kinds() {
+            let mine = self.kind_mut(kind);
             add(&mut mine.response, &theirs.response);
             add(&mut mine.service, &theirs.service);
         }
@@ -220,6 +227,7 @@ impl Recorder {
             *mine += theirs;
         }
         self.succeeded += other.succeeded;
+        self.conflicts += other.conflicts;
     }
 }
 
@@ -227,10 +235,18 @@ fn add(to: &mut Histogram<u64>, from: &Histogram<u64>) {
     to.add(from).expect("all histograms have the same bounds");
 }
 
-fn sum([first, others @ ..]: [&Histogram<u64>; 3]) -> Histogram<u64> {
-    let mut total = first.clone();
-    others.iter().for_each(|other| add(&mut total, other));
+fn sum<'a>(parts: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
+    let mut total = histogram();
+    parts.for_each(|part| add(&mut total, part));
     total
+}
+
+fn load_kind(kind: OperationKind) -> LoadKind {
+    match kind {
+        OperationKind::Put => LoadKind::Put,
+        OperationKind::Get => LoadKind::Get,
+        OperationKind::Delete => LoadKind::Delete,
+    }
 }
 
 #[cfg(test)]

@@ -5,22 +5,44 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::arguments::{BenchArgs, TargetName};
 use crate::driver::{LoadSpec, Measurement, Pacing};
 use crate::figures::{LatencyPercentiles, rounded};
 use crate::host::HostFacts;
 use crate::machine::{self, BareReport, MachineReport, Watched};
-use crate::recorder::Recorder;
+use crate::recorder::{ErrorKind, Recorder};
 use crate::steps::{self, StepsReport, Traced};
 use crate::system::{ResourceSample, ServerProcess};
 use crate::targets::TargetFacts;
 use crate::verdict::{Tail, verdict};
-use crate::workload::{KEY_BYTES, KeyDistribution, OperationKind};
+use crate::workload::{KEY_BYTES, KeyDistribution, LoadKind};
+
+/// A word that the generator knows. The alias keeps serde from borrowing it from its input.
+type Word = &'static str;
+
+fn known_word<E: serde::de::Error>(text: &str) -> Result<Word, E> {
+    let words = ["native", "http", "grpc", "redis", "resp", "open", "closed"];
+    let mut words = words.into_iter().chain(ErrorKind::ALL.map(ErrorKind::name));
+    words.find(|word| *word == text).ok_or_else(|| E::custom(format!("unknown word {text:?}")))
+}
+
+fn read_word<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Word, D::Error> {
+    known_word(&String::deserialize(deserializer)?)
+}
+
+fn read_counts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<Word, u64>, D::Error> {
+    let counts = BTreeMap::<String, u64>::deserialize(deserializer)?;
+    counts.into_iter().map(|(word, count)| Ok((known_word(&word)?, count))).collect()
+}
+
+fn own_version() -> Word {
+    env!("CARGO_PKG_VERSION")
+}
 
 /// Latencies of one kind of operation.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct KindReport {
     /// Latency from the intended start.
     pub latency_us: LatencyPercentiles,
@@ -29,7 +51,7 @@ pub struct KindReport {
 }
 
 /// One round of one system.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RoundReport {
     /// Successful answers per second of the window.
     pub achieved_ops_s: f64,
@@ -43,10 +65,10 @@ pub struct RoundReport {
     pub server_cpu_us_per_op: Option<f64>,
 }
 
-/// The cost of one node; only available for local processes.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+/// The cost of one node.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeReport {
-    /// The node's id in a temporary cluster, otherwise the position of its address in the given list.
+    /// The node's id if it is known, otherwise the position of its address in the given list.
     pub node: u64,
     /// CPU of its process per answer of the whole system.
     pub cpu_us_per_op: Option<f64>,
@@ -55,14 +77,16 @@ pub struct NodeReport {
 }
 
 /// The figures of one system.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SystemReport {
     /// The system.
     pub target: TargetName,
     /// The protocol used: `native`, `http`, `grpc` or `resp`.
-    pub protocol: &'static str,
+    #[serde(deserialize_with = "read_word")]
+    pub protocol: Word,
     /// `open` or `closed`.
-    pub mode: &'static str,
+    #[serde(deserialize_with = "read_word")]
+    pub mode: Word,
     /// Operations that were meant to start, per second of the window.
     pub offered_ops_s: f64,
     /// Operations answered successfully within the window, per second of it.
@@ -72,7 +96,8 @@ pub struct SystemReport {
     /// Failed operations.
     pub errors: u64,
     /// Failed operations by kind of error.
-    pub errors_by_kind: BTreeMap<&'static str, u64>,
+    #[serde(deserialize_with = "read_counts")]
+    pub errors_by_kind: BTreeMap<Word, u64>,
     /// Latency from the intended start, as a user sees it.
     pub latency_us: LatencyPercentiles,
     /// Latency from the send: the system's service time.
@@ -134,7 +159,7 @@ pub struct SystemReport {
 }
 
 /// The first system's figures divided by a rival's, as medians over the rounds.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ratio {
     /// The rival.
     pub rival: TargetName,
@@ -149,10 +174,11 @@ pub struct Ratio {
 }
 
 /// The parameters of the run.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RunFacts {
     /// Version of the generator.
-    pub version: &'static str,
+    #[serde(skip_deserializing, default = "own_version")]
+    pub version: Word,
     /// Seconds since 1970 when the run began.
     pub started_unix_s: u64,
     /// The command line.
@@ -185,7 +211,7 @@ pub struct RunFacts {
 
 /// The lower bound on the latency of a single write on this machine: a 4 KiB flush plus a round trip between two cores.
 /// Measured right before and after the run.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Floor {
     /// Median of a direct write of 4 KiB and its fdatasync, by plain system calls.
     pub flush_us: f64,
@@ -223,7 +249,7 @@ impl Floor {
 }
 
 /// The whole report.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct BenchReport {
     /// The first system.
     #[serde(flatten)]
@@ -359,15 +385,8 @@ pub fn system_report(
     let last = rounds.last().and_then(|round| round.after.as_ref());
     let latency_us = LatencyPercentiles::of(&total.response());
     let steal_percent = costs.steal_percent(window_ns);
-    let steps = steps::report(rounds.iter().flat_map(|round| round.traced.clone()).collect());
-    let tail = Tail {
-        latency: &latency_us,
-        is_open_loop: mode == "open",
-        steal_percent,
-        steal_ordered_percent: args.steal,
-        slowest_waited_for: steps.as_ref().and_then(steps::slowest_waited_for),
-    };
-    SystemReport {
+    let watched: Option<Vec<&Watched>> = rounds.iter().map(|round| round.watched.as_ref()).collect();
+    let mut report = SystemReport {
         target,
         protocol: protocol(target, args),
         mode,
@@ -378,16 +397,16 @@ pub fn system_report(
         errors_by_kind: total.errors_by_kind(),
         latency_us,
         service_us: LatencyPercentiles::of(&total.service()),
-        put: kind_report(total, OperationKind::Put),
-        get: kind_report(total, OperationKind::Get),
-        delete: kind_report(total, OperationKind::Delete),
+        put: kind_report(total, LoadKind::Put),
+        get: kind_report(total, LoadKind::Get),
+        delete: kind_report(total, LoadKind::Delete),
         server_cpu_us_per_op: costs.per_op(|sample| sample.server_cpu_us),
-        steps,
+        steps: steps::report(rounds.iter().flat_map(|round| round.traced.clone()).collect()),
         per_node: costs.per_node(place.servers),
         generator_cpu_us_per_op: costs.per_op(|sample| Some(sample.generator_cpu_us)).filter(|_| args.steal.is_none()),
         machine_cpu_us_per_op: costs.per_op(|sample| sample.machine_cpu_us),
         steal_percent,
-        machine: machine_report(rounds, place.before_load, &tail),
+        machine: watched.map(|watched| machine::report(&watched, place.before_load)),
         device_writes_per_op: costs.per_op(|sample| Some(sample.device?.writes)),
         device_written_bytes_per_op: costs.per_op(|sample| Some(sample.device?.written_bytes)),
         device_flushes_per_op: costs.per_op(|sample| Some(sample.device?.flushes)),
@@ -405,22 +424,30 @@ pub fn system_report(
         settings: facts.settings,
         warnings: facts.warnings,
         rounds: rounds.iter().map(round_report).collect(),
-    }
+    };
+    explain_tail(&mut report, args.steal);
+    report
 }
 
-fn kind_report(total: &Recorder, kind: OperationKind) -> Option<KindReport> {
-    let recorder = total.kind(kind);
-    let report = KindReport {
+pub(crate) fn kind_report(total: &Recorder, kind: LoadKind) -> Option<KindReport> {
+    total.kinds().find(|found| found.0 == kind).map(|(_, recorder)| KindReport {
         latency_us: LatencyPercentiles::of(&recorder.response),
         service_us: LatencyPercentiles::of(&recorder.service),
-    };
-    (!recorder.response.is_empty()).then_some(report)
+    })
 }
 
-fn machine_report(rounds: &[MeasuredRound], before_load: Option<BareReport>, tail: &Tail<'_>) -> Option<MachineReport> {
-    let watched: Vec<&Watched> = rounds.iter().map(|round| round.watched.as_ref()).collect::<Option<_>>()?;
-    let report = machine::report(&watched, before_load);
-    Some(MachineReport { verdict: verdict(tail, &report), ..report })
+/// Sets the verdict about the machine from the other figures.
+pub(crate) fn explain_tail(report: &mut SystemReport, steal_ordered_percent: Option<u8>) {
+    let tail = Tail {
+        latency: &report.latency_us,
+        is_open_loop: report.mode == "open",
+        steal_percent: report.steal_percent,
+        steal_ordered_percent,
+        slowest_waited_for: report.steps.as_ref().and_then(steps::slowest_waited_for),
+    };
+    if let Some(machine) = &mut report.machine {
+        machine.verdict = verdict(&tail, machine);
+    }
 }
 
 fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {

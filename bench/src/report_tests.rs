@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use clap::Parser;
 
 use super::*;
-use crate::recorder::ErrorKind;
 use crate::system::DeviceCounters;
+use crate::workload::OperationKind;
 
 #[derive(Parser)]
 struct Program {

@@ -5,12 +5,16 @@
 //! moment at which a user would have asked for it.
 //! The backlog is the difference of two numbers, so it needs no memory.
 
+use crate::share::Share;
+
 /// A constant-rate schedule with a cursor at the next operation to send.
 #[derive(Clone, Debug)]
 pub struct Schedule {
     start_ns: u64,
     rate: u64,
     next: u64,
+    /// Threads take the operations of the whole schedule in turns.
+    share: Share,
 }
 
 const NANOSECONDS_PER_SECOND: u128 = 1_000_000_000;
@@ -20,13 +24,18 @@ impl Schedule {
     #[must_use]
     pub fn new(start_ns: u64, rate: u64) -> Self {
         assert!(rate > 0, "a schedule needs a rate");
-        Self { start_ns, rate, next: 0 }
+        Self { start_ns, rate, next: 0, share: Share::WHOLE }
+    }
+
+    /// One thread's operations of this schedule.
+    pub(crate) fn shared(self, share: Share) -> Self {
+        Self { share, ..self }
     }
 
     /// Intended start of operation `number`. In 128 bits: no drift and no overflow.
     #[must_use]
     pub fn intended(&self, number: u64) -> u64 {
-        self.start_ns + (u128::from(number) * NANOSECONDS_PER_SECOND / u128::from(self.rate)) as u64
+        self.start_ns + (u128::from(self.share.nth(number)) * NANOSECONDS_PER_SECOND / u128::from(self.rate)) as u64
     }
 
     /// Intended start of the next operation to send.
@@ -45,7 +54,7 @@ impl Schedule {
     pub fn count_before(&self, at_ns: u64) -> u64 {
         let elapsed = u128::from(at_ns.saturating_sub(self.start_ns));
         // Smallest n with n * 10^9 / rate (rounded down) >= elapsed.
-        (elapsed * u128::from(self.rate)).div_ceil(NANOSECONDS_PER_SECOND) as u64
+        self.share.of((elapsed * u128::from(self.rate)).div_ceil(NANOSECONDS_PER_SECOND) as u64)
     }
 
     /// Number of the next operation to send.
@@ -77,6 +86,18 @@ mod tests {
                 assert!(schedule.intended(count) >= at, "rate {rate} at {at}");
             }
         }
+    }
+
+    #[test]
+    fn threads_together_keep_the_schedule_of_one() {
+        let whole = Schedule::new(5, 7);
+        let parts = [0, 1, 2].map(|number| whole.clone().shared(Share { number, threads: 3 }));
+        let starts = |schedule: &Schedule| -> Vec<u64> {
+            (0..schedule.count_before(2_000_000_005)).map(|number| schedule.intended(number)).collect()
+        };
+        let mut together: Vec<u64> = parts.iter().flat_map(starts).collect();
+        together.sort_unstable();
+        assert_eq!(together, starts(&whole));
     }
 
     #[test]

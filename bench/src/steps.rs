@@ -4,21 +4,25 @@
 //!  intended start ── sent ── commit round begins ── committed and applied ── answer received
 //!        | generator |  transit and waiting   |   a disk, or a follower    |  transit back |
 //! ```
-//! Invariants: the steps of a write add up to its latency; each step is the difference of two readings of one clock, so
-//! leaders must run on this machine, while followers may have any clock.
-//! Writes whose entry a node no longer remembers are omitted: a shard keeps the latest `ENTRY_TIMES_MAX`.
+//! Invariant: the steps of a write add up to its latency.
 
-use std::collections::{BTreeMap, HashMap};
-use std::fmt::Write as _;
+mod breakdown;
+mod sums;
+mod tracer;
 
 use ringraft_net::wire::EntryTimes;
 use rustix::time::{ClockId, clock_gettime};
-use serde::Serialize;
 
+pub(crate) use self::breakdown::rows;
+pub use self::breakdown::{ClassReport, StepReport, StepsReport, WriteStep, format, slowest_waited_for};
+pub(crate) use self::sums::StepSums;
+use self::sums::StepTime;
+pub use self::tracer::AcknowledgedWrite;
+pub(crate) use self::tracer::Tracer;
+use self::tracer::{EntryBook, path_of};
 use crate::clock::Clock;
-use crate::figures::{count, rounded, time};
 
-/// Number of most recent writes that are kept individually.
+/// Number of most recent writes that are kept for [`AskTimes`].
 pub const WRITES_MAX: usize = 1 << 17;
 
 /// Number of attempts to measure the clock offset; the fastest one is used.
@@ -27,75 +31,11 @@ const CLOCK_LOOKS: usize = 16;
 /// Fetches the timestamps of every shard's latest entries, each list paired with its node id.
 pub type AskTimes<'a> = dyn Fn() -> Vec<(u64, Vec<EntryTimes>)> + Sync + 'a;
 
-/// One acknowledged write. Times are nanoseconds of the run's clock.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AcknowledgedWrite {
-    /// When it was meant to start.
-    pub intended_ns: u64,
-    /// When it was sent.
-    pub sent_ns: u64,
-    /// When its answer arrived.
-    pub ended_ns: u64,
-    /// Group and index of its log entry.
-    pub entry: (u32, u64),
-}
-
-/// A component of a write's latency.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum WriteStep {
-    /// The load generator sent the write late.
-    Generator,
-    /// Transit to the leader, and the wait for its next commit round.
-    Round,
-    /// Messages to a follower and back.
-    Messages,
-    /// The wait for the disk to finish the previous batch.
-    BusyDisk,
-    /// Writing and flushing the entry.
-    Disk,
-    /// The answer on its way to the client.
-    Answer,
-}
-
-/// The time that writes spent in one step.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct StepReport {
-    /// The step.
-    pub step: WriteStep,
-    /// The node involved, if any.
-    pub node: Option<u64>,
-    /// Mean time in microseconds over all writes, including those without this step.
-    pub mean_us: f64,
-}
-
-/// Writes of about the same latency.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct ClassReport {
-    /// The number of writes.
-    pub writes: usize,
-    /// Their mean latency from the intended start, in microseconds: the sum of the steps.
-    pub mean_us: f64,
-    /// The steps in chronological order.
-    pub steps: Vec<StepReport>,
-}
-
-/// The latency breakdown of a run.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct StepsReport {
-    /// Number of writes analysed: the last ones of each round.
-    pub writes: usize,
-    /// The 10% of writes around the median.
-    pub median: ClassReport,
-    /// The slowest 1%.
-    pub slowest: ClassReport,
-}
-
 /// A write and its steps, in nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Traced {
     latency_ns: i64,
-    steps: Vec<(WriteStep, Option<u64>, i64)>,
+    steps: Vec<StepTime>,
 }
 
 /// The start of the run's clock in nanoseconds since boot, which is the nodes' time base.
@@ -110,51 +50,18 @@ pub fn clock_began_ns(clock: &impl Clock) -> i64 {
     (0..CLOCK_LOOKS).map(look).min().map_or(0, |(_, began_ns)| began_ns)
 }
 
-/// Joins writes with the nodes' entry timestamps.
+/// Joins writes with the entry timestamps of nodes on this machine. Writes that no node remembers are left out.
 #[must_use]
 pub fn join<'a>(
     writes: impl IntoIterator<Item = &'a AcknowledgedWrite>,
     nodes: &[(u64, Vec<EntryTimes>)],
     clock_began_ns: i64,
 ) -> Vec<Traced> {
-    let mut led: HashMap<(u32, u64), (u64, &EntryTimes)> = HashMap::new();
-    let mut followed: HashMap<(u64, u32, u64), &EntryTimes> = HashMap::new();
-    for (node, entries) in nodes {
-        for entry in entries {
-            // An entry that followers committed may not be durable on its leader's disk yet.
-            if entry.applied_us > 0 && (entry.submitted_us > 0 || entry.decided_by != 0) {
-                led.insert((entry.group, entry.index), (*node, entry));
-            } else if entry.durable_us > 0 {
-                followed.insert((*node, entry.group, entry.index), entry);
-            }
-        }
-    }
+    let mut books = [EntryBook::default()];
+    nodes.iter().for_each(|(node, entries)| books[0].add(*node, entries));
     let traced = |write: &AcknowledgedWrite| {
-        let (leader, entry) = led.get(&write.entry)?;
-        let at = |us: u64| us as i64 * 1_000 - clock_began_ns;
-        let between = |from_us: u64, to_us: u64| (to_us as i64 - from_us as i64) * 1_000;
-        let took_ns = between(entry.begun_us, entry.applied_us);
-        let disk = |node, times: &EntryTimes| {
-            let busy_ns = between(times.begun_us, times.submitted_us);
-            [
-                (WriteStep::BusyDisk, Some(node), busy_ns),
-                (WriteStep::Disk, Some(node), between(times.submitted_us, times.durable_us)),
-            ]
-        };
-        let mut steps = vec![
-            (WriteStep::Generator, None, write.sent_ns as i64 - write.intended_ns as i64),
-            (WriteStep::Round, Some(*leader), at(entry.begun_us) - write.sent_ns as i64),
-        ];
-        if entry.decided_by == 0 {
-            steps.extend(disk(*leader, &EntryTimes { durable_us: entry.applied_us, ..**entry }));
-        } else {
-            let follower = entry.decided_by;
-            let deciding = disk(follower, followed.get(&(follower, write.entry.0, write.entry.1))?);
-            let messages_ns = took_ns - deciding.iter().map(|(_, _, ns)| ns).sum::<i64>();
-            steps.push((WriteStep::Messages, Some(follower), messages_ns));
-            steps.extend(deciding);
-        }
-        steps.push((WriteStep::Answer, None, write.ended_ns as i64 - at(entry.applied_us)));
+        let mut steps = Vec::new();
+        path_of(&books, write.entry)?.steps(write, clock_began_ns, &mut steps);
         Some(Traced { latency_ns: write.ended_ns as i64 - write.intended_ns as i64, steps })
     };
     writes.into_iter().filter_map(traced).collect()
@@ -162,69 +69,10 @@ pub fn join<'a>(
 
 /// Summarizes the writes; `None` if there are none.
 #[must_use]
-pub fn report(mut writes: Vec<Traced>) -> Option<StepsReport> {
-    writes.sort_by_key(|write| write.latency_ns);
-    let count = writes.len();
-    let part = |from: f64, to: f64| {
-        let at = |share: f64| (count as f64 * share) as usize;
-        class(&writes[at(from).min(count - 1)..at(to).max(at(from) + 1).min(count)])
-    };
-    (count > 0).then(|| StepsReport { writes: count, median: part(0.45, 0.55), slowest: part(0.99, 1.0) })
-}
-
-fn class(writes: &[Traced]) -> ClassReport {
-    let mean_us = |sum_ns: i64| rounded(sum_ns as f64 / 1_000.0 / writes.len() as f64);
-    let mut sums: BTreeMap<(WriteStep, Option<u64>), i64> = BTreeMap::new();
-    for (step, node, ns) in writes.iter().flat_map(|write| &write.steps) {
-        *sums.entry((*step, *node)).or_default() += ns;
-    }
-    let steps = sums.into_iter().map(|((step, node), ns)| StepReport { step, node, mean_us: mean_us(ns) }).collect();
-    ClassReport { writes: writes.len(), mean_us: mean_us(writes.iter().map(|write| write.latency_ns).sum()), steps }
-}
-
-/// The table label of the longest step of the slowest writes.
-#[must_use]
-pub fn slowest_waited_for(report: &StepsReport) -> Option<String> {
-    let longest = report.slowest.steps.iter().max_by(|one, other| one.mean_us.total_cmp(&other.mean_us))?;
-    Some(name(longest.step, longest.node))
-}
-
-/// Formats the breakdown with one line per step.
-#[must_use]
-pub fn format(report: &StepsReport) -> String {
-    let mut rows: Vec<(WriteStep, Option<u64>)> = Vec::new();
-    let classes = [&report.median, &report.slowest];
-    rows.extend(classes.iter().flat_map(|class| &class.steps).map(|step| (step.step, step.node)));
-    rows.sort_unstable();
-    rows.dedup();
-    let slowest = format!("slowest {}", count(report.slowest.writes as f64));
-    let title = format!("where the time went, of {} puts", count(report.writes as f64));
-    let mut text = format!("{title:<60}{:>10}{slowest:>16}\n", "median");
-    for (step, node) in rows {
-        let of = |class: &ClassReport| {
-            let found = class.steps.iter().find(|report| (report.step, report.node) == (step, node));
-            found.map_or(0.0, |report| report.mean_us)
-        };
-        let [median, slowest] = classes.map(of);
-        if median >= 0.5 || slowest >= 0.5 {
-            let _ = writeln!(text, "  {:<58}{:>10}{:>16}", name(step, node), time(median), time(slowest));
-        }
-    }
-    let [median, slowest] = classes.map(|class| time(class.mean_us));
-    let _ = write!(text, "  {:<58}{median:>10}{slowest:>16}", "all together");
-    text
-}
-
-fn name(step: WriteStep, node: Option<u64>) -> String {
-    let node = node.unwrap_or_default();
-    match step {
-        WriteStep::Generator => String::from("the load generator sends it late"),
-        WriteStep::Round => format!("way to node {node} (leader), and wait for its next batch"),
-        WriteStep::Messages => format!("messages to node {node} and back"),
-        WriteStep::BusyDisk => format!("disk of node {node} is busy with the batch before"),
-        WriteStep::Disk => format!("disk of node {node} writes and flushes"),
-        WriteStep::Answer => String::from("answer to the client"),
-    }
+pub fn report(writes: Vec<Traced>) -> Option<StepsReport> {
+    let mut sums = StepSums::default();
+    writes.into_iter().for_each(|write| sums.add(write.latency_ns, &write.steps, 1));
+    sums.report()
 }
 
 #[cfg(test)]
@@ -284,5 +132,41 @@ mod tests {
         assert_eq!((report.median.mean_us, report.slowest.mean_us), (500.5, 995.5));
         assert_eq!(super::report(Vec::new()), None);
         assert_eq!(super::report(vec![write(7)]).map(|report| report.median.mean_us), Some(7.0));
+    }
+
+    /// Ten seconds of writes of 1 ms through a leader whose clock is `ahead_us` ahead, with a pause in the first second.
+    fn traced_run(ahead_us: u64, is_remembered: impl Fn(u64) -> bool) -> StepsReport {
+        let mut tracer = Tracer::new(0);
+        for index in 0..10_000 {
+            let sent_us = index * 1_000;
+            let paused_us = if (500..600).contains(&index) { 300_000 } else { 0 };
+            let [begun, applied] = [100, 900 + paused_us].map(|us| sent_us + us + ahead_us);
+            if is_remembered(index) {
+                tracer.add_times(2, &[entry(index, [begun, begun, applied, applied], 0)]);
+            }
+            let [sent_ns, ended_ns] = [sent_us, sent_us + 1_000 + paused_us].map(|us| us * 1_000);
+            tracer.add_write(AcknowledgedWrite { intended_ns: sent_ns, sent_ns, ended_ns, entry: (3, index) }, 2);
+            tracer.advance(sent_ns);
+        }
+        tracer.finish().report().expect("there are writes")
+    }
+
+    #[test]
+    fn an_early_pause_is_in_the_table_whatever_the_leaders_clock_says() {
+        for ahead_us in [0, 86_400_000_000] {
+            let report = traced_run(ahead_us, |_| true);
+            assert_eq!((report.writes, report.median.mean_us, report.slowest.mean_us), (20_000, 1_000.0, 301_000.0));
+            let steps: Vec<f64> = report.slowest.steps.iter().map(|step| step.mean_us.trunc()).collect();
+            let expected =
+                if ahead_us == 0 { [0.0, 100.0, 0.0, 300_800.0, 100.0] } else { [0.0, 99.0, 0.0, 300_800.0, 100.0] };
+            assert_eq!(steps, expected);
+        }
+    }
+
+    #[test]
+    fn writes_that_no_node_remembers_stay_in_the_tail() {
+        let report = traced_run(0, |index| index > 1_000);
+        assert_eq!(report.slowest.mean_us, 301_000.0);
+        assert_eq!(slowest_waited_for(&report).as_deref(), Some("not known: no node remembers their entry"));
     }
 }

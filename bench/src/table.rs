@@ -1,36 +1,67 @@
-//! The report as a text table, with one column per system.
+//! The report as text: a table with one column per system, notes below it, and the verdicts last.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Cell, CellAlignment, Table};
 
 use crate::figures::{LatencyPercentiles, count, time};
+use crate::findings::{Findings, WholeReport, WholeSystem, goal};
+use crate::nodes::EventKind;
 use crate::report::{BenchReport, NodeReport, SystemReport};
 use crate::steps;
+
+/// More events than this are only counted.
+const EVENTS_SHOWN_MAX: usize = 6;
 
 /// Formats a report.
 #[must_use]
 pub fn format(report: &BenchReport) -> String {
-    let systems: Vec<&SystemReport> = std::iter::once(&report.system).chain(&report.rivals).collect();
+    let nothing = Findings::default();
+    format_whole(&WholeReport::new(report, |_| &nothing))
+}
+
+pub(crate) fn format_whole(report: &WholeReport<'_>) -> String {
     let mut table = Table::new();
     table.load_preset(UTF8_FULL_CONDENSED);
-    let names = systems.iter().map(|system| right(system.target.name().to_owned()));
-    table.set_header(std::iter::once(Cell::new("")).chain(names));
-    for (name, read) in rows(&systems) {
-        let values = systems.iter().map(|system| right(read(system)));
-        table.add_row(std::iter::once(Cell::new(name)).chain(values));
+    let cells = |row: Vec<String>| {
+        let alignments = std::iter::once(CellAlignment::Left).chain(std::iter::repeat(CellAlignment::Right));
+        row.into_iter().zip(alignments).map(|cell| Cell::new(cell.0).set_alignment(cell.1))
+    };
+    let mut rows = rows(report).into_iter().map(cells);
+    table.set_header(rows.next().into_iter().flatten()).add_rows(rows);
+    let mut lines = vec![head(report), table.to_string()];
+    for system in report.systems() {
+        lines.extend(notes(system));
+        lines.extend(system.report.steps.as_ref().map(steps::format));
+        lines.extend(events(system).into_iter().chain(warnings(system)));
     }
-    let mut text = format!("{}\n{table}\n", head(report));
-    for system in &systems {
-        notes(&mut text, system);
-    }
-    for ratio in &report.ratios {
+    lines.extend(comparisons(report));
+    lines.extend([host(report), goal(report.first.report)]);
+    lines.extend(verification(report));
+    // Servers and merged files supply some of the words, which must not steer the terminal.
+    lines.join("\n").replace(|character: char| character.is_control() && character != '\n', "?")
+}
+
+/// The violations, and then each system's verdict.
+pub(crate) fn verification(report: &WholeReport<'_>) -> Vec<String> {
+    let verified =
+        || report.systems().filter_map(|it| Some((it.report.target.name(), it.findings.verification.as_ref()?)));
+    let violations =
+        verified().filter(|it| !it.1.violation.is_empty()).map(|it| format!("{}: {}", it.0, it.1.violation.join("\n")));
+    violations.chain(verified().map(|it| it.1.verdict(it.0))).collect()
+}
+
+/// The ratios to the rivals and to the floor.
+pub(crate) fn comparisons(report: &WholeReport<'_>) -> Vec<String> {
+    let mut text = String::new();
+    for ratio in report.ratios {
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,
             "{} / {}:{}{}{}{}",
-            report.system.target.name(),
+            report.first.report.target.name(),
             ratio.rival.name(),
             part("throughput", ratio.achieved),
             part("p50", ratio.p50),
@@ -45,38 +76,40 @@ pub fn format(report: &BenchReport) -> String {
             time(floor.flush_us),
             time(floor.round_trip_us),
             time(floor.sum_us()),
-            report.system.latency_us.p50 / floor.sum_us(),
+            report.first.report.latency_us.p50 / floor.sum_us(),
         );
         let _ = writeln!(
             text,
             "floor of {} nodes on this one disk: flush of a majority {} + two round trips = {}; {:.1} times that",
-            report.system.nodes,
+            report.first.report.nodes,
             time(floor.majority_flush_us),
             time(floor.replicated_us()),
-            report.system.latency_us.p50 / floor.replicated_us(),
+            report.first.report.latency_us.p50 / floor.replicated_us(),
         );
     }
-    text.push_str(&host(report));
-    text
+    text.lines().map(String::from).collect()
 }
 
-fn right(text: String) -> Cell {
-    Cell::new(text).set_alignment(CellAlignment::Right)
-}
-
-fn head(report: &BenchReport) -> String {
-    let system = &report.system;
-    let run = &report.run;
+/// The load in one line.
+pub(crate) fn head(report: &WholeReport<'_>) -> String {
+    let (system, findings, run) = (report.first.report, report.first.findings, report.run);
     let load = if system.mode == "open" {
         format!("open loop, {} ops/s offered", count(system.offered_ops_s))
     } else {
         format!("closed loop, {} clients x {} outstanding", system.clients, system.pipeline)
     };
     let distribution = format!("{:?}", run.distribution).to_lowercase();
+    let plain = if run.deletes { "deletes".to_owned() } else { format!("{}% gets", run.read_percent) };
+    let sizes = Some(findings.value_bytes_max).filter(|max| *max > system.value_bytes);
+    let generators = match (findings.generator.processes, findings.generator.threads) {
+        (_, ..=1) => String::new(),
+        (1, threads) => format!(" by {threads} threads"),
+        (processes, threads) => format!(" by {threads} threads of {processes} generators"),
+    };
     format!(
-        "{load}; {}, {} B values, {} keys {distribution}; window {} s after {} s of warm-up{}{}{}",
-        if run.deletes { "deletes".to_owned() } else { format!("{}% gets", run.read_percent) },
-        system.value_bytes,
+        "{load}{generators}; {}, {} B values, {} keys {distribution}; window {} s after {} s of warm-up{}{}{}",
+        findings.workload.map_or(plain, |mix| mix.description()),
+        sizes.map_or(system.value_bytes.to_string(), |max| format!("{} to {max}", system.value_bytes)),
         count(run.keys as f64),
         system.duration_s,
         run.warmup_s,
@@ -103,11 +136,6 @@ const ROWS: &[TableRow] = &[
     ("service p99", |s| time(s.service_us.p99)),
 ];
 
-const ROWS_BY_KIND: &[TableRow] = &[
-    ("put latency p50 / p99", |s| s.put.as_ref().map_or(none(), |kind| pair(&kind.latency_us))),
-    ("get latency p50 / p99", |s| s.get.as_ref().map_or(none(), |kind| pair(&kind.latency_us))),
-];
-
 const ROWS_OF_COST: &[TableRow] = &[
     ("server CPU us/op", |s| number(s.server_cpu_us_per_op)),
     ("generator CPU us/op", |s| number(s.generator_cpu_us_per_op)),
@@ -121,39 +149,69 @@ const ROWS_OF_COST: &[TableRow] = &[
     ("protocol", |s| s.protocol.to_owned()),
 ];
 
-fn rows(systems: &[&SystemReport]) -> Vec<TableRow> {
-    let mixed = systems.iter().any(|system| system.put.is_some() && system.get.is_some());
-    let by_kind = if mixed { ROWS_BY_KIND } else { &[] };
-    ROWS.iter().chain(by_kind).chain(ROWS_OF_COST).copied().collect()
+/// The cells of the table, beginning with its head.
+pub(crate) fn rows(report: &WholeReport<'_>) -> Vec<Vec<String>> {
+    let row = |name: &str, read: &dyn Fn(WholeSystem<'_>) -> String| -> Vec<String> {
+        std::iter::once(name.to_owned()).chain(report.systems().map(read)).collect()
+    };
+    let plain = |it: &TableRow| row(it.0, &|system| it.1(system.report));
+    let mut rows = vec![row("", &|system| system.report.target.name().to_owned())];
+    rows.extend(ROWS.iter().map(plain));
+    let kinds: BTreeSet<_> = report.systems().flat_map(|it| it.findings.kinds(it.report)).map(|kind| kind.0).collect();
+    for kind in kinds.iter().filter(|_| kinds.len() > 1) {
+        rows.push(row(&format!("{} latency p50 / p99", kind.name()), &|system| {
+            let found = system.findings.kinds(system.report).into_iter().find(|found| found.0 == *kind);
+            found.map_or(none(), |found| pair(&found.1.latency_us))
+        }));
+    }
+    if report.first.findings.conflicts.is_some() {
+        rows.push(row("conflicts", &|system| {
+            system.findings.conflicts.map_or(none(), |conflicts| count(conflicts as f64))
+        }));
+    }
+    rows.extend(ROWS_OF_COST.iter().map(plain));
+    rows
 }
 
-fn notes(text: &mut String, system: &SystemReport) {
-    let name = system.target.name();
+/// Settings and details of one system.
+pub(crate) fn notes(system: WholeSystem<'_>) -> Vec<String> {
+    let (system, mut notes) = (system.report, Vec::new());
     if !system.settings.is_empty() {
-        let settings: Vec<String> = system.settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let _ = writeln!(text, "{name}: {}", settings.join(", "));
+        notes
+            .push(system.settings.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", "));
     }
-    for (kind, number) in &system.errors_by_kind {
-        let _ = writeln!(text, "{name}: error {kind}: {}", count(*number as f64));
-    }
-    let per_node = system.per_node.as_deref().unwrap_or_default();
-    if per_node.len() > 1 {
-        let nodes: Vec<String> = per_node.iter().map(node).collect();
-        let _ = writeln!(text, "{name}: per op, {}", nodes.join("; "));
-    }
-    if let Some(steps) = &system.steps {
-        let _ = writeln!(text, "{}", steps::format(steps));
-    }
-    for warning in &system.warnings {
-        let _ = writeln!(text, "{name}: warning: {warning}");
+    notes.extend(system.errors_by_kind.iter().map(|(kind, number)| format!("error {kind}: {}", count(*number as f64))));
+    if let Some(nodes @ [_, _, ..]) = system.per_node.as_deref() {
+        notes.push(format!("per op, {}", nodes.iter().map(node).collect::<Vec<_>>().join("; ")));
     }
     if system.rounds.len() > 1 {
         let rates: Vec<String> = system.rounds.iter().map(|round| count(round.achieved_ops_s)).collect();
-        let _ = writeln!(text, "{name}: ops/s by round: {}", rates.join("  "));
+        notes.push(format!("ops/s by round: {}", rates.join("  ")));
     }
-    if let Some(verdict) = system.machine.as_ref().and_then(|machine| machine.verdict.as_ref()) {
-        let _ = writeln!(text, "{name}: {verdict}");
+    named(system, notes)
+}
+
+/// The reasons to read the figures of one system with care.
+pub(crate) fn warnings(system: WholeSystem<'_>) -> Vec<String> {
+    let warnings = system.report.warnings.iter().map(|warning| format!("warning: {warning}"));
+    let machine = system.report.machine.as_ref().and_then(|machine| machine.verdict.clone());
+    let generator = system.findings.generator.limit.iter().map(|why| format!("the generator was the limit: {why}"));
+    named(system.report, warnings.chain(machine).chain(generator))
+}
+
+fn events(system: WholeSystem<'_>) -> Vec<String> {
+    let events = &system.findings.events;
+    if events.len() <= EVENTS_SHOWN_MAX {
+        return named(system.report, events.iter().map(|event| format!("at {:.1} s {}", event.at_s, event.text)));
     }
+    let mut counts: BTreeMap<EventKind, usize> = BTreeMap::new();
+    events.iter().for_each(|event| *counts.entry(event.kind).or_default() += 1);
+    let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{} {count}", kind.name())).collect();
+    named(system.report, [format!("events: {}", counts.join(", "))])
+}
+
+fn named(system: &SystemReport, lines: impl IntoIterator<Item = String>) -> Vec<String> {
+    lines.into_iter().map(|line| format!("{}: {line}", system.target.name())).collect()
 }
 
 fn node(node: &NodeReport) -> String {
@@ -161,8 +219,9 @@ fn node(node: &NodeReport) -> String {
     format!("node {}: {} us CPU{flushes}", node.node, number(node.cpu_us_per_op))
 }
 
-fn host(report: &BenchReport) -> String {
-    let host = &report.host;
+/// The machine in one line.
+pub(crate) fn host(report: &WholeReport<'_>) -> String {
+    let host = report.host;
     let mut text = format!(
         "{}: Linux {}, {} x {}, {:.0} GiB",
         host.hostname,
@@ -175,7 +234,7 @@ fn host(report: &BenchReport) -> String {
         let cache = disk.write_cache.as_deref().unwrap_or("unknown");
         let _ = write!(text, "; {} on {} ({}, cache {cache})", disk.filesystem, disk.device, disk.mount_point);
     }
-    if let Some(steal) = report.system.steal_percent.filter(|steal| *steal >= 0.5) {
+    if let Some(steal) = report.first.report.steal_percent.filter(|steal| *steal >= 0.5) {
         let _ = write!(text, "; steal {steal:.1}%");
     }
     text

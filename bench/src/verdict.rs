@@ -60,20 +60,21 @@ pub fn verdict(tail: &Tail<'_>, machine: &MachineReport) -> Option<String> {
         causes.push(format!("the bare disk stood still for {stalled:.1}% of the time (up to {longest}{before})"));
     }
     let p99 = time(p99);
+    let waited_for = tail
+        .slowest_waited_for
+        .as_ref()
+        .map(|step| format!("the slowest 1% of the puts waited longest for this: {step}"));
     Some(match (causes.is_empty(), machine.disk_stalled_percent) {
         (false, _) => format!("this machine can explain the p99 of {p99}: {}", causes.join(", and ")),
         (true, Some(stalled)) => format!(
             "neither steal ({steal:.1}%) nor the bare disk (it stood still for {stalled:.1}% of the time, at most {}) \
              explains the p99 of {p99}: {}",
             time(longest_us),
-            match &tail.slowest_waited_for {
-                Some(step) => format!("the slowest 1% of the puts waited longest for this: {step}"),
-                None => String::from("look at the nodes"),
-            }
+            waited_for.unwrap_or_else(|| String::from("look at the nodes"))
         ),
         (true, None) => format!(
-            "steal ({steal:.1}%) does not explain the p99 of {p99}, and the bare disk was not watched: look at it and at \
-             the nodes"
+            "steal ({steal:.1}%) does not explain the p99 of {p99}, and the bare disk was not watched: {}",
+            waited_for.unwrap_or_else(|| String::from("look at it and at the nodes"))
         ),
     })
 }

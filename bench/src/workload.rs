@@ -1,16 +1,24 @@
-//! The workload: a seeded stream of puts and gets, or of deletes, over fixed-size keys.
+//! The workload: a seeded stream of operations over keys of 16 bytes, such as `bench-0000004217`.
 //!
-//! Invariants: the same seed gives the same stream; no allocation per operation; value bytes are random
-//! (incompressible) and begin with a mark of their key, so that a value read can be told from a wrong one.
-//!
-//! ```text
-//! key    b e n c h - 0 0 0 0 0 0 4 2 1 7      16 bytes
-//! value  | mark of the key, 8 | random bytes from a seeded pool at a random offset |
-//! ```
+//! Invariants: the same seed gives the same stream, except that the latest keys depend on which inserts are answered;
+//! value bytes are random, so they cannot be compressed; only inserts allocate.
+
+mod mix;
+mod values;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
 
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 use rand_distr::{Distribution as _, Zipf};
+
+pub(crate) use self::mix::LoadKind;
+pub use self::mix::Mix;
+use self::mix::SCAN_KEYS_MAX;
+pub(crate) use self::values::{MARK_BYTES, numbered_mark, write_number};
+use self::values::{ValuePool, ordinary_mark, scale};
+use crate::share::Share;
 
 /// Bytes of a key: [`KEY_PREFIX`] and ten digits.
 pub const KEY_BYTES: usize = 16;
@@ -32,10 +40,8 @@ pub fn number_of(key: &[u8]) -> Option<u64> {
 /// Exponent of the zipfian distribution (YCSB's).
 pub const ZIPF_EXPONENT: f64 = 0.99;
 
-const POOL_BYTES: usize = 256 * 1024;
-
 /// How keys are chosen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyDistribution {
     /// Every key equally often.
@@ -91,16 +97,52 @@ pub struct WorkloadOptions {
     pub seed: u64,
 }
 
+/// What a workload has beyond its [`WorkloadOptions`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Variety {
+    /// Replaces the share of gets.
+    pub(crate) mix: Option<Mix>,
+    /// Values have every size from that of the options up to this one.
+    pub(crate) value_bytes_max: usize,
+    /// Every write has a value of its own.
+    pub(crate) is_numbered: bool,
+    pub(crate) share: Share,
+    /// The number of the first key that no earlier round has written.
+    pub(crate) first_new_key: u64,
+    /// The most numbered values that a thread has made in earlier rounds.
+    pub(crate) earlier_writes: u64,
+}
+
+/// The current operation, as far as its answer concerns it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Planned {
+    pub(crate) kind: LoadKind,
+    pub(crate) key_number: u64,
+    /// The mark of the numbered value that it writes.
+    pub(crate) mark: u64,
+    pub(crate) scan_keys: u32,
+}
+
 /// The operation stream: [`Workload::advance`] generates the next operation, and [`Workload::current`] returns it.
 pub struct Workload {
     options: WorkloadOptions,
+    variety: Variety,
     random: SmallRng,
     zipf: Option<Zipf<f64>>,
-    pool: Vec<u8>,
+    values: ValuePool,
+    planned: Planned,
     key: [u8; KEY_BYTES],
-    key_number: u64,
-    kind: OperationKind,
-    value_offset: usize,
+    /// The current value: in the pool, or in `numbered`.
+    in_pool: Range<usize>,
+    numbered: Vec<u8>,
+    /// Key, value and expected value of the latest second step.
+    second: ([u8; KEY_BYTES], Vec<u8>, Vec<u8>),
+    /// Numbered values made so far, earlier rounds included.
+    pub(crate) writes: u64,
+    /// Inserts made so far.
+    inserts: u64,
+    /// The keys of the inserts that are in flight or have failed.
+    uncertain: BTreeSet<u64>,
     /// Operations generated so far in a delete workload.
     turn: u64,
     /// The step between consecutive keys in a delete workload; coprime to the number of keys.
@@ -111,76 +153,195 @@ impl Workload {
     /// A stream from its beginning; options out of range are a programming error (the arguments are checked before).
     #[must_use]
     pub fn new(options: WorkloadOptions) -> Self {
+        let (value_bytes_max, first_new_key) = (options.value_bytes, options.keys);
+        Self::varied(
+            options,
+            Variety {
+                mix: None,
+                value_bytes_max,
+                is_numbered: false,
+                share: Share::WHOLE,
+                first_new_key,
+                earlier_writes: 0,
+            },
+        )
+    }
+
+    pub(crate) fn varied(options: WorkloadOptions, variety: Variety) -> Self {
         assert!((1..=KEYS_MAX - options.first_key).contains(&options.keys), "keys out of range");
         assert!(options.read_percent <= 100, "read share out of range");
         let mut random = SmallRng::seed_from_u64(options.seed);
-        let mut pool = vec![0; POOL_BYTES + options.value_bytes];
-        random.fill_bytes(&mut pool);
         let zipf = match options.distribution {
             KeyDistribution::Uniform => None,
             KeyDistribution::Zipfian => Zipf::new(options.keys as f64, ZIPF_EXPONENT).ok(),
         };
         let key = *b"bench-0000000000";
-        let stride = stride_over(options.keys);
-        let kind = OperationKind::Put;
-        Self { options, random, zipf, pool, key, key_number: 0, kind, value_offset: 0, turn: 0, stride }
+        Self {
+            values: ValuePool::new(&mut random, options.value_bytes..=variety.value_bytes_max, variety.is_numbered),
+            options,
+            variety,
+            random,
+            zipf,
+            planned: Planned { kind: LoadKind::Put, key_number: 0, mark: 0, scan_keys: 0 },
+            key,
+            in_pool: 0..options.value_bytes,
+            numbered: Vec::new(),
+            second: (key, Vec::new(), Vec::new()),
+            writes: variety.earlier_writes,
+            inserts: 0,
+            uncertain: BTreeSet::new(),
+            turn: 0,
+            stride: stride_over(options.keys),
+        }
     }
 
     /// Makes the next operation of the stream.
     pub fn advance(&mut self) {
         let bits = self.random.next_u64();
-        if self.options.deletes {
-            let (round, place) = (self.turn / self.options.keys, self.turn % self.options.keys);
-            let kind = if round.is_multiple_of(2) { OperationKind::Delete } else { OperationKind::Put };
-            self.turn += 1;
-            return self.set(kind, scattered(place, self.stride, self.options.keys), bits);
+        let (kind, key_number) = if self.options.deletes { self.next_delete() } else { self.next_of_mix(bits) };
+        let write = if kind.is_one_write() { self.next_write() } else { 0 };
+        self.set(kind, key_number, write, bits);
+    }
+
+    /// Each thread deletes and writes keys of its own.
+    fn next_delete(&mut self) -> (LoadKind, u64) {
+        let own = self.own_keys();
+        let (round, place) = (self.turn / (own.end - own.start), self.turn % (own.end - own.start));
+        self.turn += 1;
+        let kind = if round.is_multiple_of(2) { LoadKind::Delete } else { LoadKind::Put };
+        (kind, scattered(own.start + place, self.stride, self.options.keys))
+    }
+
+    fn next_of_mix(&mut self, bits: u64) -> (LoadKind, u64) {
+        let plain = (self.options.read_percent, LoadKind::Get, LoadKind::Put);
+        let (percent, first, second) = self.variety.mix.map_or(plain, Mix::shares);
+        let kind = if ((bits >> 32) * 100) >> 32 < u64::from(percent) { first } else { second };
+        if kind == LoadKind::Insert {
+            let key_number = self.inserted_key(self.inserts);
+            self.inserts += 1;
+            self.uncertain.insert(key_number);
+            return (kind, key_number);
         }
-        let share = ((bits >> 32) * 100) >> 32;
-        let kind = if share < u64::from(self.options.read_percent) { OperationKind::Get } else { OperationKind::Put };
-        let key_number = match &self.zipf {
+        let rank = self.zipf.as_ref().map(|zipf| zipf.sample(&mut self.random) as u64);
+        let key_number = match rank {
             None => scale(self.random.next_u64(), self.options.keys),
+            Some(rank) if self.variety.mix == Some(Mix::D) => self.latest_key(rank - 1),
             // Ranks are scattered as in YCSB, so that adjacent ranks do not get adjacent keys.
-            Some(zipf) => scale(mix(zipf.sample(&mut self.random) as u64), self.options.keys),
+            Some(rank) => scale(values::mix(rank), self.options.keys),
         };
-        self.set(kind, key_number, bits);
+        (kind, key_number)
+    }
+
+    fn inserted_key(&self, insert: u64) -> u64 {
+        self.variety.first_new_key + self.variety.share.nth(insert)
+    }
+
+    /// The key that is `age` keys older than the newest one that this thread has inserted for certain.
+    fn latest_key(&self, age: u64) -> u64 {
+        let certain = self.inserts - self.uncertain.len() as u64;
+        let inserted = certain.checked_sub(age + 1).map(|insert| self.inserted_key(insert));
+        let preloaded = || (self.options.keys - 1).saturating_sub(age.saturating_sub(certain));
+        inserted.filter(|key| !self.uncertain.contains(key)).unwrap_or_else(preloaded)
+    }
+
+    /// An insert has succeeded, so its key may be read.
+    pub(crate) fn inserted(&mut self, key_number: u64) {
+        self.uncertain.remove(&key_number);
+    }
+
+    /// The number of the first key behind all that this stream has written.
+    pub(crate) fn first_new_key(&self) -> u64 {
+        self.inserts.checked_sub(1).map_or(self.variety.first_new_key, |last| self.inserted_key(last) + 1)
+    }
+
+    /// The keys that this thread preloads.
+    pub(crate) fn own_keys(&self) -> Range<u64> {
+        self.variety.share.range(self.options.keys)
+    }
+
+    /// These and the keys that it has inserted for certain.
+    pub(crate) fn written_keys(&self) -> impl Iterator<Item = u64> + use<> {
+        let (Variety { first_new_key, share, .. }, uncertain) = (self.variety, self.uncertain.clone());
+        let inserted = (0..self.inserts).map(move |insert| first_new_key + share.nth(insert));
+        self.own_keys().chain(inserted.filter(move |key| !uncertain.contains(key)))
+    }
+
+    /// A number that no other write of any thread has.
+    fn next_write(&mut self) -> u64 {
+        self.writes += 1;
+        self.variety.share.nth(self.writes - 1) + 1
     }
 
     /// Makes a put of the key with this number, for preloading.
     pub fn put_of(&mut self, key_number: u64) {
         let bits = self.random.next_u64();
-        self.set(OperationKind::Put, key_number, bits);
+        self.set(LoadKind::Put, key_number, 0, bits);
     }
 
-    fn set(&mut self, kind: OperationKind, key_number: u64, bits: u64) {
-        self.kind = kind;
-        self.key_number = key_number;
+    /// Makes a get of the key with this number.
+    pub(crate) fn get_of(&mut self, key_number: u64) {
+        self.set(LoadKind::Get, key_number, 0, 0);
+    }
+
+    fn set(&mut self, kind: LoadKind, key_number: u64, write: u64, bits: u64) {
+        let scan_keys = 1 + scale(bits << 32, SCAN_KEYS_MAX) as u32;
+        self.planned = Planned { kind, key_number, mark: 0, scan_keys };
         write_digits(&mut self.key, self.options.first_key + key_number);
-        if kind == OperationKind::Put {
-            self.value_offset = bits as usize % POOL_BYTES;
-            let value = &mut self.pool[self.value_offset..][..self.options.value_bytes];
-            let bytes = value.len().min(8);
-            value[..bytes].copy_from_slice(&mix(key_number).to_le_bytes()[..bytes]);
+        match kind {
+            LoadKind::Put | LoadKind::Insert if self.variety.is_numbered => {
+                self.planned.mark = numbered_mark(key_number, write);
+                self.values.numbered(self.planned.mark, &mut self.numbered);
+            }
+            LoadKind::Put | LoadKind::Insert => self.in_pool = self.values.ordinary(key_number, bits),
+            _ => {}
         }
     }
 
-    /// The most recently generated operation.
+    /// The first request of the most recently generated operation.
     #[must_use]
     pub fn current(&self) -> Operation<'_> {
-        let value = match self.kind {
-            OperationKind::Put => &self.pool[self.value_offset..][..self.options.value_bytes],
-            OperationKind::Get | OperationKind::Delete => &[],
+        let (kind, value): (_, &[u8]) = match self.planned.kind {
+            LoadKind::Put | LoadKind::Insert if self.variety.is_numbered => (OperationKind::Put, &self.numbered),
+            LoadKind::Put | LoadKind::Insert => (OperationKind::Put, &self.values.pool()[self.in_pool.clone()]),
+            LoadKind::Delete => (OperationKind::Delete, &[]),
+            LoadKind::Get | LoadKind::Scan | LoadKind::ReadModifyWrite | LoadKind::CompareAndSet => {
+                (OperationKind::Get, &[])
+            }
         };
-        Operation { kind: self.kind, key: &self.key, value }
+        Operation { kind, key: &self.key, value }
+    }
+
+    pub(crate) fn planned(&self) -> Planned {
+        self.planned
+    }
+
+    /// Makes the write that follows a get, without changing the current operation. Returns the mark of its value, the
+    /// put, and the value with the mark `expected`.
+    pub(crate) fn second_step(
+        &mut self,
+        key_number: u64,
+        expected: Option<u64>,
+    ) -> (u64, Operation<'_>, Option<&[u8]>) {
+        let mark = numbered_mark(key_number, self.next_write());
+        let (key, value, old) = &mut self.second;
+        write_digits(key, self.options.first_key + key_number);
+        self.values.numbered(mark, value);
+        let expected = expected.map(|expected| {
+            self.values.numbered(expected, old);
+            old.as_slice()
+        });
+        (mark, Operation { kind: OperationKind::Put, key, value }, expected)
     }
 
     /// The mark expected at the start of the current key's value, for comparison with [`mark_of`].
     #[must_use]
     pub fn current_mark(&self) -> u64 {
-        match self.options.value_bytes {
-            0 => 0,
-            bytes @ 1..8 => mix(self.key_number) & ((1 << (8 * bytes)) - 1),
-            _ => mix(self.key_number),
-        }
+        ordinary_mark(self.planned.key_number, self.options.value_bytes)
+    }
+
+    /// Whether this workload can have written a value of this length and mark to the key.
+    pub(crate) fn fits(&self, key_number: u64, length: usize, mark: u64) -> bool {
+        self.values.fits(key_number, length, mark)
     }
 
     /// The workload's parameters.
@@ -220,19 +381,6 @@ fn scattered(place: u64, stride: u64, keys: u64) -> u64 {
     (u128::from(place) * u128::from(stride) % u128::from(keys)) as u64
 }
 
-/// Maps 64 random bits to `0..bound` without a division.
-fn scale(bits: u64, bound: u64) -> u64 {
-    ((u128::from(bits) * u128::from(bound)) >> 64) as u64
-}
-
-/// The finalizer of splitmix64: a fixed bijection of 64 bits.
-fn mix(number: u64) -> u64 {
-    let mut z = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
-}
-
 fn write_digits(key: &mut [u8; KEY_BYTES], mut number: u64) {
     for digit in key[KEY_PREFIX.len()..].iter_mut().rev() {
         *digit = b'0' + (number % 10) as u8;
@@ -241,101 +389,4 @@ fn write_digits(key: &mut [u8; KEY_BYTES], mut number: u64) {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::HashMap;
-
-    use super::*;
-
-    fn options(distribution: KeyDistribution) -> WorkloadOptions {
-        WorkloadOptions {
-            first_key: 0,
-            keys: 1_000,
-            distribution,
-            value_bytes: 128,
-            read_percent: 30,
-            deletes: false,
-            seed: 7,
-        }
-    }
-
-    fn stream(options: WorkloadOptions, count: usize) -> Vec<(bool, Vec<u8>, Vec<u8>)> {
-        let mut workload = Workload::new(options);
-        (0..count)
-            .map(|_| {
-                workload.advance();
-                let operation = workload.current();
-                (operation.kind == OperationKind::Put, operation.key.to_vec(), operation.value.to_vec())
-            })
-            .collect()
-    }
-
-    #[test]
-    fn the_seed_decides_everything() {
-        for distribution in [KeyDistribution::Uniform, KeyDistribution::Zipfian] {
-            let first = stream(options(distribution), 500);
-            assert_eq!(first, stream(options(distribution), 500));
-            assert_ne!(first, stream(WorkloadOptions { seed: 8, ..options(distribution) }, 500));
-        }
-    }
-
-    #[test]
-    fn shares_and_spread_are_as_asked() {
-        let uniform = stream(options(KeyDistribution::Uniform), 100_000);
-        let puts = uniform.iter().filter(|(put, ..)| *put).count();
-        assert!((69_000..71_000).contains(&puts), "{puts} puts");
-        assert!(top_share(&uniform, 10) < 0.02);
-        assert!(top_share(&stream(options(KeyDistribution::Zipfian), 100_000), 10) > 0.3);
-    }
-
-    fn top_share(stream: &[(bool, Vec<u8>, Vec<u8>)], top: usize) -> f64 {
-        let mut counts: HashMap<&[u8], usize> = HashMap::new();
-        for (_, key, _) in stream {
-            *counts.entry(key).or_default() += 1;
-        }
-        let mut counts: Vec<usize> = counts.into_values().collect();
-        counts.sort_unstable_by(|a, b| b.cmp(a));
-        counts.iter().take(top).sum::<usize>() as f64 / stream.len() as f64
-    }
-
-    #[test]
-    fn every_key_is_deleted_once_then_written_again() {
-        for keys in [1_u64, 2, 10, 997, 1_000] {
-            let options = WorkloadOptions { keys, deletes: true, ..options(KeyDistribution::Uniform) };
-            let mut workload = Workload::new(options);
-            for kind in [OperationKind::Delete, OperationKind::Put, OperationKind::Delete] {
-                let mut seen = std::collections::HashSet::new();
-                for _ in 0..keys {
-                    workload.advance();
-                    assert_eq!(workload.current().kind, kind);
-                    assert_eq!(workload.current().value.is_empty(), kind == OperationKind::Delete);
-                    assert!(seen.insert(workload.current().key.to_vec()), "{keys} keys");
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn loads_beside_each_other_have_keys_of_their_own() {
-        let mut workload = Workload::new(WorkloadOptions { first_key: 70, ..options(KeyDistribution::Uniform) });
-        workload.put_of(3);
-        assert_eq!(number_of(workload.current().key), Some(73));
-        for other in [&b"bench-000000000x"[..], b"bench-73", b"bench-00000000730", b"other-0000000073"] {
-            assert_eq!(number_of(other), None);
-        }
-    }
-
-    #[test]
-    fn keys_are_fixed_size_and_values_carry_their_mark() {
-        for value_bytes in [0, 1, 7, 8, 128, 5_000] {
-            let mut workload = Workload::new(WorkloadOptions { value_bytes, ..options(KeyDistribution::Uniform) });
-            for number in [0, 1, KEYS_MAX - 1] {
-                workload.put_of(number);
-                let operation = workload.current();
-                assert_eq!(operation.key.as_slice(), format!("bench-{number:010}").as_bytes());
-                assert_eq!(number_of(operation.key), Some(number));
-                assert_eq!(operation.value.len(), value_bytes);
-                assert_eq!(mark_of(operation.value), workload.current_mark());
-            }
-        }
-    }
-}
+mod tests;

@@ -48,6 +48,10 @@ impl Channel {
         tokio::spawn(keep(origin.clone(), connection, keeper));
         Ok(Self { origin, sender: kept })
     }
+
+    pub(super) fn is_connected(&self) -> bool {
+        self.sender.borrow().is_some()
+    }
 }
 
 async fn keep(origin: Uri, mut connection: Connection<TcpStream, Bytes>, keeper: watch::Sender<Option<Sender>>) {

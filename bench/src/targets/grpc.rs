@@ -160,7 +160,9 @@ impl<A: Api> GrpcTarget<A> {
     /// Spawns the queued calls from inside the runtime. Returns the emptied list for reuse.
     fn begin(&self, mut queued: Vec<QueuedCall>) -> Vec<QueuedCall> {
         for QueuedCall { kind, key, value, tag } in queued.drain(..) {
-            let channel = self.channels[(tag as u32) as usize % self.channels.len()].clone();
+            // Like a real client, it uses another connection while its own is broken.
+            let (before, from_own) = self.channels.split_at((tag as u32) as usize % self.channels.len());
+            let channel = from_own.iter().chain(before).find(|it| it.is_connected()).unwrap_or(&from_own[0]).clone();
             match kind {
                 CallKind::Plain(OperationKind::Put) => self.spawn(tag, self.api.put(channel, key, value)),
                 CallKind::Plain(OperationKind::Get) => self.spawn(tag, self.api.get(channel, key)),

@@ -4,3 +4,4 @@
 
 mod redis_target;
 mod rivals;
+mod whole_run;

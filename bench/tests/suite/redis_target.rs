@@ -15,7 +15,7 @@ use ringraft_bench::targets::{Completion, LoadTarget, Observation};
 use ringraft_bench::workload::{KeyDistribution, OperationKind, Workload, WorkloadOptions, mark_of};
 
 /// Reads one command; `None` at the end of the stream.
-fn command(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Option<Vec<Vec<u8>>> {
+pub(crate) fn command(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Option<Vec<Vec<u8>>> {
     let mut words: Vec<Vec<u8>> = Vec::new();
     let mut wanted = None;
     loop {
@@ -39,7 +39,7 @@ fn command(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Option<Vec<Vec<u8>>>
     }
 }
 
-fn answer(words: &[Vec<u8>], store: &mut HashMap<Vec<u8>, Vec<u8>>) -> Vec<u8> {
+pub(crate) fn answer(words: &[Vec<u8>], store: &mut HashMap<Vec<u8>, Vec<u8>>) -> Vec<u8> {
     let bulk = |value: &[u8]| [format!("${}\r\n", value.len()).as_bytes(), value, b"\r\n"].concat();
     match words[0].as_slice() {
         b"CONFIG" => {

@@ -22,6 +22,7 @@ mod insiders;
 mod joins;
 mod library;
 mod load;
+mod load_report;
 mod load_targets;
 mod local_cluster;
 mod machines;

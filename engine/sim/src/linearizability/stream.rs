@@ -100,7 +100,8 @@ impl Version {
         let write = self.write;
         let reads = [Some(self.first), Some(self.last).filter(|last| *last != self.first)].into_iter().flatten();
         let reads = reads.filter(move |times| *times != (write.invoked, write.returned));
-        let read = move |times: (u64, u64)| KeyCall { invoked: times.0, returned: times.1, effect: KeyEffect::Read, ..write };
+        let read =
+            move |times: (u64, u64)| KeyCall { invoked: times.0, returned: times.1, effect: KeyEffect::Read, ..write };
         std::iter::once(write).chain(reads.map(read))
     }
 }
@@ -180,7 +181,8 @@ impl StreamChecker {
     fn check_key(&mut self, calls: &[KeyCall], horizon: u64) -> Result<(), Counterexample> {
         let key = calls[0].key;
         let held = self.keys.entry(key).or_insert_with(|| {
-            let first = KeyCall { key, invoked: 0, returned: 0, value: (self.first_value)(key), effect: KeyEffect::Put };
+            let first =
+                KeyCall { key, invoked: 0, returned: 0, value: (self.first_value)(key), effect: KeyEffect::Put };
             KeyVersions { versions: vec![Version::of(first, 0)], is_incomplete: false }
         });
         for call in calls {

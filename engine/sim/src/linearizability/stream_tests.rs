@@ -74,7 +74,8 @@ fn it_agrees_with_the_search_over_the_whole_history() {
         if calls.iter().any(|call| matches!(call.effect, KeyEffect::Swap(expected) if !was_read(call, expected))) {
             continue;
         }
-        let whole = check_without_positions(&whole_history(&[&[call(KeyEffect::Put, FIRST, 0, 0)], &calls[..]].concat()));
+        let whole =
+            check_without_positions(&whole_history(&[&[call(KeyEffect::Put, FIRST, 0, 0)], &calls[..]].concat()));
         let found = streamed(&calls, step).map(|checker| checker.undecided());
         assert_eq!(found.as_ref().ok(), whole.as_ref().ok().map(|_| &0), "seed {seed}: {found:?} {calls:#?}");
         verdicts[usize::from(whole.is_ok())] += 1;

@@ -4,44 +4,48 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anyhow::{Context, Error, Result, ensure};
+use clap::builder::ArgPredicate;
 use clap::{Args, Subcommand};
+use ringraft_bench::conditions::FailCondition;
 use ringraft_bench::machine::CountFlushes;
+use ringraft_bench::nodes::WatchNodes;
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunSignals, TargetName};
+use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunArgs, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
-use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes};
-use ringraft_tools::admin::PATIENCE;
 use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
-use ringraft_tools::{admin, output, status};
+use ringraft_tools::{output, status};
 
 use super::compare::{self, Compare};
 use super::course::{self, Course};
 use super::local_run::{LocalRun, servers};
 use super::suite::{self, Suite};
 use super::sweep::{self, Sweep};
-use super::{idle, interrupt};
+use super::{idle, interrupt, nodes};
 use crate::command::machine::doctor;
 use crate::command::shared::client::runtime;
-use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS, Usage};
 use crate::command::shared::removal;
 
 /// Loads a cluster, by default a temporary one of three nodes on this machine, and reports throughput and latency.
 ///
-/// Exit code 0 only if every operation succeeded.
+/// Exit code 0 only if every operation succeeded, 4 if --verify finds a violation, and otherwise 1.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
+#[command(mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000")))]
 pub(crate) struct Bench {
     #[command(subcommand)]
     further: Option<BenchCommand>,
     #[command(flatten)]
     pub(super) bench: BenchArgs,
+    #[command(flatten)]
+    pub(super) more: RunArgs,
     /// Where to create the folder of the temporary cluster; must be on a real disk [default: the temporary folder, or
     /// the current folder if that one is in memory]
     #[arg(long, value_name = "FOLDER", help_heading = "Local cluster", conflicts_with = "endpoints")]
@@ -60,15 +64,15 @@ pub(crate) struct Bench {
     secure: bool,
     /// Measure what clients notice while the temporary cluster grows from three nodes to seven, shrinks back to three,
     /// and replaces a node whose disk was wiped: failed operations and latency of each step
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "nodes"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "nodes", "start_at"])]
     grow: bool,
     /// Measure what clients notice while a node is paused for 30 s and catches up, and while a node is killed and
     /// restarted: failed operations and latency of each step
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "start_at"])]
     outage: bool,
     /// Send no load; measure the processor time of idle groups, and how soon all groups have a leader after the first
     /// start and after a restart of all nodes
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal", "start_at", "threads", "verify", "workload", "fail_if"])]
     idle: bool,
     /// More arguments for every node of the temporary cluster, after `--`
     #[arg(last = true, value_name = "NODE ARGUMENTS")]
@@ -78,8 +82,29 @@ pub(crate) struct Bench {
 #[derive(Debug, Subcommand)]
 enum BenchCommand {
     Compare(Compare),
+    Merge(Merge),
     Suite(Suite),
     Sweep(Sweep),
+}
+
+/// Makes one report from the --output folders of several generators that ran at the same time.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  ringraft bench merge first second --output both
+      one report of two runs that were given the same --start-at and an --output each")]
+struct Merge {
+    /// The --output folder of each generator
+    #[arg(value_name = "FOLDER", required = true, num_args = 1..=1_000)]
+    folders: Vec<PathBuf>,
+    /// Write the files of the merged report to this folder
+    #[arg(long, value_name = "DIR")]
+    output: Option<PathBuf>,
+    /// Print the report as one JSON object
+    #[arg(long)]
+    json: bool,
+    /// Exit with code 1 if a figure of the merged report meets this condition, such as 'p99>10ms'
+    #[arg(long, value_name = "CONDITION")]
+    fail_if: Vec<FailCondition>,
 }
 
 impl Bench {
@@ -118,17 +143,23 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         Some(BenchCommand::Compare(compare)) => return compare::run(compare, &stop).map(CommandOutcome::of),
         Some(BenchCommand::Suite(suite)) => return suite::run(suite, &stop).map(CommandOutcome::of),
         Some(BenchCommand::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
+        Some(BenchCommand::Merge(merge)) => {
+            let ended = ringraft_bench::merge::merge(&merge.folders)?;
+            merge.output.as_deref().map(ringraft_bench::prepare_output).transpose().map_err(once)?;
+            return Ok(tell(&ended, merge.output.as_deref(), merge.json, &merge.fail_if, None));
+        }
         None => {}
     }
-    arguments.bench.validate().map_err(Usage::of)?;
+    let (bench, more) = (&arguments.bench, &arguments.more);
+    more.validate(bench).map_err(Usage::of)?;
     ringraft_bench::check_rights(&arguments.bench)?;
     let courses = [(arguments.grow, Course::Grow), (arguments.outage, Course::Outage)];
     if let Some((_, course)) = courses.into_iter().find(|(is_asked, _)| *is_asked) {
         course::prepare_output(course, &arguments.bench)?;
         let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
-        let good = course::run(course, &arguments.bench, &mut local.cluster, &stop);
+        let outcome = course::run(course, bench, more, &mut local.cluster, &stop);
         local.stop()?;
-        return good.map(CommandOutcome::of);
+        return outcome;
     }
     if arguments.idle {
         let started = Instant::now();
@@ -138,19 +169,30 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         return good.map(CommandOutcome::of);
     }
     if let Some(folder) = &arguments.bench.output {
-        ringraft_bench::prepare_output(folder)?;
+        ringraft_bench::prepare_output(folder).map_err(once)?;
     }
     let (ended, trouble) = if arguments.bench.needs_cluster() {
         with_local_cluster(arguments, &stop)?
     } else {
-        in_cluster_of_others(&arguments.bench, &stop)?
+        in_cluster_of_others(bench, more, &stop)?
     };
-    Ok(tell(&arguments.bench, &ended, trouble.as_ref()))
+    Ok(tell(&ended, bench.output.as_deref(), bench.json, &more.fail_if, trouble.as_ref()))
+}
+
+/// The message of such an error has its cause already, which the chain of causes would repeat.
+fn once(error: impl std::fmt::Display) -> Error {
+    anyhow::anyhow!("{error}")
 }
 
 /// Saves and prints the report. It is printed even if saving fails.
-fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> CommandOutcome {
-    let written = bench.output.as_deref().map_or(Ok(()), |folder| ended.write(folder));
+fn tell(
+    ended: &Ended,
+    folder: Option<&Path>,
+    json: bool,
+    conditions: &[FailCondition],
+    trouble: Option<&Error>,
+) -> CommandOutcome {
+    let written = folder.map_or(Ok(()), |folder| ended.write(folder));
     // Print errors first: if the reader closes the pipe, printing the report ends this process.
     if let Err(error) = &written {
         eprintln!("ringraft: {error}");
@@ -158,30 +200,44 @@ fn tell(bench: &BenchArgs, ended: &Ended, trouble: Option<&Error>) -> CommandOut
     if let Some(error) = trouble {
         eprintln!("ringraft: {error:#}");
     }
-    output::checked(ended.print(bench.json));
-    CommandOutcome::of(written.is_ok() && trouble.is_none() && ended.report.ok())
+    let judged = ended.judge(conditions);
+    output::checked(ended.print(json));
+    let violations = if json && ended.has_violation() { ended.verification() } else { Vec::new() };
+    judged.clone().err().into_iter().flatten().chain(violations).for_each(|line| eprintln!("ringraft: {line}"));
+    if ended.has_violation() {
+        COMPARE_FAILED
+    } else {
+        CommandOutcome::of(written.is_ok() && trouble.is_none() && judged.is_ok())
+    }
 }
 
 /// Runs against an existing cluster and cleans up. Returns the result and any error after the run. Keys that will be
 /// deleted start at a random number, so they are unlikely to collide with those of a user or another run.
-fn in_cluster_of_others(bench: &BenchArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
+fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
     let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
     if is_ringraft {
         let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
     }
-    let first_key = if is_cleaned { rand::random_range(0..=KEYS_MAX - bench.keys) } else { 0 };
+    // Inserts need room behind the keys.
+    let first_key_max = (KEYS_MAX - bench.keys) / if more.inserts() { 2 } else { 1 };
+    let first_key = if is_cleaned { rand::random_range(0..=first_key_max) } else { 0 };
     let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
     let cluster = ClusterUnderLoad { endpoints: &bench.endpoints, ..ClusterUnderLoad::default() };
-    let ended = ringraft_bench::run_until(bench, &cluster, RunSignals { begun: &AtomicBool::new(false), stop });
-    let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + bench.keys) } else { Ok(()) };
+    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&bench.endpoints, clock, stop, tell);
+    // The addresses of the gateways answer no administrative requests of the native protocol.
+    let watch = matches!(bench.protocol, Protocol::Native | Protocol::Redis).then_some(watch);
+    let ended =
+        ringraft_bench::run_with(bench, more, &cluster, watch, RunSignals { begun: &AtomicBool::new(false), stop });
+    let keys = ended.as_ref().map_or(bench.keys, Ended::keys_written);
+    let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + keys) } else { Ok(()) };
     let trouble =
         cleaned.context(format!("some keys of the load, which begin with {KEY_PREFIX}, are still there")).err();
     if let (Err(_), Some(trouble)) = (&ended, &trouble) {
         eprintln!("ringraft: {trouble:#}");
     }
-    Ok((ended?, trouble))
+    Ok((ended.map_err(once)?, trouble))
 }
 
 fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
@@ -199,9 +255,9 @@ fn remove_keys(endpoints: &[String], numbers: Range<u64>) -> Result<()> {
 fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let shape = arguments.shape()?;
     let mut local = LocalRun::start(arguments.dir.as_deref(), None, &shape)?;
-    let (folder, nodes) = (local.folder.path().to_owned(), shape.nodes);
+    let (folder, count) = (local.folder.path().to_owned(), shape.nodes);
     let alone = arguments.bench.is_one_at_a_time();
-    let floor_before = alone.then(|| doctor::floor(&folder, nodes)).transpose()?;
+    let floor_before = alone.then(|| doctor::floor(&folder, count)).transpose()?;
     let processes = servers(&mut local.cluster);
     let file = local.cluster.file();
     let endpoints = arguments.endpoints(file);
@@ -210,25 +266,25 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
     let addresses = file.addresses();
     let count_flushes = || flushes_by_node(&addresses);
     let count_flushes = Some(&count_flushes as &CountFlushes<'_>);
-    let ask_times = || times_by_node(&addresses);
+    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&addresses, clock, stop, tell);
     let cluster = ClusterUnderLoad {
         servers: &processes,
         endpoints: &endpoints,
         folder: Some(&folder),
         count_flushes,
-        ask_times: Some(&ask_times),
+        ask_times: None,
     };
-    let mut ended = ringraft_bench::run_until(&bench, &cluster, signals);
+    let mut ended = ringraft_bench::run_with(&bench, &arguments.more, &cluster, Some(watch), signals);
     let nodes_ended = report_ended(&mut local.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {
-        match doctor::floor(&folder, nodes) {
+        match doctor::floor(&folder, count) {
             Ok(after) => ended.report.floor = Some(Floor::mean(before, after)),
             Err(error) => trouble = Some(error.context("the floor was not measured")),
         }
     }
     let stopped = local.stop();
-    let ended = ended.with_context(|| format!("the run gave no report{nodes_ended}"))?;
+    let ended = ended.map_err(once).with_context(|| format!("the run gave no report{nodes_ended}"))?;
     Ok((ended, trouble.or(stopped.err())))
 }
 
@@ -242,15 +298,6 @@ fn flushes_by_node(addresses: &[String]) -> BTreeMap<u64, u64> {
         *by_node.entry(shard.node).or_default() += flushes;
     }
     by_node
-}
-
-/// The step timings of each shard's latest log entries. Shards that do not report them are skipped.
-fn times_by_node(addresses: &[String]) -> Vec<(u64, Vec<EntryTimes>)> {
-    let ask = |address: &String| match admin::ask_node(address, &AdminRequest::Times, PATIENCE) {
-        Ok(AdminReply::Times { node, entries }) => Some((node, entries)),
-        _ => None,
-    };
-    addresses.iter().filter_map(ask).collect()
 }
 
 /// Reports nodes that exited during the run on standard error. Returns the text for use in an error message.

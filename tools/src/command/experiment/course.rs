@@ -18,12 +18,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use comfy_table::{Table, presets};
 use ringraft_bench::clock::MonotonicClock;
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunSignals};
+use ringraft_bench::nodes::WatchNodes;
+use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunArgs, RunSignals};
+use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::LocalCluster;
 use serde::Serialize;
 
 use super::beside::{LOAD_MAX, LoadContext, beside};
+use super::nodes;
 use super::outage::{Outage, OutageKind};
+use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
 
 /// Longest a step may take.
 const STEP_PATIENCE: Duration = Duration::from_secs(300);
@@ -137,34 +141,50 @@ pub(super) fn prepare_output(course: Course, bench: &BenchArgs) -> Result<()> {
     Ok(())
 }
 
-/// Runs all steps and returns whether all operations succeeded.
-pub(super) fn run(course: Course, bench: &BenchArgs, cluster: &mut LocalCluster, stop: &AtomicBool) -> Result<bool> {
+/// Runs all steps. Each is judged as a run of its own.
+pub(super) fn run(
+    course: Course,
+    bench: &BenchArgs,
+    more: &RunArgs,
+    cluster: &mut LocalCluster,
+    stop: &AtomicBool,
+) -> Result<CommandOutcome> {
     let steps = course.steps();
-    let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, ..bench.clone() };
+    let tls = credentials::tls_of(&cluster.file().endpoints());
+    let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, tls, ..bench.clone() };
     // A step that has begun is not interrupted, so that its phase is reported.
     let (clock, never) = (MonotonicClock::start(), AtomicBool::new(false));
     let mut meanwhile = LoadContext { cluster, clock, stop: &never, patience: STEP_PATIENCE, look: LOOK };
-    let (mut phases, mut all_written, mut outage) = (Vec::new(), true, None);
+    let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
     for (&step, output) in steps.iter().zip(outputs(course, bench)) {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let Some((phase, ended)) = measured(&load, &mut meanwhile, &mut outage, step, stop)? else { break };
+        let Some((phase, mut ended)) = measured(&load, more, &mut meanwhile, &mut outage, step, stop)? else { break };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
             eprintln!("ringraft: {error}");
-            all_written = false;
+            is_good = false;
         }
+        // The load of every step is stopped from outside.
+        ended.report.run.interrupted = false;
+        let judged = ended.judge(&more.fail_if);
+        (is_good, has_violation) = (is_good && judged.is_ok(), has_violation || ended.has_violation());
+        ended
+            .verification()
+            .into_iter()
+            .chain(judged.err().into_iter().flatten())
+            .for_each(|line| eprintln!("  {line}"));
         phases.push(phase);
     }
     print(&phases, bench.json)?;
-    let good = phases.iter().all(|phase| phase.errors == 0 && phase.operations > 0);
-    Ok(phases.len() == steps.len() && good && all_written)
+    Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
 }
 
 /// Measures one step under load. Returns `None` if stopped before the step.
 fn measured(
     load: &BenchArgs,
+    more: &RunArgs,
     meanwhile: &mut LoadContext<'_>,
     outage: &mut Option<Outage>,
     step: CourseStep,
@@ -172,7 +192,8 @@ fn measured(
 ) -> Result<Option<(Phase, Ended)>> {
     let endpoints = meanwhile.cluster.file().endpoints();
     let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
-    let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_until(load, &all, signals)?);
+    let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&endpoints, clock, stop, tell);
+    let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_with(load, more, &all, Some(watch), signals)?);
     let taken = beside(run, BEFORE, stop, || {
         let start = Instant::now();
         take(meanwhile, outage, step).map(|name| (name, start.elapsed()))

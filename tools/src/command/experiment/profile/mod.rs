@@ -52,8 +52,22 @@ const WIDTH_MIN_PERCENT: f64 = 0.05;
 const SHOWN_PERCENT_MIN: f64 = 0.1;
 
 /// Flags of `ringraft bench` that select a different kind of run instead of describing a load.
-const NO_LOAD: [&str; 11] =
-    ["operations", "repeat", "endpoints", "target", "etcd", "redis", "valkey", "output", "grow", "outage", "idle"];
+const NO_LOAD: [&str; 14] = [
+    "fail_if",
+    "start_at",
+    "verify",
+    "operations",
+    "repeat",
+    "endpoints",
+    "target",
+    "etcd",
+    "redis",
+    "valkey",
+    "output",
+    "grow",
+    "outage",
+    "idle",
+];
 
 const EXAMPLES: &str = "\
 Examples:
@@ -231,7 +245,7 @@ fn under_load(
     let cluster = ClusterUnderLoad { servers: &servers, endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
     let load = |signals: RunSignals<'_>| {
-        let ended = ringraft_bench::run_until(&endless, &cluster, signals)?;
+        let ended = ringraft_bench::run_with(&endless, &bench.more, &cluster, None, signals)?;
         Ok(serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system)
     };
     let recorded = beside(load, BEFORE, stop, || record(processes));
@@ -250,10 +264,12 @@ fn load(arguments: &[String]) -> Result<(Bench, Option<Duration>)> {
     let is_given = |name| matches.value_source(name) == Some(ValueSource::CommandLine);
     if let Some(name) = NO_LOAD.into_iter().find(|name| is_given(name)) {
         let remedy = if name == "endpoints" { "; use --pid to record nodes that run already" } else { "" };
-        return Err(Usage::of(format!("--{name} does not describe the load of a profile{remedy}")).into());
+        return Err(
+            Usage::of(format!("--{} does not describe the load of a profile{remedy}", name.replace('_', "-"))).into()
+        );
     }
     let bench = Bench::from_arg_matches(&matches)?;
-    bench.bench.validate().map_err(Usage::of)?;
+    bench.more.validate(&bench.bench).map_err(Usage::of)?;
     ringraft_bench::check_rights(&bench.bench)?;
     let duration = is_given("duration").then_some(bench.bench.duration);
     Ok((bench, duration))

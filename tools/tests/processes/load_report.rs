@@ -1,0 +1,124 @@
+//! `ringraft bench` against a real cluster: its check, its events and steps, and its conditions.
+
+use std::io::{BufRead as _, BufReader, Lines};
+use std::process::{Child, ChildStderr, Command, Stdio};
+use std::thread;
+use std::time::Duration;
+
+use ringraft_bench::conditions::FailCondition;
+use ringraft_tools::local_cluster::Shape;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+use crate::harness::{TestCluster, binary, ringraft, shape, text};
+
+/// A generator that runs until it is stopped, or for five minutes.
+struct Generator(Child, Lines<BufReader<ChildStderr>>);
+
+impl Generator {
+    fn start(cluster: &TestCluster, words: &str) -> Self {
+        let mut command = Command::new(binary());
+        command.args(["bench", "--json", "--progress", "--warmup=0s", "--duration=5m", "--timeout=1m", "--endpoints"]);
+        command.arg(cluster.file().endpoints().join(",")).args(words.split(' '));
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+        let lines = BufReader::new(child.stderr.take().expect("a pipe")).lines();
+        Self(child, lines)
+    }
+
+    /// Waits until so many more seconds of the window had answers.
+    fn await_seconds(&mut self, seconds: usize) {
+        let answered =
+            self.1.by_ref().map_while(Result::ok).filter(|line| line.contains(" s ") && line.contains("p99"));
+        assert_eq!(answered.take(seconds).count(), seconds, "the generator has ended");
+    }
+
+    fn stop(self) -> Value {
+        kill_process(Pid::from_child(&self.0), Signal::INT).expect("it runs");
+        let said: Vec<String> = self.1.map_while(Result::ok).collect();
+        serde_json::from_slice(&self.0.wait_with_output().expect("it ends").stdout)
+            .unwrap_or_else(|_| panic!("{said:?}"))
+    }
+}
+
+fn events<'a>(report: &'a Value, kind: &str) -> Vec<&'a Value> {
+    report["events"].as_array().expect("a list").iter().filter(|event| event["kind"] == kind).collect()
+}
+
+#[test]
+fn the_answers_are_linearizable_over_three_killed_leaders() {
+    let mut cluster = TestCluster::start_alone(&shape(3));
+    let mut generator = Generator::start(&cluster, "--verify --workload=f --keys=50 --rate=300 --threads=2");
+    for _ in 0..3 {
+        generator.await_seconds(2);
+        let leader = cluster.leader(0);
+        cluster.kill(leader).expect("it runs");
+        cluster.wait_for_new_leader(leader);
+        cluster.start_node(leader).expect("it starts");
+        cluster.serve();
+    }
+    generator.await_seconds(2);
+    let report = generator.stop();
+    assert_eq!((&report["verification"]["linearizable"], &report["errors"]), (&true.into(), &0.into()), "{report}");
+    assert!(report["verification"]["operations"].as_u64() > report["operations"].as_u64(), "{report}");
+    assert!(!events(&report, "election").is_empty(), "{report}");
+}
+
+#[test]
+fn an_early_pause_is_an_event_and_explains_the_tail() {
+    let mut cluster = TestCluster::start_alone(&shape(1));
+    let mut generator = Generator::start(&cluster, "--rate=2000");
+    generator.await_seconds(1);
+    cluster.signal(1, Signal::STOP).expect("it runs");
+    thread::sleep(Duration::from_millis(300));
+    cluster.signal(1, Signal::CONT).expect("it runs");
+    generator.await_seconds(8);
+    let report = generator.stop();
+    assert!(!events(&report, "silent_node").is_empty(), "{report}");
+    let figure =
+        |path: &str| report.pointer(path).and_then(Value::as_f64).unwrap_or_else(|| panic!("{path}: {report}"));
+    assert_eq!(figure("/steps/writes"), figure("/operations"));
+    assert!(figure("/steps/slowest/mean_us") >= 0.95 * figure("/latency_us/p99"), "{report}");
+    assert!(figure("/per_node/0/log_flushes_per_op") > 0.0 && figure("/per_node/0/cpu_us_per_op") > 0.0);
+    let mut paths = Vec::new();
+    figures_of(&report, "", &mut paths);
+    for path in paths.iter().filter(|path| !["run.", "host.", "events."].iter().any(|fact| path.starts_with(fact))) {
+        assert!(["1", "1s"].iter().any(|bound| format!("{path}>{bound}").parse::<FailCondition>().is_ok()), "{path}");
+    }
+}
+
+/// Collects the paths of all numbers.
+fn figures_of(value: &Value, path: &str, paths: &mut Vec<String>) {
+    match value {
+        Value::Number(_) => paths.push(path.trim_end_matches('.').to_owned()),
+        Value::Array(items) => items.iter().for_each(|item| figures_of(item, &format!("{path}0."), paths)),
+        Value::Object(fields) => {
+            fields.iter().for_each(|field| figures_of(field.1, &format!("{path}{}.", field.0), paths));
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn each_workload_reports_its_kinds_and_leaves_no_keys() {
+    let cluster = TestCluster::start(&Shape { groups: 3, ..shape(1) });
+    let address = cluster.address(1);
+    let short =
+        ["bench", "--closed", "--clients=8", "--operations=400", "--warmup=0s", "--keys=20", "--endpoints", &address];
+    for (workload, kinds) in [("d", &["get", "insert"][..]), ("e", &["scan", "insert"]), ("cas", &["compare_and_set"])]
+    {
+        let output = ringraft(&[&short[..], &["--json", "--verify", "--threads=2", "--workload", workload]].concat());
+        assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+        let report: Value = serde_json::from_slice(&output.stdout).expect("a report");
+        let samples: Option<u64> = kinds.iter().map(|kind| report[kind]["latency_us"]["samples"].as_u64()).sum();
+        assert_eq!((samples, report["value_bytes"].as_u64()), (Some(400), Some(1_000)), "{report}");
+        assert_eq!(report["conflicts"].as_u64() > Some(0), workload == "cas", "{report}");
+    }
+    let listed = ringraft(&["list", "--endpoints", &address]);
+    assert!(listed.status.success() && listed.stdout.is_empty(), "{}", text(&listed));
+    for (condition, code) in [("p99>1h", 0), ("p99>1us", 1), ("get.p99>1h", 1), ("p98>1h", 2)] {
+        let output = ringraft(&[&short[..], &["--fail-if", condition]].concat());
+        assert_eq!(output.status.code(), Some(code), "{condition}: {}", text(&output));
+        let last = String::from_utf8_lossy(&output.stdout).lines().last().map(str::to_owned);
+        assert_eq!(last.is_some_and(|last| last.contains("10,000 ops/s with a p99 below 10 ms")), code != 2);
+    }
+}

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | the status | every 100 ms; less often if it is large |
 //! | the times of entries | before the shard forgets one, and at least once a second |
-//! | a stale read, as a sign of life | of a node's first shard, in every step that has no other request |
+//!
+//! The answers are also the signs of life. A read would not do: it makes a leader wake up for every request for a while.
 //!
 //! Invariant: every wait for a shard has a time limit, and a thread ends when its handle is dropped.
 
@@ -14,16 +15,15 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use ringraft_bench::clock::{Clock, MonotonicClock};
-use ringraft_bench::workload::KEY_PREFIX;
 use ringraft_client::blocking::ShardConnection;
 use ringraft_net::limits::ENTRY_TIMES_MAX;
 use ringraft_net::tls::Tls;
-use ringraft_net::wire::{AdminReply, AdminRequest, Consistency, EntryTimes, Operation, Request, Topology, Welcome};
+use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes, Topology, Welcome};
 use ringraft_tools::admin::PATIENCE;
 
 use super::status::PolledStatus;
 
-/// How often a thread looks what is due. The start of a silence is known this well.
+/// How often a thread looks what is due.
 const STEP_NS: u64 = 25_000_000;
 /// The pause after a failed attempt to connect.
 const RETRY: Duration = Duration::from_millis(50);
@@ -166,11 +166,8 @@ impl PolledShard {
             self.answered();
             is_outdated = self.take_status(&text, step_ns).is_some_and(|newest| newest > epoch);
         }
-        if !asks_times && !asks_status && self.place.shard == 0 {
-            let operations = vec![Operation::Get { key: KEY_PREFIX.into() }];
-            // A redirect or a refusal is a sign of life too.
-            let consistency = Consistency::Stale;
-            connection.request(&Request { client: 0, sequence: 0, acknowledged: 0, consistency, operations })?;
+        // A node that is asked nothing is not silent.
+        if self.pace.is_refused {
             self.answered();
         }
         self.asked_ns = None;

@@ -17,7 +17,7 @@ from pathlib import Path
 from figures import pages, tables
 from figures.lab import CHECKOUT, WAL_BENCH, WAL_RIVAL, Failure, Lab
 
-PLOTS = ("latency.svg", "cpu.svg")
+PLOTS = ("sweep/latency.svg", "sweep/cpu.svg", "main/latency-over-time.svg")
 STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -57,7 +57,7 @@ def main() -> None:
         for page, text in texts.items():
             page.write_text(text, encoding="utf-8")
         for plot in PLOTS:
-            shutil.copyfile(folder / "sweep" / plot, pages.DOCS / plot)
+            shutil.copyfile(folder / plot, pages.DOCS / Path(plot).name)
         print("rewritten:", *(page.relative_to(CHECKOUT) for page in texts))
 
 

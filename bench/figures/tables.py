@@ -63,7 +63,9 @@ def measure(lab: Lab) -> dict[str, str]:
         if not is_there:
             lab.say(f"warning: without {wanted} some figures are left out")
     lab.say("the main job")
-    main = lab.in_turns({"": "--duration 1s --warmup 0s" if lab.is_check else ""}, 3)[""]
+    short = "--duration 1s --warmup 0s" if lab.is_check else ""
+    main = lab.in_turns({"": short}, 3)[""]
+    lab.run([lab.binary, "bench", "--output", lab.folder / "main", *short.split()])
     if (steal := main.median("steal_percent")) >= 5:
         lab.say(f"warning: the host takes {steal:.0f}% of the CPU away, and the latencies will show that")
     blocks = {"main-job": table(("command", *LATENCY_HEAD), [("`ringraft bench`, 3 runs", *latencies(main))])}

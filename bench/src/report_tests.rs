@@ -175,3 +175,23 @@ fn medians() {
     assert_eq!(median(vec![3.0, 1.0, 2.0]), Some(2.0));
     assert_eq!(median(vec![4.0, 1.0]), Some(2.5));
 }
+
+#[test]
+fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
+    use crate::findings::{Findings, GeneratorReport};
+    let limit = |system: &SystemReport, cpu_percent, core_wait_percent, collector_wait_percent| {
+        let generator =
+            GeneratorReport { cpu_percent, core_wait_percent, collector_wait_percent, ..Default::default() };
+        let mut findings = Findings { generator, ..Findings::default() };
+        findings.conclude(system, &Recorder::new());
+        findings.generator.limit.unwrap_or_default()
+    };
+    let closed = system(TargetName::Ringraft, &[round(1_000, 400_000)]);
+    assert_eq!(limit(&closed, 50.0, 20.0, 0.0), "");
+    assert!(limit(&closed, 97.0, 1.0, 0.0).ends_with("more --threads"));
+    assert!(limit(&closed, 45.0, 50.0, 0.0).ends_with("cores of its own"));
+    assert!(limit(&closed, 45.0, 5.0, 45.0).ends_with("several generators"));
+    let on_time = SystemReport { mode: "open", service_us: closed.latency_us, ..closed };
+    assert_eq!(limit(&on_time, 97.0, 1.0, 0.0), "");
+    assert_ne!(limit(&SystemReport { achieved_ops_s: 900.0, ..on_time }, 97.0, 1.0, 0.0), "");
+}

@@ -179,7 +179,8 @@ impl World {
                 && view.commit_index == first.last.index
                 && view.last_applied == first.last.index
                 && view.durable_index == first.last.index
-                && view.state_hash == first.state_hash;
+                && view.state_hash == first.state_hash
+                && view.serving;
             if !same {
                 let (one, other) = (leader + 1, place + 1);
                 let followers = self.followers_of(*leader, group);

@@ -47,7 +47,7 @@ pub(crate) struct AppliedState {
     fetching: Option<ReadTicket>,
     /// Everything that was committed before this replica started, or began to lead, is at or below this index.
     caught_up_at: Option<Index>,
-    /// The term of the latest leader that has sent entries or a probe, and its commit index in the first such message.
+    /// The term of the latest leader that has told its commit index, and the first index that it told.
     told_commit: Option<(Term, Index)>,
     /// The replica has caught up once. It serves no stale read and no watch before that (openraft #1511).
     serving: bool,
@@ -114,8 +114,14 @@ impl AppliedState {
         self.caught_up_at.is_some_and(|index| self.last_applied() >= index) && !self.machine.is_hollow()
     }
 
-    /// Notes the commit index of an append. A leader sends one to every replica that has restarted, if only as a probe.
-    pub(super) fn note_append(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
+    /// Whether this replica must ask its leader how far to apply before it serves. An append would tell, but none comes
+    /// if a snapshot has brought the whole log.
+    pub(super) fn lacks_commit_index(&self, core: &RaftCore) -> bool {
+        self.caught_up_at.is_none() && self.told_commit.is_none_or(|(told_in, _)| told_in < core.term())
+    }
+
+    /// Notes the commit index of an append, or a read index.
+    pub(super) fn note_commit_index(&mut self, term: Term, leader_commit: Index, core: &RaftCore) {
         if term >= core.term() && self.told_commit.is_none_or(|(told_in, _)| told_in < term) {
             self.told_commit = Some((term, leader_commit));
             self.caught_up_at.take_if(|_| !self.serving); // the former leader may have been cut off

@@ -197,7 +197,9 @@ impl Group {
         let core = &self.replication.core;
         match message {
             Message::Heartbeat { term, leader_commit, .. } => self.state.note_leader_commit(term, leader_commit, core),
-            Message::AppendEntries { term, leader_commit, .. } => self.state.note_append(term, leader_commit, core),
+            Message::AppendEntries { term, leader_commit, .. } => {
+                self.state.note_commit_index(term, leader_commit, core)
+            }
             _ => {}
         }
         self.replication.withdraw_if_full(&io.storage);
@@ -230,7 +232,7 @@ impl Group {
             io.warnings.state("catching up", text);
             return Ok(());
         }
-        self.state.note_append(append.term, append.leader_commit, &self.replication.core);
+        self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
                 io.rounds.received(Received { leader: from, bytes: records.len() - start, requests }, io.now_us);
@@ -273,7 +275,11 @@ impl Group {
         io: &mut Io<D>,
     ) {
         match self.reads.on_response(from, id, index, self.state.last_applied()) {
-            Ok(true) => self.advance(Input::Nothing, io),
+            Ok(true) => {
+                let core = &self.replication.core;
+                index.into_iter().for_each(|index| self.state.note_commit_index(core.term(), index, core));
+                self.advance(Input::Nothing, io);
+            }
             Ok(false) => {}
             Err(NoReadIndex) => self.read_server(io).fail_unconfirmed_follower_reads(),
         }

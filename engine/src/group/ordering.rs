@@ -259,6 +259,8 @@ impl Group {
         self.read_server(io).tick_follower_reads();
         if self.is_leader() {
             self.queue_clock(io);
+        } else if self.state.lacks_commit_index(self.core()) {
+            _ = self.reads.request_index(&self.replication.core, &mut io.peers, io.now_us); // or at a later tick
         }
         self.reads.tick_expiry();
         self.follow_log_time(io);

@@ -175,3 +175,21 @@ fn a_snapshot_that_is_reported_as_taken_survives_a_power_failure() {
     }
     panic!("no snapshot was reported");
 }
+
+/// No append follows such a snapshot, and so none tells the follower what is committed.
+#[test]
+fn a_follower_serves_after_a_snapshot_that_ends_the_log() {
+    let mut cluster = Cluster::with(3, eager());
+    let group = group_of("{k}");
+    let leader = cluster.leader(group);
+    let follower = leader % 3 + 1;
+    cluster.crash(follower);
+    write(&mut cluster, 0, 300);
+    cluster.administrate(leader, &AdminRequest::Snapshot { group });
+    cluster.tick(40);
+    cluster.restart(follower);
+    same_state(&mut cluster, 3);
+    let status = cluster.status(follower, group);
+    assert_eq!(status.first_index, status.last_index + 1, "it has nothing but the snapshot");
+    assert!(status.serving);
+}

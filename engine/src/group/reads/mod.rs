@@ -174,7 +174,12 @@ impl Reads {
 
     /// Sends one ReadIndex request for the follower reads that have gathered, unless a request is in flight.
     pub(super) fn send_request(&mut self, core: &RaftCore, peers: &mut Peers, now_us: u64) -> Result<(), NoReadIndex> {
-        if !self.need_read_index() {
+        if self.need_read_index() { self.request_index(core, peers, now_us) } else { Ok(()) }
+    }
+
+    /// Asks the leader for a read index, unless a request is in flight.
+    pub(super) fn request_index(&mut self, core: &RaftCore, peers: &mut Peers, now_us: u64) -> Result<(), NoReadIndex> {
+        if self.in_flight.is_some() {
             return Ok(());
         }
         let to = core.leader().filter(|leader| peers.is_connected(*leader)).ok_or(NoReadIndex)?;

@@ -47,6 +47,7 @@ use crate::ports::clients::Requester;
 use crate::ports::convert::Append;
 use crate::ports::io::Io;
 use crate::ports::peers::Peers;
+use crate::ports::protocol_error::PeerError;
 use crate::ports::room::Room;
 use crate::ports::rounds::Received;
 use crate::ports::settings::LiveSettings;
@@ -217,7 +218,7 @@ impl Group {
         append: &Append,
         records: &[u8],
         io: &mut Io<D>,
-    ) -> Result<(), String> {
+    ) -> Result<(), PeerError> {
         let requests = self.replication.check_records(append, records)?;
         if !io.storage.wal.has_room(records.len()) {
             io.counters.appends_refused_full += 1;

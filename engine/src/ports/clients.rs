@@ -14,7 +14,7 @@
 //! - Neither do many long replies: a turn produces `SLICE_BYTES` of them, and connections are served round-robin.
 
 mod audit;
-mod redis;
+mod reply_queue;
 mod rights;
 #[cfg(test)]
 mod tests;
@@ -30,10 +30,10 @@ use ringraft_raft::GroupId;
 
 use self::audit::Audit;
 
-pub(crate) use self::redis::{Blocked, OpenRequest, Path, RedisClient, ScanCursor, Then, Transaction, Whole};
+pub(crate) use self::reply_queue::{Awaits, Merge, OpenRequest, Path, ReplyQueue, Resume, ScanCursor, Then};
 
 /// Slots reserved for operators and gateways on the cluster's machines, but at most a quarter of all slots.
-const KEPT_PLACES: usize = 64;
+const RESERVED_SLOTS: usize = 64;
 /// A write's reply up to this size is sent even to a full connection: replacing it would save little.
 const SHORT_BYTES: usize = 1 << 10;
 /// Bytes of read replies per turn. Further reads wait for the next turn.
@@ -116,7 +116,7 @@ struct ClientState {
     /// refusal must not cost more than a reply.
     late: Vec<u8>,
     /// Present if the client speaks the Redis protocol.
-    redis: Option<Box<RedisClient>>,
+    redis: Option<Box<ReplyQueue>>,
 }
 
 /// All client connections of a shard.
@@ -131,8 +131,6 @@ pub struct Clients {
     late: Vec<ConnectionId>,
     /// Bytes of read replies in this turn.
     slice_bytes: usize,
-    /// Connections with a blocking command that waits for its keys to have members, in order of arrival.
-    pub(crate) blocked: Vec<ConnectionId>,
     /// The replies to [`ConnectionId::SCRIPTS`], as those to a transaction, by slot.
     pub(crate) script_results: Vec<(u16, Vec<u8>)>,
     /// The number of connections that were opened since a client last reset the statistics.
@@ -147,8 +145,6 @@ pub struct Clients {
     /// The empty rights that apply to closed connections.
     nobody: Caller,
     audit: Audit,
-    /// The shard's reply count when a client last reset the statistics.
-    pub(crate) counted_from: u64,
     /// The number of watches on all connections.
     watches: usize,
     watches_max: usize,
@@ -166,7 +162,6 @@ impl Clients {
             relieved: VecDeque::new(),
             late: Vec::new(),
             slice_bytes: 0,
-            blocked: Vec::new(),
             script_results: Vec::new(),
             opened: 0,
             overflowed: 0,
@@ -176,7 +171,6 @@ impl Clients {
             usages: Usages::default(),
             nobody: Caller::nobody(),
             audit: Audit::default(),
-            counted_from: 0,
             watches: 0,
             watches_max,
         }
@@ -209,8 +203,8 @@ impl Clients {
     /// Whether a slot is free. Some slots are reserved for connections from the cluster's machines.
     #[must_use]
     pub fn has_room(&self, is_of_cluster: bool) -> bool {
-        let kept = if is_of_cluster { 0 } else { KEPT_PLACES.min(self.connections_max / 4) };
-        self.open_count() + kept < self.connections_max
+        let reserved = if is_of_cluster { 0 } else { RESERVED_SLOTS.min(self.connections_max / 4) };
+        self.open_count() + reserved < self.connections_max
     }
 
     /// The limit on open connections.
@@ -272,12 +266,17 @@ impl Clients {
     /// Whether the connection is under back-pressure, so that no more of its requests are processed.
     #[must_use]
     pub fn is_full(&self, id: ConnectionId) -> bool {
+        self.is_full_with(id, self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref()))
+    }
+
+    /// The same with this queue of Redis replies, which may be lent.
+    pub(crate) fn is_full_with(&self, id: ConnectionId, queue: Option<&ReplyQueue>) -> bool {
         let client = self.slots.get(id.slot as usize).filter(|client| client.generation == id.generation);
         client.is_some_and(|client| {
             let is_full = client.outgoing.len() >= self.outgoing_bytes_max
                 || client.held_bytes >= HELD_BYTES_MAX
                 || !client.late.is_empty()
-                || client.redis.as_ref().is_some_and(|redis| redis.is_full());
+                || queue.is_some_and(ReplyQueue::is_full);
             client.open && !client.overflowed && is_full
         })
     }

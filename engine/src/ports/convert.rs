@@ -5,6 +5,8 @@
 use ringraft_net::wire::{PeerBody, PeerMessage};
 use ringraft_raft::{AppendResult, EntryId, GroupId, Index, Message, Term};
 
+use super::protocol_error::PeerError;
+
 /// The head of an AppendEntries with entries.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Append {
@@ -14,7 +16,7 @@ pub(crate) struct Append {
     pub(crate) count: u32,
 }
 
-/// The wire form of a core message. `None` for heartbeats and their responses, which `ports/gathered.rs` batches.
+/// The wire form of a core message. `None` for heartbeats and their responses, which `ports/heartbeats.rs` batches.
 pub(crate) fn to_wire(group: GroupId, message: &Message) -> Option<PeerMessage> {
     let body = match *message {
         Message::PreVote { last, .. } => PeerBody::PreVote { last_term: last.term, last_index: last.index },
@@ -43,7 +45,7 @@ pub(crate) fn to_wire(group: GroupId, message: &Message) -> Option<PeerMessage> 
 ///
 /// # Errors
 /// An AppendEntries announces entries, but its frame has none.
-pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), String> {
+pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), PeerError> {
     let term = message.term;
     let message_of_core = match message.body {
         PeerBody::PreVote { last_term, last_index } => {
@@ -58,7 +60,7 @@ pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), Str
             let prev = EntryId { term: prev_term, index: prev_index };
             Message::AppendEntries { term, prev, leader_commit, count: 0 }
         }
-        PeerBody::AppendEntries { count, .. } => return Err(format!("{count} entries announced, none sent")),
+        PeerBody::AppendEntries { count, .. } => return Err(PeerError::EntryCount { announced: count, sent: 0 }),
         PeerBody::AppendAccepted { match_index } => {
             Message::AppendEntriesResponse { term, result: AppendResult::Accepted { match_index } }
         }
@@ -67,7 +69,7 @@ pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), Str
             Message::AppendEntriesResponse { term, result }
         }
         PeerBody::TimeoutNow => Message::TimeoutNow { term },
-        question => return Err(format!("{question:?} is not for the core")),
+        question => return Err(PeerError::NotForCore(question)),
     };
     Ok((GroupId(message.group), message_of_core))
 }
@@ -76,13 +78,13 @@ pub(crate) fn from_wire(message: &PeerMessage) -> Result<(GroupId, Message), Str
 ///
 /// # Errors
 /// The head is not an AppendEntries.
-pub(crate) fn append_from_wire(message: &PeerMessage) -> Result<(GroupId, Append), String> {
+pub(crate) fn append_from_wire(message: &PeerMessage) -> Result<(GroupId, Append), PeerError> {
     match message.body {
         PeerBody::AppendEntries { prev_term, prev_index, leader_commit, count } => {
             let prev = EntryId { term: prev_term, index: prev_index };
             Ok((GroupId(message.group), Append { term: message.term, prev, leader_commit, count }))
         }
-        other => Err(format!("an append frame carries {other:?}")),
+        other => Err(PeerError::NoAppend(other)),
     }
 }
 
@@ -108,7 +110,7 @@ mod tests {
         ];
         for message in messages {
             let wire = to_wire(GroupId(5), &message).expect("a message of its own");
-            assert_eq!(from_wire(&wire), Ok((GroupId(5), message)));
+            assert_eq!(from_wire(&wire).ok(), Some((GroupId(5), message)));
         }
         let heartbeat = Message::Heartbeat { term: 4, leader_commit: 6, read_sequence: 11, sent_us: 12 };
         assert_eq!(to_wire(GroupId(5), &heartbeat), None, "it travels with others");

@@ -13,10 +13,11 @@ pub mod clients;
 pub(crate) mod conditions;
 pub(crate) mod convert;
 pub mod fatal;
-pub(crate) mod gathered;
+pub(crate) mod heartbeats;
 pub mod io;
 pub mod losses;
 pub mod peers;
+pub(crate) mod protocol_error;
 pub(crate) mod room;
 pub(crate) mod rounds;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]

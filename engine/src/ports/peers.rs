@@ -11,7 +11,7 @@ use ringraft_raft::{GroupId, Message, NodeId};
 
 use super::conditions::Conditions;
 use super::convert;
-use super::gathered::Gathered;
+use super::heartbeats::HeartbeatBatch;
 
 #[derive(Debug)]
 struct Peer {
@@ -21,7 +21,7 @@ struct Peer {
     protocol: u16,
     dirty: bool,
     outgoing: Outgoing,
-    gathered: Gathered,
+    heartbeats: HeartbeatBatch,
     /// When two processes were last seen running as this node; 0 if never.
     double_us: u64,
 }
@@ -52,8 +52,8 @@ impl Peers {
 
     fn add(&mut self, node: NodeId) {
         let outgoing = Outgoing::new(self.queue_bytes_max);
-        let gathered = Gathered::default();
-        self.peers.push(Peer { node, connected: false, protocol: 0, dirty: false, outgoing, gathered, double_us: 0 });
+        let heartbeats = HeartbeatBatch::default();
+        self.peers.push(Peer { node, connected: false, protocol: 0, dirty: false, outgoing, heartbeats, double_us: 0 });
     }
 
     /// Sets the peers to exactly `nodes`. Returns the peers that were removed.
@@ -127,7 +127,7 @@ impl Peers {
             peer.connected = false;
             peer.dirty = false;
             peer.outgoing.disconnected();
-            peer.gathered.clear();
+            peer.heartbeats.clear();
         }
     }
 
@@ -168,14 +168,14 @@ impl Peers {
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == to && peer.connected) else { return };
         peer.dirty |= match convert::to_wire(group, message) {
             Some(message) => peer.outgoing.push(|out| _ = message.append_frame(out)),
-            None => peer.gathered.take(group, message, &mut peer.outgoing),
+            None => peer.heartbeats.take(group, message, &mut peer.outgoing),
         };
     }
 
     /// Queues the heartbeats and responses batched in this turn.
     pub(crate) fn end_turn(&mut self) {
         for peer in &mut self.peers {
-            peer.dirty |= peer.gathered.flush(&mut peer.outgoing);
+            peer.dirty |= peer.heartbeats.flush(&mut peer.outgoing);
         }
     }
 

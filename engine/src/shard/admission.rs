@@ -1,4 +1,4 @@
-//! Admits a client's request to its group: validation, routing and bounds. Operator requests enter here too.
+//! Admits a client's request to its group: validation, routing and bounds.
 //!
 //! Data path 2/9 and 3/9.
 //! Invariants: a request that exceeds a bound is answered and changes nothing. All keys of a request belong to one
@@ -7,21 +7,19 @@
 
 use std::rc::Rc;
 
-use ringraft_access::{ClusterRight, change};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::frame::{self, Frame, FrameKind};
+use ringraft_net::frame::{Frame, FrameKind};
 use ringraft_net::slots;
-use ringraft_net::wire::{
-    self, AdminRefusal, AdminReply, AdminRequest, ArchivedRequest, Consistency, OperationRef, Outcome, Position,
-    RequestClass,
-};
+use ringraft_net::wire::{self, ArchivedRequest, Consistency, OperationRef, Outcome, Position, RequestClass, RequestRef};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
-use super::control::TopologyChange;
+use super::buffers::RequestBuffers;
+use super::control::{Control, Leaders};
+use super::groups::Groups;
+use super::port::ShardPort;
 use super::rules;
-use super::status::error_json;
-use super::{Shard, ShardSettings};
+use super::settings::ShardSettings;
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::metrics::record::Rejection;
@@ -31,91 +29,66 @@ use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::ports::room::NoRoom;
 use crate::state_machine::RESERVED;
 
-impl<D: Disk> Shard<D> {
-    /// Processes the bytes that a client sent. It takes complete frames together with their buffer, and leaves an incomplete
-    /// frame in a fresh one. While the connection is [full](crate::ports::clients::Clients::is_full), complete frames stay
-    /// too: the host stops reading, and calls again after it has sent some replies.
-    ///
-    /// # Errors
-    /// The connection must close; the error says why. Its earlier requests are still answered if possible.
-    pub fn client_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), String> {
-        if self.io.clients.speaks_redis(connection) {
-            return self.redis_bytes(connection, received);
-        }
-        if matches!(frame::bytes_needed(received.filled(), &self.frame_limits), Ok(needed) if needed > received.filled().len())
-            || self.io.clients.is_full(connection)
-        {
-            return Ok(());
-        }
-        let mut buffer = self.take_buffer();
-        std::mem::swap(Rc::get_mut(&mut buffer).expect("a spare buffer is not shared"), received);
-        let mut start = 0;
-        let result = loop {
-            match frame::parse(&buffer.filled()[start..], &self.frame_limits) {
-                Ok(Some(parsed)) => {
-                    if let Err(error) = self.client_frame(connection, &buffer, &parsed) {
-                        break Err(error);
-                    }
-                    start += parsed.total_bytes;
-                    if self.io.clients.is_full(connection) {
-                        break Ok(());
-                    }
-                }
-                Ok(None) => break Ok(()),
-                Err(error) => break Err(error.to_string()),
-            }
-        };
-        if result.is_err() {
-            self.io.counters.bad_frames += 1;
-        }
-        received.extend(&buffer.filled()[start..]);
-        self.buffers.hold(buffer);
-        result
-    }
+/// Requests that the shard has encoded for a client, stored back to back.
+#[derive(Default)]
+pub(super) struct RequestBatch {
+    bytes: Vec<u8>,
+    /// Each request's end offset, correlation and path.
+    requests: Vec<(usize, u32, Path)>,
+    /// Bytes of values that these requests scan.
+    pub(super) cost_bytes: u64,
+}
 
-    /// An unshared buffer, reused if possible.
-    pub(super) fn take_buffer(&mut self) -> Rc<ReceiveBuffer> {
-        self.buffers.take().unwrap_or_else(|| {
-            self.io.counters.buffers_allocated += 1;
-            Rc::new(ReceiveBuffer::new())
-        })
-    }
-
-    fn client_frame(
+impl RequestBatch {
+    /// Adds a request outside any session. `correlation` learns its length.
+    pub(super) fn push(
         &mut self,
-        connection: ConnectionId,
-        buffer: &Rc<ReceiveBuffer>,
-        parsed: &Frame<'_>,
-    ) -> Result<(), String> {
-        match parsed.kind {
-            FrameKind::Request => {
-                self.request(connection, buffer, parsed, Path::Direct);
-                Ok(())
-            }
-            FrameKind::Status => {
-                let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
-                let json = denied.map_or_else(|denied| error_json(&denied.to_string()), |()| self.status_json());
-                let out = self.io.clients.outgoing(connection);
-                wire::append_status_reply(out, parsed.correlation, &json);
-                Ok(())
-            }
-            FrameKind::Admin => {
-                let request = wire::view_admin_request(parsed.head).map_err(|error| error.to_string())?;
-                self.administrate(Requester { connection, correlation: parsed.correlation }, request);
-                Ok(())
-            }
-            FrameKind::Watch => {
-                let request = wire::view_watch_request(parsed.head).map_err(|error| error.to_string())?;
-                self.watch(Requester { connection, correlation: parsed.correlation }, request);
-                Ok(())
-            }
-            FrameKind::Unwatch => {
-                self.unwatch(Requester { connection, correlation: parsed.correlation });
-                Ok(())
-            }
-            FrameKind::Goodbye => Err(String::from("the client said goodbye")),
-            other => Err(format!("a client may not send a frame of kind {other:?}")),
+        operations: &[OperationRef<'_>],
+        consistency: Consistency,
+        path: Path,
+        correlation: impl FnOnce(usize) -> u32,
+    ) {
+        let start = self.bytes.len();
+        RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations }.append_to(&mut self.bytes);
+        self.requests.push((self.bytes.len(), correlation(self.bytes.len() - start), path));
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.requests.is_empty()
+    }
+}
+
+/// The way of requests into their groups.
+pub(super) struct Admission<'a, D: Disk> {
+    settings: &'a ShardSettings,
+    groups: &'a mut Groups,
+    io: &'a mut Io<D>,
+    stopping: bool,
+    buffers: &'a mut RequestBuffers,
+    leaders: &'a Leaders,
+    is_enforced: bool,
+}
+
+impl<'a, D: Disk> Admission<'a, D> {
+    #[inline]
+    pub(super) fn new(shard: ShardPort<'a, D>, buffers: &'a mut RequestBuffers, control: &'a Control) -> Self {
+        let ShardPort { settings, groups, io, stopping, .. } = shard;
+        let (leaders, is_enforced) = (&control.leaders, control.users.access.is_enforced());
+        Self { settings, groups, io, stopping, buffers, leaders, is_enforced }
+    }
+
+    /// Admits the requests of a batch. They share one buffer until they are in the log.
+    pub(super) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch) {
+        let mut buffer = self.buffers.take(&mut self.io.counters);
+        Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
+        let mut start = 0;
+        for (end, correlation, path) in batch.requests {
+            let head = &buffer.filled()[start..end];
+            let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: end - start };
+            self.request(connection, &buffer, &parsed, path);
+            start = end;
         }
+        self.buffers.hold(buffer);
     }
 
     /// Handles one client request. With [`Path::Log`], even a read goes into an entry, so that it is answered after the
@@ -128,9 +101,6 @@ impl<D: Disk> Shard<D> {
         path: Path,
     ) {
         let requester = Requester { connection, correlation: parsed.correlation };
-        if connection != ConnectionId::SCRIPTS {
-            self.scripts.note_others(self.io.now_us);
-        }
         if let Err(NotAdmitted { reason, outcome }) = self.admit(requester, buffer, parsed, path) {
             let position = Position { group: 0, index: 0, position: u32::MAX };
             self.note_rejected(parsed, reason);
@@ -155,7 +125,7 @@ impl<D: Disk> Shard<D> {
             return Err(Outcome::BadRequest { message: String::from(RESERVED_MESSAGE) }.into());
         }
         self.allow(requester, request, parsed.total_bytes)?; // before revealing anything about groups
-        if self.access().is_enforced() && can_be_guessed(request.client.to_native()) {
+        if self.is_enforced && can_be_guessed(request.client.to_native()) {
             return Err(Outcome::SessionExpired.into()); // the session predates access control
         }
         if !self.groups.lives_here(group) {
@@ -163,10 +133,10 @@ impl<D: Disk> Shard<D> {
             return Err(self.moved(group).into());
         }
         let Some(replica) = self.groups.get_mut(group) else {
-            return Err(Outcome::NotLeader { group: group.0, leader: self.leader_hint(group) }.into());
+            return Err(Outcome::NotLeader { group: group.0, leader: self.leaders.hint(group, self.settings, self.groups) }.into());
         };
         if self.stopping {
-            return Err(stopping_outcome(&self.settings, replica).into());
+            return Err(stopping_outcome(self.settings, replica).into());
         }
         let consistency = request.consistency.to_native();
         let asks_leader =
@@ -194,15 +164,15 @@ impl<D: Disk> Shard<D> {
         match class {
             RequestClass::Read => {
                 self.io.rounds.read(self.io.now_us);
-                replica.read_server(&mut self.io).take(request, parsed.head, requester);
+                replica.read_server(self.io).take(request, parsed.head, requester);
             }
             RequestClass::OpenSession => {
                 let random = self.settings.security.random;
-                replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, &self.io));
+                replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, self.io));
             }
             RequestClass::Write => {
                 if self.io.room.spent_bytes >= self.io.room.credit_bytes {
-                    check_room(request, replica, &self.settings, &mut self.io)?;
+                    check_room(request, replica, self.settings, self.io)?;
                 }
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
                 let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
@@ -217,8 +187,9 @@ impl<D: Disk> Shard<D> {
     #[inline]
     fn view<'a>(&self, parsed: &Frame<'a>, path: Path) -> Result<(&'a ArchivedRequest, RequestClass), NotAdmitted> {
         let request = wire::view_request(parsed.head).map_err(bad_request)?;
-        let class = wire::validate_request(request, &self.frame_limits).map_err(bad_request)?;
-        let (bytes, bytes_max) = (parsed.total_bytes, self.frame_limits.frame_bytes_max);
+        let limits = self.settings.limits.client();
+        let class = wire::validate_request(request, &limits).map_err(bad_request)?;
+        let (bytes, bytes_max) = (parsed.total_bytes, limits.frame_bytes_max);
         if bytes > bytes_max {
             let message = format!("the request has {bytes} bytes, at most {bytes_max} are allowed: split it");
             return Err(bad_request(message).into());
@@ -251,7 +222,7 @@ impl<D: Disk> Shard<D> {
         while let Some(HeldRead { group, requester, request, applied }) = self.io.clients.next_held() {
             match self.groups.get_mut(group) {
                 Some(replica) if replica.state.last_applied() >= applied => {
-                    replica.read_server(&mut self.io).resume(&request, requester);
+                    replica.read_server(self.io).resume(&request, requester);
                 }
                 _ => {
                     let message = format!("this node no longer has a replica of group {group}; ask another node");
@@ -270,100 +241,6 @@ impl<D: Disk> Shard<D> {
         let group = request.and_then(|request| wire::group_of_request(request, self.settings.groups).ok());
         if let Some(replica) = group.and_then(|group| self.groups.get_mut(GroupId(group))) {
             replica.stats.count_rejected(reason);
-        }
-    }
-
-    /// Handles an operator's request.
-    pub(super) fn administrate(&mut self, requester: Requester, request: AdminRequest) {
-        if let Err(denied) = self.check_admin(requester, &request) {
-            let (why, now_us) = (denied.to_string(), self.io.now_us);
-            match change(&request) {
-                Some(action) => {
-                    self.io.clients.note_denied_as(requester.connection, "change", &action, &why, now_us);
-                }
-                None => self.io.clients.note_denied(requester.connection, "see the state of the cluster", &why, now_us),
-            }
-            let reply = AdminReply::Refused { code: AdminRefusal::NotAllowed, message: denied.to_string() };
-            return self.io.reply_admin(requester, &reply);
-        }
-        if !matches!(request, AdminRequest::SetAccess { .. }) {
-            self.io.clients.note_operator(requester.connection, &request); // the leader audits changes to users
-        }
-        match request {
-            AdminRequest::Access => self.administrate_access(None, requester),
-            AdminRequest::SetAccess { text } => self.administrate_access(Some(text), requester),
-            AdminRequest::Transfer { group, to } => {
-                let is_known = to == 0 || self.settings.topology.node(NodeId(to)).is_some();
-                self.ask_replica(group, is_known.then_some(to).ok_or(to), requester, |replica, io| {
-                    replica.transfer(to, requester, io)
-                });
-            }
-            AdminRequest::Snapshot { group } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| {
-                    replica.snapshots.request(None, requester, replica.state.last_applied(), &io.storage)
-                });
-            }
-            AdminRequest::ReadSnapshot { group, index: 0, offset } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| {
-                    replica.snapshots.request(Some(offset), requester, replica.state.last_applied(), &io.storage)
-                });
-            }
-            AdminRequest::ReadSnapshot { group, index, offset } => {
-                self.ask_replica(group, Ok(0), requester, |replica, io| {
-                    replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port())
-                });
-            }
-            AdminRequest::Topology => {
-                let reply = self.topology_reply();
-                self.io.reply_admin(requester, &reply);
-            }
-            AdminRequest::Reload => self.ask_reload(requester),
-            AdminRequest::Times => {
-                let reply =
-                    AdminReply::Times { node: self.settings.node.0, entries: self.io.metrics.timeline.entries() };
-                self.io.reply_admin(requester, &reply);
-            }
-            AdminRequest::AddNode { node, addresses, instance } => {
-                self.change_nodes(TopologyChange::Add { node: NodeId(node), addresses, instance }, requester);
-            }
-            AdminRequest::RemoveNode { node } => {
-                self.change_nodes(TopologyChange::Remove { node: NodeId(node) }, requester);
-            }
-            AdminRequest::ReplaceNode { old, node, addresses, instance } => {
-                let (old, node) = (NodeId(old), NodeId(node));
-                self.change_nodes(TopologyChange::Replace { old, node, addresses, instance }, requester);
-            }
-        }
-    }
-
-    /// Passes an operator's request to a group's replica, or refuses it. `node` is `Err` if it names an unknown node.
-    fn ask_replica(
-        &mut self,
-        group: u32,
-        node: Result<u64, u64>,
-        requester: Requester,
-        ask: impl FnOnce(&mut Group, &mut Io<D>) -> Result<(), AdminReply>,
-    ) {
-        let refused = |code, message| Err(AdminReply::Refused { code, message });
-        let settings = &self.settings;
-        let lives_here = if group >= settings.groups {
-            let message = format!("there is no group {group}; groups are 0 to {}", settings.groups - 1);
-            refused(AdminRefusal::UnknownGroup, message)
-        } else if let Err(to) = node {
-            refused(AdminRefusal::UnknownNode, format!("the cluster has no node {to}"))
-        } else if self.groups.lives_here(GroupId(group)) {
-            Ok(())
-        } else {
-            Err(AdminReply::Moved { group, shard: slots::shard_of_group(group, settings.shards) })
-        };
-        let leader = lives_here.is_ok().then(|| self.leader_hint(GroupId(group))).flatten();
-        let taken = match (lives_here, self.groups.get_mut(GroupId(group))) {
-            (Ok(()), Some(replica)) => ask(replica, &mut self.io),
-            (Ok(()), None) => Err(AdminReply::NotLeader { group, leader }),
-            (Err(reply), _) => Err(reply),
-        };
-        if let Err(reply) = taken {
-            self.io.reply_admin(requester, &reply);
         }
     }
 

@@ -22,7 +22,7 @@ use ringraft_net::slots;
 use ringraft_raft::{GroupId, NodeId};
 
 use super::introductions::Introductions;
-use super::life::NodeLife;
+use super::shutdown::NodeLife;
 use crate::metrics::ShardSample;
 use crate::metrics::record::Transition;
 use crate::ports::settings::LiveSettings;

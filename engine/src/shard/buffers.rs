@@ -7,6 +7,8 @@ use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
 
+use crate::metrics::counters::Counters;
+
 const SPARE_BUFFERS_MAX: usize = 64;
 
 /// The buffers of a shard that no connection owns.
@@ -19,9 +21,11 @@ pub(super) struct RequestBuffers {
 }
 
 impl RequestBuffers {
-    /// An unshared buffer, if there is a spare one.
-    pub(super) fn take(&mut self) -> Option<Rc<ReceiveBuffer>> {
-        self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity())
+    /// An unshared buffer, reused if possible.
+    pub(super) fn take(&mut self, counters: &mut Counters) -> Rc<ReceiveBuffer> {
+        counters.buffers_allocated += u64::from(self.spare.is_empty());
+        let spare = self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity());
+        spare.unwrap_or_else(|| Rc::new(ReceiveBuffer::new()))
     }
 
     /// Keeps a buffer that requests may refer to.

@@ -8,7 +8,7 @@
 use ringraft_raft::{Index, Membership, NodeId, Term};
 use ringraft_wal::Disk;
 
-use super::Shard;
+use super::port::ShardPort;
 use crate::group::Group;
 use crate::ports::io::Io;
 
@@ -91,16 +91,16 @@ pub(super) struct Changes {
     left_out: usize,
 }
 
-impl<D: Disk> Shard<D> {
+impl Changes {
     /// Checks this tick's share of the groups, and returns their changes. Each group is checked once a second.
-    pub(crate) fn changes(&mut self) -> Vec<GroupChange> {
-        let (ticks, period) = (self.ticks as usize, self.settings.report_ticks.max(1) as usize);
-        let Changes { reported, reported_now, left_out } = &mut self.changes;
+    pub(super) fn take<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> Vec<GroupChange> {
+        let (ticks, period) = (shard.ticks as usize, shard.settings.report_ticks.max(1) as usize);
+        let Self { reported, reported_now, left_out } = self;
         let mut changes = Vec::new();
-        reported.resize(self.groups.ids().count(), None);
-        for (group, reported) in self.groups.ids().zip(reported).skip(ticks % period).step_by(period) {
-            match self.groups.get(group) {
-                Some(replica) => look(replica, reported, &mut changes, &self.io),
+        reported.resize(shard.groups.ids().count(), None);
+        for (group, reported) in shard.groups.ids().zip(reported).skip(ticks % period).step_by(period) {
+            match shard.groups.get(group) {
+                Some(replica) => look(replica, reported, &mut changes, shard.io),
                 None => *reported = None,
             }
         }

@@ -11,7 +11,8 @@
 use ringraft_net::wire::Condition;
 use ringraft_wal::Disk;
 
-use super::{Shard, rules};
+use super::port::ShardPort;
+use super::rules;
 
 /// Report intervals in a row in which a shard must be slower than its peers.
 const SLOW_REPORTS: u32 = 3;
@@ -86,30 +87,28 @@ impl Fitness {
             self.last_probation_reports = self.last_probation_reports.saturating_sub(1);
         }
     }
-}
 
-impl<D: Disk> Shard<D> {
     /// Once a second: finds out whether this shard should lead, and hands its groups over if its disk is slow.
-    pub(super) fn judge_fitness(&mut self) {
-        let io = &mut self.io;
-        self.fitness.judge(
+    pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut ShardPort<'_, D>) {
+        let io = &mut *shard.io;
+        self.judge(
             &mut io.room.own,
             io.peers.conditions.all(),
             io.storage.wal.stats().bytes_written,
             io.now_us,
         );
-        let is_young = self.ticks <= u64::from(SLOW_REPORTS * self.settings.report_ticks);
+        let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
-            self.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-        io.room.own.is_fit = self.fitness.probation_reports == 0 && !applies && !self.stalled;
-        if self.fitness.is_slow() {
+            shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
+        io.room.own.is_fit = self.probation_reports == 0 && !applies && !stalled;
+        if self.is_slow() {
             let text = format!(
                 "a flush takes {} ms, far longer than on the other nodes, so this node leads no group that they can lead: check \
                  its disk, and what else uses it",
                 io.room.own.flush_us / 1_000
             );
             io.warnings.state("the speed of the disk", text);
-            self.groups.for_each(|group| {
+            shard.groups.for_each(|group| {
                 if group.is_leader() {
                     group.leadership.on_unfit();
                 }

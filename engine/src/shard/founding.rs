@@ -6,7 +6,8 @@
 use ringraft_wal::Disk;
 
 use super::introductions::Introductions;
-use super::{Shard, ShardSettings};
+use super::port::ShardPort;
+use super::settings::ShardSettings;
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 
@@ -43,20 +44,18 @@ impl Founding {
             self.elections_tick = ticks + self.election_ticks;
         }
     }
-}
 
-impl<D: Disk> Shard<D> {
     /// Brand-new groups need not wait for a timeout.
-    pub(super) fn first_elections(&mut self) {
-        if self.ticks != self.founding.elections_tick {
+    pub(super) fn first_elections<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        if shard.ticks != self.elections_tick {
             return;
         }
-        for group in self.groups.ids() {
-            let is_ours = |group: &Group| group.core().term() == 0 && preferred(&self.settings, group);
-            if self.groups.get(group).is_some_and(is_ours)
-                && let Some(group) = self.groups.get_mut(group)
+        for group in shard.groups.ids() {
+            let is_ours = |group: &Group| group.core().term() == 0 && preferred(shard.settings, group);
+            if shard.groups.get(group).is_some_and(is_ours)
+                && let Some(group) = shard.groups.get_mut(group)
             {
-                group.change_leader(LeaderChange::Campaign, &mut self.io);
+                group.change_leader(LeaderChange::Campaign, shard.io);
             }
         }
     }

@@ -20,6 +20,7 @@ use ringraft_raft::{GroupId, Message, NodeId, Quiesced, QuiescedStep};
 use ringraft_wal::Disk;
 
 use crate::group::Group;
+use crate::group::membership::plan::Target;
 use crate::ports::io::Io;
 use crate::ports::rounds::Open;
 
@@ -233,6 +234,16 @@ impl Groups {
             if let Some(replica) = self.wake(place) {
                 take(replica);
             }
+        }
+    }
+
+    /// Sets the target members of a replica. It stays quiesced if it has them already.
+    pub(crate) fn set_target(&mut self, group: GroupId, target: Target) {
+        let is_news = |replica: &Group| replica.members.target() != Some(&target);
+        if self.get(group).is_some_and(is_news)
+            && let Some(replica) = self.get_mut(group)
+        {
+            replica.members.set_target(target);
         }
     }
 

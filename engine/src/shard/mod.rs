@@ -1,62 +1,65 @@
 //! One shard: all groups of one core, their WAL, their clients and peers, as a state machine without I/O.
 //!
-//! Data path 2/9 (router), 3/9 (admission) and 6a/9 (a turn's records go to the disk).
+//! Data path 6a/9 (a turn's records go to the disk).
 //! The host (glommio or the simulator) delivers events: ticks, bytes from clients or peers, and disk completions. After
 //! the available events it calls [`Shard::turn`], and then sends the outgoing bytes.
 //! Invariants: a shard never waits or blocks, and reads no clock: the host passes the time in. Its limits bound its
 //! memory. It accesses no other shard.
+//!
+//! `Shard` routes events to its parts, and decides in which order they run. A part owns its state, sees the shard
+//! only through a port (`port.rs`), and never calls `Shard`.
 
+mod admin;
 pub mod admission;
 pub mod board;
 mod buffers;
 pub mod changes;
+mod client_input;
+mod cluster;
 pub mod control;
 mod fitness;
 mod founding;
 mod groups;
-mod heartbeats;
 pub mod inspect;
 pub mod introductions;
-pub mod life;
-pub mod live;
 mod metrics;
+mod peer_input;
+mod port;
 mod redis;
+pub mod reload;
+mod replica_start;
 pub mod replicas;
 pub mod restore;
 mod room;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod settings;
+pub mod shutdown;
 pub mod status;
 mod stop;
 pub(crate) mod unpin;
 mod watches;
 
-use ringraft_net::frame::{self, Frame, FrameKind};
-use ringraft_net::limits::Limits;
-use ringraft_net::redis::Arguments;
-use ringraft_net::wire::{self, PeerBody, PeerMessage};
-use ringraft_raft::{GroupId, Message, NodeId};
+use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, Wal};
 
 use self::buffers::RequestBuffers;
-use self::changes::Changes;
+use self::changes::{Changes, GroupChange};
 use self::control::Control;
 use self::fitness::Fitness;
 use self::founding::Founding;
 use self::groups::Groups;
-use self::live::Reloads;
-use self::replicas::Dropped;
+use self::port::port;
+use self::redis::Redis;
+use self::reload::Reloads;
+use self::replicas::Replicas;
 use self::room::Gauges;
 use self::unpin::Shrinking;
-use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::group::ordering::TurnPlan;
-use crate::group::reads::ReadIndexId;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::Recorder;
 use crate::ports::clients::Clients;
-use crate::ports::convert::{self, Append};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
@@ -69,23 +72,18 @@ use crate::ports::warnings::Warnings;
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
 pub use settings::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
+pub use {reload as live, shutdown as life};
 
 /// One shard of a node.
 pub struct Shard<D: Disk> {
     settings: ShardSettings,
     groups: Groups,
-    dropped: Vec<Dropped>,
+    replicas: Replicas,
     control: Control,
     reloads: Reloads,
-    /// Bounds on the frames of clients.
-    frame_limits: Limits,
     io: Io<D>,
     durables: Vec<Durable>,
-    /// The arguments of the Redis command that is being parsed.
-    arguments: Arguments,
-    /// Scripts of Redis clients.
-    scripts: redis::Scripts,
-    told_time: redis::ToldTime,
+    redis: Redis,
     buffers: RequestBuffers,
     gauges: Gauges,
     shrinking: Shrinking,
@@ -107,19 +105,17 @@ impl<D: Disk> Shard<D> {
     /// A shard over a recovered WAL and its restored groups.
     #[must_use]
     pub(crate) fn new(settings: ShardSettings, groups: Groups, wal: Wal<D>, disk: D) -> Self {
-        let (live, frame_limits) = (&settings.live, settings.limits.client());
+        let live = &settings.live;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
-        let others = settings.topology.nodes().iter().map(|node| node.id).filter(|node| *node != settings.node);
-        let peers = Peers::new(others, settings.peer_queue_bytes_max);
+        let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
         let (counters, rounds) = (Counters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
             settings,
             groups,
-            dropped: Vec::new(),
+            replicas: Replicas::default(),
             control: Control::default(),
             reloads: Reloads::default(),
-            frame_limits,
             io: Io {
                 storage: Storage::new(wal, disk),
                 clients,
@@ -136,9 +132,7 @@ impl<D: Disk> Shard<D> {
                 more_work: false,
             },
             durables: Vec::new(),
-            arguments: Arguments::default(),
-            scripts: redis::Scripts::default(),
-            told_time: redis::ToldTime::default(),
+            redis: Redis::default(),
             buffers: RequestBuffers::default(),
             gauges: Gauges::default(),
             shrinking: Shrinking::default(),
@@ -181,6 +175,21 @@ impl<D: Disk> Shard<D> {
         &mut self.io.storage.disk
     }
 
+    /// The memory that the client connections of this shard may have together.
+    pub(crate) fn connection_bytes_max(&self) -> u64 {
+        self.io.room.buffer_bytes_max
+    }
+
+    /// Takes the memory that the client connections have.
+    pub(crate) fn set_connection_bytes(&mut self, bytes: u64) {
+        self.gauges.connection_bytes = bytes;
+    }
+
+    /// This tick's share of the changes in the groups, for the node's log.
+    pub(crate) fn changes(&mut self) -> Vec<GroupChange> {
+        self.changes.take(&port!(self))
+    }
+
     /// Sets the time. Call it before every event, with a time taken after the event's data arrived. Leases and read
     /// staleness use the monotonic clock, and key expiry the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
@@ -194,18 +203,18 @@ impl<D: Disk> Shard<D> {
     pub fn tick(&mut self) {
         self.ticks += 1;
         if self.settings.shard == 0 {
-            self.read_access();
+            self.control.users.read(&port!(self));
         }
         self.io.clients.forget_usages(self.io.now_us);
         self.io.clients.send_late();
-        self.tick_blocked();
+        self.run_redis(Redis::tick);
         self.io.storage.wal.tick(&mut self.io.storage.disk);
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
-        if self.is_report_due() {
-            self.judge_fitness();
-            self.warn_of_room_and_time();
-            self.tell_condition();
+        if self.settings.is_report_due(self.ticks) {
+            self.fitness.update(self.stalled, &mut port!(self));
+            self.gauges.warn_of_room_and_time(&mut port!(self));
+            self.gauges.tell_condition(&mut port!(self));
         }
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
@@ -213,12 +222,11 @@ impl<D: Disk> Shard<D> {
             return self.groups.for_each(|group| group.read_server(io).tick_follower_reads());
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
-        self.unpin_log();
-        self.remove_dropped();
-        let io = &mut self.io;
-        self.groups.tick(io);
-        self.io.room.is_crowded = self.is_crowded(); // a snapshot may have begun
-        self.first_elections();
+        self.shrinking.unpin_log(&mut self.gauges, &mut port!(self));
+        self.replicas.tick(&mut self.io.storage);
+        self.groups.tick(&mut self.io);
+        self.io.room.is_crowded = unpin::is_crowded(&self.gauges, &port!(self)); // a snapshot may have begun
+        self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
         if self.ticks.is_multiple_of(u64::from(self.settings.live.digest_ticks.max(1))) {
             for group in self.groups.iter().filter(|group| group.is_leader()) {
@@ -254,123 +262,11 @@ impl<D: Disk> Shard<D> {
         self.stalled = stalled;
     }
 
-    /// Processes bytes from the peer `from`. Returns how many were consumed; the rest is an incomplete frame.
-    ///
-    /// # Errors
-    /// The link must close: a frame or its records are damaged or do not belong here, or `from` was removed from the
-    /// cluster, which it learns when it dials again.
-    pub fn peer_bytes(&mut self, from: NodeId, bytes: &[u8]) -> Result<usize, String> {
-        if self.settings.topology.removed().binary_search(&from.0).is_ok() {
-            return Err(format!("node {from} was removed from the cluster"));
-        }
-        let mut start = 0;
-        while let Some(parsed) =
-            frame::parse(&bytes[start..], &self.peer_limits()).map_err(|error| error.to_string())?
-        {
-            self.peer_frame(from, &parsed)?;
-            start += parsed.total_bytes;
-        }
-        Ok(start)
-    }
-
-    fn peer_limits(&self) -> Limits {
-        Limits { frame_bytes_max: Limits::PEER.frame_bytes_max, ..self.frame_limits }
-    }
-
-    fn peer_frame(&mut self, from: NodeId, parsed: &Frame<'_>) -> Result<(), String> {
-        if self.founding.is_newcomer() && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
-            return Ok(()); // to the other nodes' groups, this node appears to be down
-        }
-        self.io.metrics.timeline.caused_by(from.0);
-        match parsed.kind {
-            FrameKind::Raft => {
-                let message = wire::view_peer_message(parsed.head).map_err(|error| error.to_string())?;
-                if self.on_read_index_message(from, &message)? {
-                    return Ok(());
-                }
-                let (group, message) = convert::from_wire(&message)?;
-                if self.stopping && matches!(message, Message::TimeoutNow { .. }) {
-                    return Ok(()); // keep leading, or pick a successor that is staying
-                }
-                self.with_replica(group, |replica, io| replica.on_message(from, message, io))
-            }
-            FrameKind::Append => {
-                self.scripts.note_others(self.io.now_us);
-                let message = wire::view_peer_message(parsed.head).map_err(|error| error.to_string())?;
-                let (group, append): (GroupId, Append) = convert::append_from_wire(&message)?;
-                let taken = |replica: &mut Group, io: &mut Io<D>| replica.on_append(from, &append, parsed.tail, io);
-                match self.replica(group)? {
-                    Some((replica, io)) => taken(replica, io),
-                    None => Ok(()),
-                }
-            }
-            FrameKind::Digest => {
-                let digest = wire::view_digest(parsed.head).map_err(|error| error.to_string())?;
-                self.with_replica(GroupId(digest.group), |replica, io| {
-                    match replica.state.digests().compare(replica.id(), digest.index, digest.hash) {
-                        Ok(is_compared) => io.counters.digests_compared += u64::from(is_compared),
-                        Err(fatal) => io.storage.fail(fatal),
-                    }
-                })
-            }
-            FrameKind::Snapshot => {
-                let piece = wire::view_snapshot_piece(parsed.head).map_err(|error| error.to_string())?;
-                let tail = parsed.tail;
-                self.with_replica(GroupId(piece.group), |replica, io| replica.on_snapshot_piece(from, &piece, tail, io))
-            }
-            FrameKind::SnapshotAnswer => {
-                let answer = wire::view_snapshot_answer(parsed.head).map_err(|error| error.to_string())?;
-                self.with_replica(GroupId(answer.group), |replica, io| replica.on_snapshot_answer(from, &answer, io))
-            }
-            FrameKind::Heartbeats => self.on_heartbeats(from, parsed.head),
-            FrameKind::HeartbeatAnswers => self.on_heartbeat_answers(from, parsed.head),
-            FrameKind::Report if parsed.correlation == wire::CONDITION => self.on_condition(from, parsed.head),
-            FrameKind::Report => self.on_report(from, parsed.head),
-            FrameKind::TransferWish => self.on_transfer_request(parsed.head),
-            other => Err(format!("a peer may not send a frame of kind {other:?}")),
-        }
-    }
-
-    /// The replica that a peer's frame is for. A missing one is counted but is not an error: members change.
-    fn replica(&mut self, group: GroupId) -> Result<Option<(&mut Group, &mut Io<D>)>, String> {
-        if !self.groups.lives_here(group) {
-            return Err(format!("group {group} does not live here"));
-        }
-        let replica = self.groups.get_mut(group);
-        self.io.counters.frames_without_replica += u64::from(replica.is_none());
-        Ok(replica.map(|replica| (replica, &mut self.io)))
-    }
-
-    fn with_replica(&mut self, group: GroupId, take: impl FnOnce(&mut Group, &mut Io<D>)) -> Result<(), String> {
-        if let Some((replica, io)) = self.replica(group)? {
-            take(replica, io);
-        }
-        Ok(())
-    }
-
-    /// Handles the read-index requests and responses of follower reads. Returns `false` for any other message.
-    fn on_read_index_message(&mut self, from: NodeId, message: &PeerMessage) -> Result<bool, String> {
-        let group = GroupId(message.group);
-        match message.body {
-            PeerBody::ReadIndex { incarnation, question } => {
-                let id = ReadIndexId { incarnation, number: question };
-                self.with_replica(group, |replica, io| replica.on_read_index(from, id, io))?;
-            }
-            PeerBody::ReadIndexResponse { incarnation, question, index, confirmed } => {
-                let (id, index) = (ReadIndexId { incarnation, number: question }, confirmed.then_some(index));
-                self.with_replica(group, |replica, io| replica.on_read_index_response(from, id, index, io))?;
-            }
-            _ => return Ok(false),
-        }
-        Ok(true)
-    }
-
     /// The link to `node` is up, with this protocol version.
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
-        self.await_report_of(node);
+        self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
-        self.taken_by(node);
-        self.tell_condition_to(node);
+        self.gauges.tell_condition_to(node, &mut port!(self));
     }
 
     /// The link to `node` broke.
@@ -438,8 +334,8 @@ impl<D: Disk> Shard<D> {
             self.groups.for_each(|group| group.on_unreachable(node, &mut self.io));
         }
         self.io.clients.begin_slice();
-        self.answer_held();
-        self.run_scripts();
+        self.admission().answer_held();
+        self.run_redis(Redis::begin_turn);
         // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let is_late = self.io.rounds.is_late(self.io.now_us);
@@ -449,8 +345,7 @@ impl<D: Disk> Shard<D> {
         self.io.more_work |= flushes_first;
         let plan = TurnPlan { may_propose, is_late, keeps_quorum, flushes_first };
         self.groups.turn(|group| group.turn(plan, &mut self.io));
-        self.wake_blocked(false);
-        self.end_script_turn();
+        self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
         if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
             self.submit();
@@ -478,7 +373,7 @@ impl<D: Disk> Shard<D> {
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
         let rounds = &self.io.rounds;
         let next_look_us = rounds.next_look_us().filter(|_| unread);
-        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us, self.script_alarm_us()]
+        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us, self.redis.alarm_us()]
             .into_iter()
             .flatten()
             .min()

@@ -1,4 +1,4 @@
-//! Creates and drops replicas in a running shard, and sets its peers and the target members of its groups.
+//! Creates and drops replicas in a running shard, and sets their target members, as the topology says.
 //!
 //! ```text
 //!   create_replica: beginning (held) in the log -> an empty replica without members -> the leader adds and fills it
@@ -12,15 +12,18 @@
 //!
 //! Placement is decided elsewhere.
 
-use ringraft_raft::{EntryId, GroupId, NodeId};
+use ringraft_raft::{EntryId, GroupId};
 use ringraft_wal::{Beginning, Disk, RecoveredGroup, SnapshotName, WalError};
 
-use super::Shard;
-use super::restore::{floor, make_group};
+use super::control::Leaders;
+use super::groups::Groups;
+use super::port::ShardPort;
+use super::replica_start::{floor, make_group};
 use super::rules;
-use crate::group::Group;
 use crate::group::membership::plan::Target;
 use crate::ports::fatal::Fatal;
+use crate::ports::storage::Storage;
+use crate::topology::CONTROL_GROUP;
 
 /// Why a replica was not created or dropped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -65,114 +68,98 @@ impl ReplicaError {
 
 /// A dropped replica whose files are not removed yet.
 #[derive(Debug)]
-pub(super) struct Dropped {
+struct Dropped {
     group: GroupId,
     /// The WAL batch that records the drop.
     sequence: u64,
     files: Vec<u64>,
 }
 
-impl<D: Disk> Shard<D> {
-    /// Sets the target members of a group, if it has a replica here.
-    pub fn set_target(&mut self, group: u32, target: Target) {
-        let is_news = |replica: &Group| replica.members.target() != Some(&target);
-        if self.groups.get(GroupId(group)).is_some_and(is_news)
-            && let Some(replica) = self.groups.get_mut(GroupId(group))
-        {
-            replica.members.set_target(target);
+/// Creates and drops the replicas of a shard.
+#[derive(Debug, Default)]
+pub(super) struct Replicas {
+    dropped: Vec<Dropped>,
+}
+
+impl Replicas {
+    /// Updates targets and replicas to match the topology. Steps that fail now are retried in a later report interval.
+    pub(super) fn follow_topology<D: Disk>(&mut self, leaders: &Leaders, shard: &mut ShardPort<'_, D>) {
+        let (topology, me) = (&shard.settings.topology, shard.settings.node);
+        for group in shard.groups.ids() {
+            let voters = topology.replicas(group);
+            // Every node is a member of group 0, and learns from it that it is one.
+            let belongs = group == CONTROL_GROUP || voters.contains(&me);
+            match (belongs, shard.groups.get(group).is_some()) {
+                (true, false) if let Err(error @ ReplicaError::Full(_)) = self.create(group.0, shard) => {
+                    let text = format!("this node cannot take group {} yet: {error}", group.0);
+                    shard.io.warnings.state("creating replicas", text);
+                }
+                (false, true) if let Some(proof) = rules::proof_of_removal(leaders.view_of_other(group, me), me) => {
+                    // This fails while the replica is in contact with a leader, or if its log extends beyond the proof.
+                    _ = self.drop(group.0, proof, shard);
+                }
+                _ => {}
+            }
+            if let Ok(target) = Target::new(voters.to_vec(), topology.learners(group)) {
+                shard.groups.set_target(group, target.of_epoch(topology.epoch()));
+            }
         }
     }
 
-    /// Sets the peers to `nodes`, except this node. Links to all others are dropped.
-    pub fn set_peers(&mut self, nodes: &[NodeId]) {
-        let mut peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != self.settings.node).collect();
-        peers.sort_unstable();
-        peers.dedup();
-        for gone in self.io.peers.set(&peers) {
-            self.groups.for_each(|group| group.on_unreachable(gone, &mut self.io));
-        }
-    }
-
-    /// The groups this node holds a replica of.
-    pub fn replicas(&self) -> impl Iterator<Item = u32> + '_ {
-        self.groups.iter().map(|group| group.id().0)
-    }
-
-    /// Creates an empty replica of a group. It knows no members until its leader sends them.
-    ///
-    /// # Errors
-    /// The replica exists, does not belong to this shard, or cannot be created now.
-    pub fn create_replica(&mut self, group: u32) -> Result<(), ReplicaError> {
+    pub(super) fn create<D: Disk>(&mut self, group: u32, shard: &mut ShardPort<'_, D>) -> Result<(), ReplicaError> {
         let id = GroupId(group);
-        if !self.groups.lives_here(id) {
+        if !shard.groups.lives_here(id) {
             return Err(ReplicaError::NotHere(group));
         }
-        if self.groups.get(id).is_some() {
+        if shard.groups.get(id).is_some() {
             return Err(ReplicaError::Exists(group));
         }
         if self.dropped.iter().any(|dropped| dropped.group == id) {
             return Err(ReplicaError::Busy(group));
         }
-        let before = floor(self.io.storage.wal.beginning(group));
+        let before = floor(shard.io.storage.wal.beginning(group));
         let beginning = Beginning { held: true, term: before.term, index: before.index, is_first: false };
-        let sequence = self.begin_anew(group, beginning)?;
+        let sequence = begin_anew(group, beginning, &mut shard.io.storage)?;
         let mut found = RecoveredGroup::default();
-        found.hard_state = self.io.storage.wal.hard_state(group);
+        found.hard_state = shard.io.storage.wal.hard_state(group);
         found.beginning = Some(beginning);
-        let made = make_group(&self.settings, id, &found, None, Vec::new());
+        let made = make_group(shard.settings, id, &found, None, Vec::new());
         match made {
             Ok(mut made) => {
-                made.replication.start(sequence, self.groups.ticks_since(self.settings.consensus.heartbeat_ticks));
-                self.groups.insert(made);
-                self.io.counters.replicas_created += 1;
+                made.replication.start(sequence, shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks));
+                shard.groups.insert(made);
+                shard.io.counters.replicas_created += 1;
             }
             // Not expected: the other replicas were created with the same settings.
-            Err(error) => self.io.storage.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
+            Err(error) => shard.io.storage.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
         }
         Ok(())
     }
 
-    /// Drops the replica of a group that this node has left. Its log and snapshots are removed; its term and vote stay.
-    /// `proof` comes from a leader of the group: an entry that is committed under a configuration without this node
-    /// ([`crate::ports::views::MembershipView::excludes`]). Pending requests are told that this node is not the leader.
-    ///
-    /// # Errors
-    /// The replica does not exist, may still be needed, or cannot be dropped now.
-    pub fn drop_replica(&mut self, group: u32, proof: EntryId) -> Result<(), ReplicaError> {
+    pub(super) fn drop<D: Disk>(&mut self, group: u32, proof: EntryId, shard: &mut ShardPort<'_, D>) -> Result<(), ReplicaError> {
         let id = GroupId(group);
-        let replica = self.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
+        let replica = shard.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
         if !rules::may_drop(replica) {
             return Err(ReplicaError::InUse(group));
         }
         let last = replica.core().last();
         let proof = rules::vote_floor_after_drop(last, proof).ok_or(ReplicaError::Needed { group, last, proof })?;
-        let proof = proof.max(floor(self.io.storage.wal.beginning(group)));
+        let proof = proof.max(floor(shard.io.storage.wal.beginning(group)));
         let sequence =
-            self.begin_anew(group, Beginning { held: false, term: proof.term, index: proof.index, is_first: false })?;
-        if let Some(mut replica) = self.groups.remove(id) {
-            let files = replica.close(&mut self.io);
+            begin_anew(group, Beginning { held: false, term: proof.term, index: proof.index, is_first: false }, &mut shard.io.storage)?;
+        if let Some(mut replica) = shard.groups.remove(id) {
+            let files = replica.close(shard.io);
             self.dropped.push(Dropped { group: id, sequence, files });
-            self.io.counters.replicas_dropped += 1;
+            shard.io.counters.replicas_dropped += 1;
         }
         Ok(())
     }
 
-    fn begin_anew(&mut self, group: u32, beginning: Beginning) -> Result<u64, ReplicaError> {
-        match self.io.storage.wal.append_beginning(group, beginning, &mut self.io.storage.disk) {
-            Ok(accepted) => Ok(accepted.sequence),
-            Err(error @ WalError::Poisoned { .. }) => {
-                self.io.storage.fail(Fatal::Wal(error.to_string()));
-                Err(ReplicaError::Full(error.to_string()))
-            }
-            Err(error) => Err(ReplicaError::Full(error.to_string())),
-        }
-    }
-
     /// Schedules the removal of snapshot files that a crash left behind for groups without a replica.
-    pub(super) fn note_leftovers(&mut self, files: impl Iterator<Item = SnapshotName>) {
+    pub(super) fn note_leftovers(&mut self, files: impl Iterator<Item = SnapshotName>, groups: &Groups) {
         for SnapshotName { group, index } in files {
             let id = GroupId(group);
-            if !self.groups.lives_here(id) || self.groups.get(id).is_some() {
+            if !groups.lives_here(id) || groups.get(id).is_some() {
                 continue;
             }
             match self.dropped.iter_mut().find(|dropped| dropped.group == id) {
@@ -183,19 +170,30 @@ impl<D: Disk> Shard<D> {
     }
 
     /// On each tick, removes one file of each replica whose drop is durable.
-    pub(super) fn remove_dropped(&mut self) {
-        let durable = self.io.storage.wal.durable_sequence();
-        let io = &mut self.io;
+    pub(super) fn tick<D: Disk>(&mut self, storage: &mut Storage<D>) {
+        let durable = storage.wal.durable_sequence();
         self.dropped.retain_mut(|dropped| {
             if dropped.sequence > durable {
                 return true;
             }
             let Some(index) = dropped.files.last().copied() else { return false };
             let name = SnapshotName { group: dropped.group.0, index };
-            if io.storage.wal.remove_snapshot(name, false, &mut io.storage.disk).is_ok() {
+            if storage.wal.remove_snapshot(name, false, &mut storage.disk).is_ok() {
                 dropped.files.pop(); // removal fails during a read and is retried at a later tick
             }
             true
         });
     }
 }
+
+    fn begin_anew<D: Disk>(group: u32, beginning: Beginning, storage: &mut Storage<D>) -> Result<u64, ReplicaError> {
+        match storage.wal.append_beginning(group, beginning, &mut storage.disk) {
+            Ok(accepted) => Ok(accepted.sequence),
+            Err(error @ WalError::Poisoned { .. }) => {
+                storage.fail(Fatal::Wal(error.to_string()));
+                Err(ReplicaError::Full(error.to_string()))
+            }
+            Err(error) => Err(ReplicaError::Full(error.to_string())),
+        }
+    }
+

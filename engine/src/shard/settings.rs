@@ -9,6 +9,7 @@ use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 
 use crate::limits::Limits;
+use crate::ports::protocol_error::UnusableTopology;
 use crate::ports::settings::LiveSettings;
 use crate::topology::Topology;
 
@@ -66,6 +67,27 @@ pub struct SecuritySettings {
 }
 
 impl ShardSettings {
+    /// The other nodes of the topology.
+    pub(super) fn others(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.topology.nodes().iter().map(|node| node.id).filter(|node| *node != self.node)
+    }
+
+    /// The ticks of this many report intervals.
+    pub(super) fn reports(&self, count: u64) -> u64 {
+        count * u64::from(self.report_ticks.max(1))
+    }
+
+    pub(super) fn is_report_due(&self, ticks: u64) -> bool {
+        ticks.is_multiple_of(self.reports(1))
+    }
+
+    /// Decodes a topology, and checks that its numbers of groups and shards match this cluster.
+    pub(super) fn decode(&self, text: &[u8]) -> Result<Topology, UnusableTopology> {
+        let topology = Topology::decode(text)?;
+        let (found, own) = ((topology.groups(), topology.shards()), (self.groups, self.shards));
+        if found == own { Ok(topology) } else { Err(UnusableTopology::Size { found, own }) }
+    }
+
     /// The settings of a founder with this topology. All other values are the defaults of the node configuration.
     #[must_use]
     pub fn new(node: NodeId, shard: u16, topology: Arc<Topology>) -> Self {

@@ -90,7 +90,7 @@ impl<D: Disk> Shard<D> {
     /// The state of this shard.
     #[must_use]
     pub fn status(&self) -> ShardStatus {
-        let protection = self.protection();
+        let protection = self.control.protection;
         ShardStatus {
             node: self.settings.node.0,
             shard: self.settings.shard,
@@ -104,10 +104,10 @@ impl<D: Disk> Shard<D> {
             counters: self.counters(),
             peer_messages_dropped: self.io.peers.dropped(),
             topology_epoch: self.settings.topology.epoch(),
-            nodes: self.node_statuses(),
-            elsewhere: self.elsewhere(),
-            http_address: self.services().http.clone(),
-            grpc_address: self.services().grpc.clone(),
+            nodes: self.control.gossip.node_statuses(self.ticks, &self.settings),
+            elsewhere: self.control.leaders.elsewhere(&self.groups),
+            http_address: self.control.services.http.clone(),
+            grpc_address: self.control.services.grpc.clone(),
             tls: self.settings.security.tls.name(),
             certificate_ends_s: protection.certificate_ends_s,
             plain_connections: protection.plain_connections,
@@ -160,7 +160,7 @@ impl<D: Disk> Shard<D> {
             memory_bytes: own.memory_bytes,
             memory_budget_bytes: own.memory_budget_bytes,
             memory_room_bytes: known(own.memory_room_bytes),
-            data_bytes: self.gauges.groups.memory_bytes,
+            data_bytes: self.gauges.sizes.memory_bytes,
             disk_room_bytes: known(own.disk_room_bytes),
             clock_off_ms: self.gauges.clock_off_ms,
             log_time_ahead_ms: self.gauges.ahead_ms,

@@ -14,12 +14,10 @@ use ringraft_net::wire::Condition;
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, Stats, WalConfig};
 
-use super::Shard;
+use super::port::ShardPort;
+use super::room::{Gauges, SNAPSHOTS_KEPT};
 use crate::group::Group;
 use crate::ports::settings::SnapshotSettings;
-
-/// Snapshots of a group that are kept: the log goes back to the older one.
-const KEPT: u64 = 2;
 
 /// Report intervals between two rounds of snapshots for data that shrinks.
 const SHRINK_REPORTS: u64 = 2;
@@ -32,8 +30,6 @@ const TRIM_REPORTS: u64 = 10;
 pub(super) struct Shrinking {
     /// The largest size of the data since all groups took a snapshot.
     peak_bytes: u64,
-    /// The tick until which the log keeps only the files that its data justifies.
-    trims_until: u64,
 }
 
 impl SnapshotSettings {
@@ -44,49 +40,38 @@ impl SnapshotSettings {
     /// the log's limit would be rewritten constantly. Groups that retain their log for members add `kept_bytes`, the
     /// size of their states. Neither allowance applies if the log has half of its maximum files.
     fn is_too_long(&self, log: &Stats, config: &WalConfig, state_bytes: u64, kept_bytes: u64) -> bool {
-        let asked_bytes = KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
+        let asked_bytes = SNAPSHOTS_KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
         let asked = usize::try_from(asked_bytes.div_ceil(config.segment_bytes)).unwrap_or(usize::MAX);
         log.segments > config.segments_max as usize / 2 || log.segments > self.segments.saturating_add(asked)
     }
 }
 
-impl<D: Disk> Shard<D> {
-    /// Tells the WAL how many files it may have.
-    pub(super) fn limit_log(&mut self) {
-        let (log, wal) = (&mut self.gauges.log, &mut self.io.storage.wal);
-        if self.ticks < self.shrinking.trims_until {
-            let for_data = u32::try_from(KEPT * self.gauges.groups.state_bytes / wal.config().segment_bytes);
-            log.files_kept =
-                log.files_kept.min(for_data.unwrap_or(u32::MAX).saturating_add(wal.config().segments_ready + 1));
-        }
-        wal.limit_files(log.files_kept, log.files_max);
-    }
-
+impl Shrinking {
     /// On each tick: tells the groups what they must release.
-    pub(super) fn unpin_log(&mut self) {
-        let (log, limits) = (self.io.storage.wal.stats(), self.gauges.log);
-        let is_urgent = log.disk_full || log.files > limits.files_kept || self.io.room.log_bytes <= 0;
+    pub(super) fn unpin_log<D: Disk>(&mut self, gauges: &mut Gauges, shard: &mut ShardPort<'_, D>) {
+        let (log, limits) = (shard.io.storage.wal.stats(), gauges.log);
+        let is_urgent = log.disk_full || log.files > limits.files_kept || shard.io.room.log_bytes <= 0;
         let is_long =
-            log.segments as u32 > limits.files_kept.saturating_sub(self.io.storage.wal.config().segments_ready) / 2;
-        if log.segments > 1 && (is_urgent || is_long || self.is_report_due() && self.is_log_too_long(&log)) {
-            for (group, end) in self.io.storage.wal.oldest_segment_groups() {
-                let Some(group) = self.groups.get_mut(GroupId(group)) else { continue };
+            log.segments as u32 > limits.files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
+        if log.segments > 1 && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard)) {
+            for (group, end) in shard.io.storage.wal.oldest_segment_groups() {
+                let Some(group) = shard.groups.get_mut(GroupId(group)) else { continue };
                 let applied = group.state.last_applied();
                 if is_urgent {
                     group.snapshots.release(applied.min(end - 1));
                 } else {
-                    group.snapshots.unpin(&mut group.replication, applied, &mut self.io.storage);
+                    group.snapshots.unpin(&mut group.replication, applied, &mut shard.io.storage);
                 }
             }
         }
-        self.io.room.is_crowded = self.is_crowded();
-        if self.has_shrunk() {
-            self.shrinking.trims_until = self.ticks + TRIM_REPORTS * u64::from(self.settings.report_ticks);
-            self.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
-        } else if self.io.room.is_crowded {
-            for id in self.groups.ids() {
-                if let [_, newest] = *self.io.storage.wal.continued_marks(id.0)
-                    && let Some(group) = self.groups.get_mut(id)
+        shard.io.room.is_crowded = is_crowded(gauges, shard);
+        if self.has_shrunk(gauges.sizes.state_bytes, shard) {
+            gauges.trims_until = shard.ticks + TRIM_REPORTS * u64::from(shard.settings.report_ticks);
+            shard.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
+        } else if shard.io.room.is_crowded {
+            for id in shard.groups.ids() {
+                if let [_, newest] = *shard.io.storage.wal.continued_marks(id.0)
+                    && let Some(group) = shard.groups.get_mut(id)
                 {
                     group.snapshots.release(newest.index.min(group.state.last_applied()));
                 }
@@ -94,55 +79,54 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    /// Whether older snapshots take the space of the next one.
-    pub(super) fn is_crowded(&self) -> bool {
-        let bytes_max = self.gauges.log.snapshot_bytes_max;
-        let files = || {
-            self.groups
-                .iter()
-                .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &self.io.storage))
-        };
-        bytes_max / 16 < self.gauges.groups.newest_bytes
-            && files().any(|(count, _)| count > 1)
-            && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
-    }
-
-    fn is_log_too_long(&self, log: &Stats) -> bool {
-        let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
-        let state_bytes = bytes(&mut self.groups.iter());
-        let kept_bytes = bytes(&mut self.groups.iter().filter(|group| group.snapshots.keep_log()));
-        self.settings.live.snapshots.is_too_long(log, self.io.storage.wal.config(), state_bytes, kept_bytes)
-    }
-
     /// Whether new snapshots are worth their cost. A member without room catches up only from a smaller snapshot.
-    fn has_shrunk(&mut self) -> bool {
-        let (bytes, segment_bytes) = (self.gauges.groups.state_bytes, self.io.storage.wal.config().segment_bytes);
-        self.shrinking.peak_bytes = self.shrinking.peak_bytes.max(bytes);
-        let gone_bytes = self.shrinking.peak_bytes - bytes;
+    fn has_shrunk<D: Disk>(&mut self, bytes: u64, shard: &ShardPort<'_, D>) -> bool {
+        let segment_bytes = shard.io.storage.wal.config().segment_bytes;
+        self.peak_bytes = self.peak_bytes.max(bytes);
+        let gone_bytes = self.peak_bytes - bytes;
         if gone_bytes <= segment_bytes / 64
-            || !self.ticks.is_multiple_of(SHRINK_REPORTS * u64::from(self.settings.report_ticks))
+            || !shard.ticks.is_multiple_of(SHRINK_REPORTS * u64::from(shard.settings.report_ticks))
         {
             return false;
         }
         let is_short = |node: &Condition| {
             node.disk_room_bytes <= 0 || node.memory_room_bytes <= -(node.memory_budget_bytes / 16).cast_signed()
         };
-        let mut lagging = self
-            .groups
+        let mut lagging = shard.groups
             .iter()
             .filter(|group| group.is_leader() && !group.snapshots.is_sending())
             .flat_map(|group| group.members.lagging(group.core()));
         let has_shrunk = gone_bytes > bytes.max(segment_bytes)
-            || self.io.room.own.disk_room_bytes <= 0
+            || shard.io.room.own.disk_room_bytes <= 0
             || lagging.any(|node| {
-                self.io.peers.conditions.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
+                shard.io.peers.conditions.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
             });
         if has_shrunk {
-            self.shrinking.peak_bytes = bytes;
+            self.peak_bytes = bytes;
         }
         has_shrunk
     }
 }
+
+    /// Whether older snapshots take the space of the next one.
+    pub(super) fn is_crowded<D: Disk>(gauges: &Gauges, shard: &ShardPort<'_, D>) -> bool {
+        let bytes_max = gauges.log.snapshot_bytes_max;
+        let files = || {
+            shard.groups
+                .iter()
+                .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &shard.io.storage))
+        };
+        bytes_max / 16 < gauges.sizes.newest_bytes
+            && files().any(|(count, _)| count > 1)
+            && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
+    }
+
+    fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {
+        let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
+        let state_bytes = bytes(&mut shard.groups.iter());
+        let kept_bytes = bytes(&mut shard.groups.iter().filter(|group| group.snapshots.keep_log()));
+        shard.settings.live.snapshots.is_too_long(log, shard.io.storage.wal.config(), state_bytes, kept_bytes)
+    }
 
 #[cfg(test)]
 mod tests {

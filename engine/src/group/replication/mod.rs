@@ -28,6 +28,7 @@ use crate::ports::fatal::Fatal;
 use crate::ports::io::{AppendPort, Proposed};
 use crate::ports::losses::{LossStatus, Losses};
 use crate::ports::peers::Peers;
+use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;
 
 /// A message that waits for a flush of its sender.
@@ -172,27 +173,21 @@ impl Replication {
     ///
     /// # Errors
     /// Says what is wrong with the records.
-    pub(super) fn check_records(&mut self, append: &Append, records: &[u8]) -> Result<usize, String> {
+    pub(super) fn check_records(&mut self, append: &Append, records: &[u8]) -> Result<usize, PeerError> {
         let (CheckedRecords { metas, changes, offsets }, group) = (&mut self.checked, self.group);
         metas.clear();
         changes.clear();
         offsets.clear();
         let (mut offset, mut requests) = (0, 0);
         while offset < records.len() {
-            let parsed = record::parse(&records[offset..]).map_err(|error| error.to_string())?;
-            let (view, consumed) = parsed.ok_or_else(|| String::from("the last record is cut short"))?;
+            let (view, consumed) = record::parse(&records[offset..])?.ok_or(PeerError::CutShort)?;
             let index = append.prev.index + 1 + metas.len() as u64;
             if view.kind != record::RecordKind::Entry || view.group != group.0 || view.index != index {
-                return Err(format!(
-                    "record {} of group {} stands where entry {index} of group {} belongs",
-                    view.index, view.group, group.0
-                ));
+                return Err(PeerError::Misplaced { group, index, found: (view.group, view.index) });
             }
             if view.flags & record::FLAG_MEMBERSHIP != 0 {
-                let membership = encode::decode(view.payload).map_err(|error| {
-                    format!("entry {index} of group {group} should hold a configuration, but does not: {error}")
-                })?;
-                changes.push((index, membership));
+                let failed = |error| PeerError::Configuration { group, index, error: Box::new(error) };
+                changes.push((index, encode::decode(view.payload).map_err(failed)?));
             }
             metas.push(EntryMeta { term: view.term, length: consumed as u32 });
             offsets.push(offset);
@@ -200,7 +195,7 @@ impl Replication {
             requests += usize::from(view.count);
         }
         if metas.len() != append.count as usize {
-            return Err(format!("{} entries announced, {} sent", append.count, metas.len()));
+            return Err(PeerError::EntryCount { announced: append.count, sent: metas.len() });
         }
         Ok(requests)
     }

@@ -89,7 +89,7 @@ struct Receiving {
     /// The bytes written so far.
     offset: u64,
     /// The memory that is set aside for the new state; `None` if that is hollow.
-    beside_bytes: Option<u64>,
+    reserved_bytes: Option<u64>,
     stage: ReceiveStage,
 }
 
@@ -104,16 +104,31 @@ enum ReceiveStage {
     Complete(Box<ReceivedSnapshot>),
 }
 
+/// Why a snapshot is given up.
+#[derive(Debug, thiserror::Error)]
+enum ReceiveError {
+    #[error(transparent)]
+    Chunk(#[from] crate::snapshot::ChunkError),
+    #[error(transparent)]
+    State(#[from] crate::state_machine::LoadError),
+    #[error(transparent)]
+    Disk(#[from] ringraft_wal::SnapshotError),
+    #[error("the file is not the one that was announced")]
+    OtherFile,
+    #[error("the file has no head")]
+    NoHead,
+}
+
 impl Receiving {
     /// Verifies a chunk and adds it to the new state.
-    fn load(&mut self, chunk: &[u8], catalog: &Catalog, room: &mut Room) -> Result<(), String> {
-        match self.reader.take(chunk).map_err(|error| error.to_string())? {
+    fn load(&mut self, chunk: &[u8], catalog: &Catalog, room: &mut Room) -> Result<(), ReceiveError> {
+        match self.reader.take(chunk)? {
             Chunk::Head(head) if head.state.last == self.offer.last => {
                 let mut loader = StateLoader::new(catalog.group, catalog.limits, head.state);
                 let keys_bytes = head.state.key_count.saturating_mul(KEY_BYTES);
                 let bytes = (self.offer.file_bytes / 4).saturating_mul(5).saturating_add(keys_bytes);
-                self.beside_bytes = room.fits_beside(bytes).then_some(bytes);
-                match self.beside_bytes {
+                self.reserved_bytes = room.fits_beside(bytes).then_some(bytes);
+                match self.reserved_bytes {
                     Some(_) => room.own.memory_room_bytes = room.own.memory_room_bytes.saturating_sub_unsigned(bytes),
                     None => loader = loader.hollow(),
                 }
@@ -121,10 +136,10 @@ impl Receiving {
                 Ok(())
             }
             Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => {
-                loader.push(bytes).map_err(|error| error.to_string())
+                Ok(loader.push(bytes)?)
             }
             Chunk::End if self.offset + chunk.len() as u64 == self.offer.file_bytes => Ok(()),
-            _ => Err(String::from("the file is not the one that was announced")),
+            _ => Err(ReceiveError::OtherFile),
         }
     }
 
@@ -134,15 +149,15 @@ impl Receiving {
         file: FileStage,
         catalog: &mut Catalog,
         storage: &mut Storage<D>,
-    ) -> Result<ReceiveStage, String> {
+    ) -> Result<ReceiveStage, ReceiveError> {
         if !rules::may_install(file) {
             let started =
                 storage.start_file_operation(FileOwner::Receiver, |wal, disk| wal.finish_snapshot(self.name, disk));
-            return started.map(ReceiveStage::Finishing).map_err(|error| error.to_string());
+            return Ok(ReceiveStage::Finishing(started?));
         }
         catalog.files.push(self.name.index);
-        let (head, loader) = self.content.take().ok_or("the file has no head")?;
-        let (machine, members) = (loader.finish().map_err(|error| error.to_string())?, membership_of(&head.members));
+        let (head, loader) = self.content.take().ok_or(ReceiveError::NoHead)?;
+        let (machine, members) = (loader.finish()?, membership_of(&head.members));
         let (SnapshotOffer { last, file_bytes, .. }, state_hash) = (self.offer, head.state.state_hash);
         let mark = SnapshotMark { term: last.term, index: last.index, file_bytes, state_hash, replaces_log: true };
         Ok(ReceiveStage::Complete(Box::new(ReceivedSnapshot { machine, members, mark })))
@@ -170,7 +185,7 @@ impl SnapshotReceiver {
     /// The memory that the replica needs with the snapshot, if its state has `state_bytes` now.
     pub(super) fn memory_bytes(&self, state_bytes: u64) -> u64 {
         match &self.receiving {
-            Some(Receiving { beside_bytes: Some(bytes), .. }) => state_bytes + bytes,
+            Some(Receiving { reserved_bytes: Some(bytes), .. }) => state_bytes + bytes,
             Some(Receiving { content: Some((_, loader)), .. }) => state_bytes.max(loader.memory_bytes()),
             Some(Receiving { stage: ReceiveStage::Complete(new), .. }) => state_bytes.max(new.machine.memory_bytes()),
             _ => state_bytes,
@@ -234,7 +249,7 @@ impl SnapshotReceiver {
             reader,
             content: None,
             offset: 0,
-            beside_bytes: None,
+            reserved_bytes: None,
             stage: ReceiveStage::Waiting,
         });
         Ok(())
@@ -262,13 +277,13 @@ impl SnapshotReceiver {
         }
         let started = receiving.load(chunk, catalog, port.room).and_then(|()| {
             let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(receiving.name, offset, chunk, disk);
-            port.storage.start_file_operation(FileOwner::Receiver, write).map_err(|error| error.to_string())
+            Ok(port.storage.start_file_operation(FileOwner::Receiver, write)?)
         });
         match started {
             Ok(ticket) => receiving.stage = ReceiveStage::Writing(ticket, chunk.len()),
-            Err(error) => return Err(self.fail(&error, port)),
+            Err(error) => return Err(self.fail(&error.to_string(), port)),
         }
-        let (is_hollow, file_bytes) = (receiving.beside_bytes.is_none(), receiving.offer.file_bytes);
+        let (is_hollow, file_bytes) = (receiving.reserved_bytes.is_none(), receiving.offer.file_bytes);
         let grown_bytes = self.memory_bytes(state_bytes).saturating_sub(before_bytes);
         if is_hollow && grown_bytes > 0 && !port.room.can_follow(grown_bytes) {
             let needed_bytes = self.memory_bytes(state_bytes) - state_bytes + (file_bytes - offset.min(file_bytes)) / 2;
@@ -309,7 +324,7 @@ impl SnapshotReceiver {
         match next {
             Ok(next) => receiving.stage = next,
             Err(error) => {
-                offer.answer(self.fail(&error, port), catalog.group, term, port.peers);
+                offer.answer(self.fail(&error.to_string(), port), catalog.group, term, port.peers);
                 return false;
             }
         }

@@ -12,14 +12,16 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::slots;
 use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish};
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::Disk;
 
-use super::super::Shard;
-use super::super::board::{KnownGroups, LedGroup, NodeBoard, Services};
-use super::contacts::{Contact, PeerTopologies};
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
+use crate::ports::peers::Peers;
+use crate::ports::protocol_error::PeerError;
+use crate::shard::board::{KnownGroups, LedGroup, NodeBoard, Services};
+use super::contacts::PeerTopologies;
 use crate::group::membership::driver::logged_epoch;
 use crate::ports::views::MembershipView;
 use crate::snapshot::MEMBERS_MAX;
@@ -29,23 +31,21 @@ use crate::topology::LiveNode;
 const ALIVE_REPORTS: u64 = 3;
 
 /// Report intervals after which information that was not repeated expires.
-const KEPT_REPORTS: u64 = 5;
-
-/// Report intervals from a new link until every shard knows the leaders behind it: one for an election, one until the
-/// leader's shard publishes it, one until its node reports it, and one until shard 0 here passes it on.
-const FIRST_REPORTS: u64 = 4;
+pub(super) const EXPIRY_REPORTS: u64 = 5;
 
 /// Limit on received transfer requests that wait for the next tick.
 const TRANSFER_REQUESTS_MAX: usize = 64;
 
 /// The reports that shard 0 received from other nodes.
 #[derive(Debug, Default)]
-pub(super) struct Gossip {
+pub(in crate::shard) struct Gossip {
     reports: BTreeMap<NodeId, PeerReport>,
     groups: BTreeMap<u32, (u64, LedGroup)>,
     transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes reported.
-    topologies: PeerTopologies,
+    pub(super) topologies: PeerTopologies,
+    /// The request count at the last report.
+    requests_reported: u64,
 }
 
 /// Another node's latest report about itself.
@@ -57,6 +57,12 @@ struct PeerReport {
     requests_per_second: u64,
     leader_priority: u32,
     services: Services,
+}
+
+impl PeerReport {
+    fn is_fresh(&self, ticks: u64, settings: &ShardSettings) -> bool {
+        self.tick + settings.reports(ALIVE_REPORTS) >= ticks
+    }
 }
 
 /// The status of another node.
@@ -80,19 +86,8 @@ pub struct NodeStatus {
     pub grpc_address: String,
 }
 
-/// The status of a group that has no replica here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
-pub struct ElsewhereStatus {
-    /// The group.
-    pub group: u32,
-    /// Its leader.
-    pub leader: u64,
-    /// The leader's term.
-    pub term: u64,
-}
-
 impl Gossip {
-    fn record(&mut self, tick: u64, report: Report) -> Result<(), String> {
+    fn record(&mut self, tick: u64, report: Report) -> Result<(), PeerError> {
         let leader = NodeId(report.node);
         let peer = PeerReport {
             tick,
@@ -114,7 +109,7 @@ impl Gossip {
     }
 
     /// Forgets a node's reported epoch after a reconnect: the node may have restarted with an older topology.
-    fn relinked(&mut self, node: NodeId) {
+    pub(super) fn relinked(&mut self, node: NodeId) {
         if let Some(peer) = self.reports.get_mut(&node) {
             peer.epoch = 0;
         }
@@ -125,13 +120,130 @@ impl Gossip {
         self.groups.retain(|_, (tick, _)| *tick >= before);
         self.topologies.forget(before);
     }
+
+    /// Publishes the groups that this shard leads on the board.
+    pub(in crate::shard) fn publish<D: Disk>(&mut self, board: &mut NodeBoard, shard: &ShardPort<'_, D>) {
+        let leader = shard.settings.node;
+        let leaders = shard.groups.iter().filter(|group| group.is_leader());
+        let led = leaders.map(|group| {
+            let epoch = logged_epoch(&group.state).unwrap_or(0);
+            LedGroup { leader, epoch, view: group.inspect().membership(), behind: group.members.lagging(group.core()) }
+        });
+        let led: Vec<LedGroup> = led.collect();
+        let requests = shard.io.counters.requests_proposed + shard.io.counters.reads;
+        let since = requests - std::mem::replace(&mut self.requests_reported, requests);
+        board.publish(shard.settings.shard, led, since);
+    }
+
+    /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
+    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+        for (group, to) in std::mem::take(&mut self.transfer_requests) {
+            board.request_transfer(group, to);
+        }
+        if !shard.settings.is_report_due(shard.ticks) {
+            return;
+        }
+        self.forget(shard.ticks.saturating_sub(shard.settings.reports(EXPIRY_REPORTS)));
+        let mut known: KnownGroups =
+            shard.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
+        for led in board.led() {
+            let group = led.view.group;
+            if known.get(&group).is_none_or(|peer| peer.view.term <= led.view.term) {
+                known.insert(group, led.clone()); // for the other shards of this node
+            }
+        }
+        board.set_known(known);
+        self.report(board, shard.settings, &mut shard.io.peers);
+    }
+
+    /// Reports the groups that this node leads to every peer. Peers that may lack the current topology get it too: they
+    /// may not know the current leader of group 0, and could not link to it.
+    fn report(&self, board: &NodeBoard, settings: &ShardSettings, peers: &mut Peers) {
+        let groups: Vec<ReportedGroup> = board.led().map(reported).collect();
+        let mut pages: Vec<Vec<ReportedGroup>> = groups.chunks(REPORT_GROUPS_MAX).map(<[_]>::to_vec).collect();
+        if pages.is_empty() {
+            pages.push(Vec::new()); // a node that leads nothing must still report that it is alive
+        }
+        let epoch = settings.topology.epoch();
+        let reports = &self.reports;
+        let knows = |node: &NodeId| reports.get(node).is_some_and(|peer| peer.epoch >= epoch);
+        let (knowing, behind): (Vec<NodeId>, Vec<NodeId>) = peers.nodes().partition(knows);
+        for groups in pages {
+            let mut report = Report {
+                node: settings.node.0,
+                epoch,
+                release: String::from(env!("CARGO_PKG_VERSION")),
+                requests_per_second: board.requests(),
+                leader_priority: settings.leader_priority,
+                groups,
+                topology: String::new(),
+                http_address: board.services().http.clone(),
+                grpc_address: board.services().grpc.clone(),
+            };
+            peers.send_report(&knowing, &report);
+            if !behind.is_empty() {
+                report.topology = String::from_utf8_lossy(&settings.topology.encode()).into_owned();
+                peers.send_report(&behind, &report);
+            }
+        }
+    }
+
+    /// Handles another node's report.
+    pub(in crate::shard) fn on_report<D: Disk>(&mut self, from: NodeId, head: &[u8], shard: &ShardPort<'_, D>) -> Result<(), PeerError> {
+        let report = wire::view_report(head)?;
+        if shard.settings.shard != 0 || report.node != from.0 {
+            return Err(PeerError::ForeignReport { from, node: report.node, shard: shard.settings.shard });
+        }
+        if let Some(group) = report.groups.iter().find(|group| group.group >= shard.settings.groups) {
+            return Err(PeerError::UnknownGroup { from, group: group.group });
+        }
+        if report.epoch > shard.settings.topology.epoch() && !report.topology.is_empty() {
+            let announced = shard.settings.decode(report.topology.as_bytes());
+            self.topologies.record(from, shard.ticks, announced.map_err(|error| PeerError::Topology { from, error })?);
+        }
+        self.record(shard.ticks, report)
+    }
+
+    /// Handles another node's request to transfer the leadership of a group that this node leads.
+    pub(in crate::shard) fn on_transfer_request<D: Disk>(&mut self, head: &[u8], shard: &ShardPort<'_, D>) -> Result<(), PeerError> {
+        let TransferWish { group, to } = wire::view_transfer_wish(head)?;
+        let transfer_requests = &mut self.transfer_requests;
+        if transfer_requests.len() < TRANSFER_REQUESTS_MAX && group < shard.settings.groups {
+            transfer_requests.push((GroupId(group), NodeId(to)));
+        }
+        Ok(())
+    }
+
+    /// The nodes that have reported recently, and this node.
+    pub(super) fn alive(&self, ticks: u64, settings: &ShardSettings) -> Vec<LiveNode> {
+        let live = |node, leader_priority| LiveNode { node, leader_priority };
+        let fresh = self.reports.iter().filter(|(_, peer)| peer.is_fresh(ticks, settings));
+        let others = fresh.map(|(node, peer)| live(*node, peer.leader_priority));
+        others.chain([live(settings.node, settings.leader_priority)]).collect()
+    }
+
+    /// The status of the other nodes. Only shard 0 has this information.
+    pub(in crate::shard) fn node_statuses(&self, ticks: u64, settings: &ShardSettings) -> Vec<NodeStatus> {
+        let status = |(node, peer): (&NodeId, &PeerReport)| NodeStatus {
+            node: node.0,
+            alive: peer.is_fresh(ticks, settings),
+            epoch: peer.epoch,
+            release: peer.release.clone(),
+            requests_per_second: peer.requests_per_second,
+            leader_priority: peer.leader_priority,
+            http_address: peer.services.http.clone(),
+            grpc_address: peer.services.grpc.clone(),
+        };
+        self.reports.iter().map(status).collect()
+    }
 }
 
+
 /// Validates and converts a leader's report on a group.
-fn led_group(leader: NodeId, group: ReportedGroup) -> Result<LedGroup, String> {
+fn led_group(leader: NodeId, group: ReportedGroup) -> Result<LedGroup, PeerError> {
     let lists = [&group.voters, &group.outgoing, &group.learners, &group.behind];
     if group.voters.is_empty() || lists.iter().any(|list| list.len() > MEMBERS_MAX) {
-        return Err(format!("node {leader} reports impossible members of group {}", group.group));
+        return Err(PeerError::Members { from: leader, group: group.group });
     }
     let nodes = |ids: Vec<u64>| ids.into_iter().map(NodeId).collect::<Vec<_>>();
     let view = MembershipView {
@@ -159,172 +271,6 @@ fn reported(led: &LedGroup) -> ReportedGroup {
         behind: numbers(&led.behind),
         committed_term: led.view.committed.term,
         committed_index: led.view.committed.index,
-    }
-}
-
-impl<D: Disk> Shard<D> {
-    /// Publishes the groups that this shard leads on the board.
-    pub(super) fn publish(&mut self, board: &mut NodeBoard) {
-        let leader = self.settings.node;
-        let leaders = self.groups.iter().filter(|group| group.is_leader());
-        let led = leaders.map(|group| {
-            let epoch = logged_epoch(&group.state).unwrap_or(0);
-            LedGroup { leader, epoch, view: group.inspect().membership(), behind: group.members.lagging(group.core()) }
-        });
-        let led: Vec<LedGroup> = led.collect();
-        let requests = self.io.counters.requests_proposed + self.io.counters.reads;
-        let since = requests - std::mem::replace(&mut self.control.requests_reported, requests);
-        board.publish(self.settings.shard, led, since);
-    }
-
-    /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
-    pub(super) fn tell_and_forget(&mut self, board: &mut NodeBoard) {
-        for (group, to) in std::mem::take(&mut self.control.gossip.transfer_requests) {
-            board.request_transfer(group, to);
-        }
-        if !self.is_report_due() {
-            return;
-        }
-        let period = u64::from(self.settings.report_ticks.max(1));
-        self.control.gossip.forget(self.ticks.saturating_sub(KEPT_REPORTS * period));
-        let mut known: KnownGroups =
-            self.control.gossip.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
-        for led in board.led() {
-            let group = led.view.group;
-            if known.get(&group).is_none_or(|peer| peer.view.term <= led.view.term) {
-                known.insert(group, led.clone()); // for the other shards of this node
-            }
-        }
-        board.set_known(known);
-        self.report(board);
-    }
-
-    /// Reports the groups that this node leads to every peer. Peers that may lack the current topology get it too: they
-    /// may not know the current leader of group 0, and could not link to it.
-    fn report(&mut self, board: &NodeBoard) {
-        let groups: Vec<ReportedGroup> = board.led().map(reported).collect();
-        let mut pages: Vec<Vec<ReportedGroup>> = groups.chunks(REPORT_GROUPS_MAX).map(<[_]>::to_vec).collect();
-        if pages.is_empty() {
-            pages.push(Vec::new()); // a node that leads nothing must still report that it is alive
-        }
-        let epoch = self.settings.topology.epoch();
-        let reports = &self.control.gossip.reports;
-        let knows = |node: &NodeId| reports.get(node).is_some_and(|peer| peer.epoch >= epoch);
-        let (knowing, behind): (Vec<NodeId>, Vec<NodeId>) = self.io.peers.nodes().partition(knows);
-        for groups in pages {
-            let mut report = Report {
-                node: self.settings.node.0,
-                epoch,
-                release: String::from(env!("CARGO_PKG_VERSION")),
-                requests_per_second: board.requests(),
-                leader_priority: self.settings.leader_priority,
-                groups,
-                topology: String::new(),
-                http_address: board.services().http.clone(),
-                grpc_address: board.services().grpc.clone(),
-            };
-            self.io.peers.send_report(&knowing, &report);
-            if !behind.is_empty() {
-                report.topology = String::from_utf8_lossy(&self.settings.topology.encode()).into_owned();
-                self.io.peers.send_report(&behind, &report);
-            }
-        }
-    }
-
-    /// Handles a new or re-established link, before the peers know of it. A link that flaps brings no news.
-    pub(in crate::shard) fn await_report_of(&mut self, node: NodeId) {
-        self.control.gossip.relinked(node);
-        let forgotten_at = self.control.linked_at + KEPT_REPORTS * u64::from(self.settings.report_ticks.max(1));
-        if self.ticks >= forgotten_at || !self.io.peers.was_linked(node) {
-            self.control.awaits_since = self.ticks;
-        }
-        self.control.linked_at = self.ticks;
-    }
-
-    /// Whether some group may have a leader whose first report is still on its way here.
-    pub(in crate::shard) fn awaits_reports(&self) -> bool {
-        let period = u64::from(self.settings.report_ticks.max(1));
-        self.ticks < self.control.awaits_since + FIRST_REPORTS * period
-            && (0..self.settings.groups).any(|group| self.known_leader(GroupId(group)).is_none())
-    }
-
-    /// Whether the topologies reported by other nodes have changed.
-    pub(super) fn has_new_contacts(&mut self) -> bool {
-        self.control.gossip.topologies.is_news(self.settings.topology.epoch())
-    }
-
-    /// This shard's contacts, from its topology and from the reports of other nodes.
-    pub(super) fn find_contacts(&self) -> Vec<Contact> {
-        let Self { settings, control, .. } = self;
-        control.gossip.topologies.contacts(&settings.topology, settings.node, settings.shard)
-    }
-
-    /// Handles another node's report.
-    pub(in crate::shard) fn on_report(&mut self, from: NodeId, head: &[u8]) -> Result<(), String> {
-        let report = wire::view_report(head).map_err(|error| error.to_string())?;
-        if self.settings.shard != 0 || report.node != from.0 {
-            return Err(format!("node {from} sent a report of node {} to shard {}", report.node, self.settings.shard));
-        }
-        if let Some(group) = report.groups.iter().find(|group| group.group >= self.settings.groups) {
-            return Err(format!("node {from} reports group {}, which does not exist", group.group));
-        }
-        if report.epoch > self.settings.topology.epoch() && !report.topology.is_empty() {
-            let announced = self.settings.decode(report.topology.as_bytes());
-            let announced =
-                announced.map_err(|error| format!("node {from} sent a topology that cannot be used: {error}"))?;
-            self.control.gossip.topologies.record(from, self.ticks, announced);
-        }
-        self.control.gossip.record(self.ticks, report)
-    }
-
-    /// Handles another node's request to transfer the leadership of a group that this node leads.
-    pub(in crate::shard) fn on_transfer_request(&mut self, head: &[u8]) -> Result<(), String> {
-        let TransferWish { group, to } = wire::view_transfer_wish(head).map_err(|error| error.to_string())?;
-        let transfer_requests = &mut self.control.gossip.transfer_requests;
-        if transfer_requests.len() < TRANSFER_REQUESTS_MAX && group < self.settings.groups {
-            transfer_requests.push((GroupId(group), NodeId(to)));
-        }
-        Ok(())
-    }
-
-    /// The nodes that have reported recently, and this node.
-    pub(super) fn alive(&self) -> Vec<LiveNode> {
-        let live = |node, leader_priority| LiveNode { node, leader_priority };
-        let fresh = self.control.gossip.reports.iter().filter(|(_, peer)| self.is_fresh(peer));
-        let others = fresh.map(|(node, peer)| live(*node, peer.leader_priority));
-        others.chain([live(self.settings.node, self.settings.leader_priority)]).collect()
-    }
-
-    fn is_fresh(&self, peer: &PeerReport) -> bool {
-        peer.tick + ALIVE_REPORTS * u64::from(self.settings.report_ticks.max(1)) >= self.ticks
-    }
-
-    /// The status of the other nodes. Only shard 0 has this information.
-    pub(in crate::shard) fn node_statuses(&self) -> Vec<NodeStatus> {
-        let status = |(node, peer): (&NodeId, &PeerReport)| NodeStatus {
-            node: node.0,
-            alive: self.is_fresh(peer),
-            epoch: peer.epoch,
-            release: peer.release.clone(),
-            requests_per_second: peer.requests_per_second,
-            leader_priority: peer.leader_priority,
-            http_address: peer.services.http.clone(),
-            grpc_address: peer.services.grpc.clone(),
-        };
-        self.control.gossip.reports.iter().map(status).collect()
-    }
-
-    /// The groups of this shard that have no replica here, but a reported leader.
-    pub(in crate::shard) fn elsewhere(&self) -> Vec<ElsewhereStatus> {
-        let here = |group: u32| slots::shard_of_group(group, self.settings.shards) == self.settings.shard;
-        let absent = |group: u32| self.groups.get(GroupId(group)).is_none();
-        let known = self.control.known.iter().filter(|(group, _)| here(**group) && absent(**group));
-        known.map(|(group, led)| ElsewhereStatus { group: *group, leader: led.leader.0, term: led.view.term }).collect()
-    }
-
-    /// The addresses of this node's gateway.
-    pub(in crate::shard) fn services(&self) -> &Services {
-        &self.control.services
     }
 }
 

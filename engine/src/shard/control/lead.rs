@@ -1,4 +1,5 @@
-//! The duties of the leader of group 0: it writes the topology, plans moves, and answers operators.
+//! The leader of group 0 decides that a group moves: it plans (`topology/controller.rs`), writes the topology, and
+//! answers operators.
 //!
 //! ```text
 //!   operator's change, or plan(topology, reports, alive) -> next topology
@@ -19,8 +20,13 @@ use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish};
 use ringraft_raft::{NodeId, ReadContext};
 use ringraft_wal::Disk;
 
-use super::super::Shard;
-use super::super::board::{LedGroup, NodeBoard};
+use super::gossip::Gossip;
+use super::leaders::Leaders;
+use crate::ports::fatal::Fatal;
+use crate::shard::introductions::Introductions;
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
+use crate::shard::board::{LedGroup, NodeBoard};
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
@@ -31,10 +37,10 @@ use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topol
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
 
 /// Report intervals between two checks of a pending write.
-const WRITE_REPORTS: u32 = 4;
+const WRITE_REPORTS: u64 = 4;
 
 /// Timeout for an operator's change, in report intervals.
-const CHANGE_REPORTS: u32 = 10;
+const CHANGE_REPORTS: u64 = 10;
 
 /// Limit on pending operator changes.
 const CHANGES_MAX: usize = 16;
@@ -48,6 +54,16 @@ pub(in crate::shard) enum TopologyChange {
 }
 
 impl TopologyChange {
+    /// The refusal for an `Add` whose instance differs from the one that the member introduced itself with.
+    fn contradiction(&self, introductions: &Introductions) -> Option<String> {
+        let Self::Add { node, instance: instance @ 1.., .. } = self else { return None };
+        let known = introductions.contradicts(node.0, *instance)?;
+        Some(format!(
+            "node {node} uses another data directory (instance {known}, not {instance}): if that one is lost, let a new node \
+             with an id of its own take the place of this one (ringraft join --replace {node})"
+        ))
+    }
+
     /// The topology after this change; `None` if the change is already in effect.
     fn apply(&self, topology: &Topology) -> Result<Option<Topology>, ChangeError> {
         match self {
@@ -64,14 +80,18 @@ struct PendingChange {
     change: TopologyChange,
     /// The ReadIndex that confirms leadership after the request arrived.
     since: Option<ReadContext>,
-    ticks_left: u32,
+    ticks_left: u64,
     /// Whether the change has been proposed.
     is_written: bool,
 }
 
-/// The pending work of the leader of group 0.
+/// The topology as group 0 stores it, and the pending work of that group's leader.
 #[derive(Debug, Default)]
-pub(super) struct Lead {
+pub(in crate::shard) struct Lead {
+    /// The topology text in the local replica of group 0.
+    stored: Option<Vec<u8>>,
+    /// `last_applied` of group 0 when it was read.
+    read_at: u64,
     changes: VecDeque<PendingChange>,
     write: Option<TopologyWrite>,
 }
@@ -81,110 +101,105 @@ pub(super) struct Lead {
 struct TopologyWrite {
     /// The stored value that it replaces.
     before: Option<Vec<u8>>,
-    ticks_left: u32,
+    ticks_left: u64,
 }
 
-impl<D: Disk> Shard<D> {
-    /// Handles an operator's request to change the nodes.
-    pub(in crate::shard) fn change_nodes(&mut self, change: TopologyChange, requester: Requester) {
-        let group = CONTROL_GROUP.0;
-        let leads = self.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader()) && !self.stopping;
-        let reply = if self.settings.shard != 0 {
-            AdminReply::Moved { group, shard: 0 }
-        } else if !leads {
-            AdminReply::NotLeader { group, leader: self.leader_hint(CONTROL_GROUP) }
-        } else if let Some(message) = self.contradiction(&change) {
-            AdminReply::Refused { code: AdminRefusal::NotAllowed, message }
-        } else if self.control.lead.changes.len() >= CHANGES_MAX {
+impl Lead {
+    /// Reads the topology from group 0 if new entries were applied. Returns it if the shard must adopt it.
+    pub(in crate::shard) fn read_topology<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> Option<Topology> {
+        let state = &shard.groups.get(CONTROL_GROUP)?.state;
+        if std::mem::replace(&mut self.read_at, state.last_applied()) == self.read_at {
+            return None;
+        }
+        let text = state.machine().get(TOPOLOGY_KEY);
+        if text == self.stored.as_deref() {
+            return None;
+        }
+        self.stored = text.map(<[u8]>::to_vec);
+        let decoded = shard.settings.decode(text?);
+        let topology = decoded.map_err(|error| shard.io.storage.fail(Fatal::Topology(error.to_string()))).ok()?;
+        // This node may have stored a newer topology before it restarted.
+        (topology.epoch() >= shard.settings.topology.epoch()).then_some(topology)
+    }
+
+    /// Takes an operator's request to change the nodes. The error is the reply.
+    pub(super) fn change_nodes(
+        &mut self,
+        change: TopologyChange,
+        requester: Requester,
+        introductions: &Introductions,
+        settings: &ShardSettings,
+    ) -> Result<(), AdminReply> {
+        if let Some(message) = change.contradiction(introductions) {
+            return Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+        }
+        if self.changes.len() >= CHANGES_MAX {
             let message = format!("{CHANGES_MAX} node changes are already in progress; try again later");
-            AdminReply::Refused { code: AdminRefusal::Pending, message }
-        } else {
-            let ticks_left = CHANGE_REPORTS * self.settings.report_ticks.max(1);
-            return self.control.lead.changes.push_back(PendingChange {
-                requester,
-                change,
-                since: None,
-                ticks_left,
-                is_written: false,
-            });
-        };
-        self.io.reply_admin(requester, &reply);
-    }
-
-    /// The refusal for an `Add` whose instance differs from the one that the member introduced itself with.
-    fn contradiction(&self, change: &TopologyChange) -> Option<String> {
-        let TopologyChange::Add { node, instance: instance @ 1.., .. } = change else { return None };
-        let known = self.founding.introductions().contradicts(node.0, *instance)?;
-        Some(format!(
-            "node {node} uses another data directory (instance {known}, not {instance}): if that one is lost, let a new node \
-             with an id of its own take the place of this one (ringraft join --replace {node})"
-        ))
-    }
-
-    /// The reply to a topology request.
-    pub(in crate::shard) fn topology_reply(&self) -> AdminReply {
-        let text = String::from_utf8_lossy(&self.settings.topology.encode()).into_owned();
-        AdminReply::Topology { text, shared: self.settings.shared.as_ref().clone() }
+            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
+        }
+        let ticks_left = settings.reports(CHANGE_REPORTS);
+        self.changes.push_back(PendingChange { requester, change, since: None, ticks_left, is_written: false });
+        Ok(())
     }
 
     /// Does the work of the leader of group 0. Shard 0 calls it on each tick.
-    pub(super) fn lead_cluster(&mut self, board: &mut NodeBoard) {
-        let leads = self.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
-        if !leads || self.stopping {
-            self.control.lead.write = None;
-            let is_leader = self.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
-            if !is_leader || self.stopping {
-                self.give_changes_up();
+    pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, leaders: &Leaders, shard: &mut ShardPort<'_, D>) {
+        let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
+        if !leads || shard.stopping {
+            self.write = None;
+            let is_leader = shard.groups.get(CONTROL_GROUP).is_some_and(|replica| replica.is_leader());
+            if !is_leader || shard.stopping {
+                self.give_changes_up(leaders.hint(CONTROL_GROUP, shard.settings, shard.groups), shard);
             }
             return;
         }
-        self.settle_write();
-        self.settle_changes();
-        if self.control.lead.write.is_some() {
+        self.settle_write(shard);
+        self.settle_changes(shard);
+        if self.write.is_some() {
             return;
         }
-        let topology = self.settings.topology.clone();
-        if self.control.stored.is_none() {
-            return self.write_topology(&topology); // a brand-new cluster
+        let topology = shard.settings.topology.clone();
+        if self.stored.is_none() {
+            return self.write_topology(&topology, shard); // a brand-new cluster
         }
-        if let Some(next) = self.next_change() {
-            self.control.lead.changes.front_mut().into_iter().for_each(|first| first.is_written = true);
-            return self.write_topology(&next);
+        if let Some(next) = self.changes.front().and_then(|first| first.change.apply(&topology).ok().flatten()) {
+            self.changes.front_mut().into_iter().for_each(|first| first.is_written = true);
+            return self.write_topology(&next, shard);
         }
-        if self.is_report_due() {
-            self.plan_step(board);
+        if shard.settings.is_report_due(shard.ticks) {
+            self.plan_step(board, gossip, shard);
         }
     }
 
     /// Allows the next write once the pending one is applied, superseded or lost. A write that is in the log but not
     /// committed keeps blocking further ones.
-    fn settle_write(&mut self) {
-        let Some(write) = &mut self.control.lead.write else { return };
+    fn settle_write<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
+        let Some(write) = &mut self.write else { return };
         write.ticks_left = write.ticks_left.saturating_sub(1);
         if write.ticks_left == 0 {
-            write.ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
-            let control = self.groups.get(CONTROL_GROUP);
+            write.ticks_left = shard.settings.reports(WRITE_REPORTS);
+            let control = shard.groups.get(CONTROL_GROUP);
             if control.is_some_and(|replica| replica.writes.contains(Requester::NOBODY)) {
                 return;
             }
-            self.control.lead.write = None;
-        } else if write.before != self.control.stored {
-            self.control.lead.write = None;
+            self.write = None;
+        } else if write.before != self.stored {
+            self.write = None;
         }
     }
 
     /// Answers the operators whose change is in effect, was refused, or timed out.
-    fn settle_changes(&mut self) {
-        let topology = self.settings.topology.clone();
-        let seen = self.control.read_at;
-        for mut pending in std::mem::take(&mut self.control.lead.changes) {
+    fn settle_changes<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        let topology = shard.settings.topology.clone();
+        let seen = self.read_at;
+        for mut pending in std::mem::take(&mut self.changes) {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
-            let control = self.groups.get_mut(CONTROL_GROUP);
+            let control = shard.groups.get_mut(CONTROL_GROUP);
             let is_followed =
-                control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, &mut self.io));
-            let is_known = is_followed && self.control.stored.is_some();
+                control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, shard.io));
+            let is_known = is_followed && self.stored.is_some();
             let reply = match pending.change.apply(&topology) {
-                Ok(None) if is_known => self.topology_reply(),
+                Ok(None) if is_known => topology_reply(shard.settings),
                 Err(error) if is_known => {
                     AdminReply::Refused { code: AdminRefusal::NotAllowed, message: error.to_string() }
                 }
@@ -193,74 +208,75 @@ impl<D: Disk> Shard<D> {
                         "the change was not committed in time; ask what became of it, and again if it did not";
                     AdminReply::Refused { code: AdminRefusal::TimedOut, message: String::from(message) }
                 }
-                Ok(Some(next)) if is_known && next.encode().len() > self.settings.limits.value_bytes_max as usize => {
+                Ok(Some(next)) if is_known && next.encode().len() > shard.settings.limits.value_bytes_max as usize => {
                     let message = "the topology would be longer than value_bytes_max: remove nodes first";
                     AdminReply::Refused { code: AdminRefusal::NotAllowed, message: String::from(message) }
                 }
                 _ => {
-                    self.control.lead.changes.push_back(pending);
+                    self.changes.push_back(pending);
                     continue;
                 }
             };
-            self.io.reply_admin(pending.requester, &reply);
+            shard.io.reply_admin(pending.requester, &reply);
         }
     }
 
-    fn next_change(&self) -> Option<Topology> {
-        let first = self.control.lead.changes.front()?;
-        first.change.apply(&self.settings.topology).ok().flatten()
-    }
-
     /// Fails all pending changes. The next leader may still commit those that are in the log.
-    fn give_changes_up(&mut self) {
-        let leader = self.leader_hint(CONTROL_GROUP);
-        for pending in std::mem::take(&mut self.control.lead.changes) {
+    fn give_changes_up<D: Disk>(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_, D>) {
+        for pending in std::mem::take(&mut self.changes) {
             let reply = if pending.is_written {
                 let message = "this node leads no more; the change may still be made: ask again";
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message: String::from(message) }
             } else {
                 AdminReply::NotLeader { group: CONTROL_GROUP.0, leader }
             };
-            self.io.reply_admin(pending.requester, &reply);
+            shard.io.reply_admin(pending.requester, &reply);
         }
     }
 
     /// Plans and starts the next step toward the placement given by the ring.
-    fn plan_step(&mut self, board: &mut NodeBoard) {
-        let elsewhere = board.known().values().filter(|led| led.leader != self.settings.node);
+    fn plan_step<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_, D>) {
+        let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
-        let planned = plan(&self.settings.topology, &reports, &self.alive(), BOUNDS);
+        let planned = plan(&shard.settings.topology, &reports, &gossip.alive(shard.ticks, shard.settings), BOUNDS);
         for transfer in planned.transfers {
-            if transfer.from == self.settings.node {
+            if transfer.from == shard.settings.node {
                 board.request_transfer(transfer.group, transfer.to);
             } else {
                 let request = TransferWish { group: transfer.group.0, to: transfer.to.0 };
-                self.io.peers.send_transfer_request(transfer.from, request);
+                shard.io.peers.send_transfer_request(transfer.from, request);
             }
         }
         if let Some(next) = planned.next {
-            self.write_topology(&next);
+            self.write_topology(&next, shard);
         }
     }
 
     /// Proposes a topology to replace the one in group 0. There is no reply: the result is read from the state machine
     /// after the entry is applied.
-    fn write_topology(&mut self, next: &Topology) {
+    fn write_topology<D: Disk>(&mut self, next: &Topology, shard: &mut ShardPort<'_, D>) {
         let value = next.encode();
-        if value.len() > self.settings.limits.value_bytes_max as usize {
+        if value.len() > shard.settings.limits.value_bytes_max as usize {
             return; // oversized changes are refused earlier; a plan adds only a few digits
         }
-        let before = self.control.stored.clone();
-        self.write_control_key(Requester::NOBODY, TOPOLOGY_KEY, before.as_deref(), &value);
-        let ticks_left = WRITE_REPORTS * self.settings.report_ticks.max(1);
-        self.control.lead.write = Some(TopologyWrite { before, ticks_left });
-    }
-
-    /// Proposes a compare-and-set of a reserved key. The reply is discarded.
-    pub(super) fn write_control_key(&mut self, requester: Requester, key: &[u8], before: Option<&[u8]>, value: &[u8]) {
-        let operation = OperationRef::CompareAndSet { key, expected: before, value };
-        if let Some(replica) = self.groups.get_mut(CONTROL_GROUP) {
-            replica.writes.push(Proposal::own(operation, requester, self.io.now_us));
-        }
+        let before = self.stored.clone();
+        let write = OperationRef::CompareAndSet { key: TOPOLOGY_KEY, expected: before.as_deref(), value: &value };
+write_control_key(write, Requester::NOBODY, shard);
+        let ticks_left = shard.settings.reports(WRITE_REPORTS);
+        self.write = Some(TopologyWrite { before, ticks_left });
     }
 }
+
+/// Proposes a write of a reserved key. The reply is discarded.
+pub(super) fn write_control_key<D: Disk>(write: OperationRef<'_>, requester: Requester, shard: &mut ShardPort<'_, D>) {
+    if let Some(replica) = shard.groups.get_mut(CONTROL_GROUP) {
+        replica.writes.push(Proposal::own(write, requester, shard.io.now_us));
+    }
+}
+
+    /// The reply to a topology request.
+    pub(in crate::shard) fn topology_reply(settings: &ShardSettings) -> AdminReply {
+        let text = String::from_utf8_lossy(&settings.topology.encode()).into_owned();
+        AdminReply::Topology { text, shared: settings.shared.as_ref().clone() }
+    }
+

@@ -13,17 +13,15 @@ use std::collections::BTreeMap;
 
 use ringraft_net::redis::collection::{Kind, Parts};
 use ringraft_net::redis::commands::{self, Class, Command, Verb};
-use ringraft_net::redis::{Answer, Words, reply};
-use ringraft_net::slots;
-use ringraft_net::wire::OperationRef;
+use ringraft_net::redis::{Words, reply};
 use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
-use super::data::DataRequest;
-use super::{Destination, Next, RequestBatch};
+use super::connection::{Connection, Next};
+use super::data::{DataRequest, Destination};
+use super::port::{RedisAction, RedisPort};
 use crate::group::Group;
-use crate::ports::clients::{Blocked, ConnectionId, Then};
-use crate::shard::Shard;
+use crate::ports::clients::{Awaits, ConnectionId, Then};
+use crate::shard::admission::RequestBatch;
 
 /// Limit on blocked clients that retry at once for one key.
 const ASKED_MAX: usize = 64;
@@ -37,118 +35,103 @@ fn sources(text: &[u8]) -> (Kind, impl Iterator<Item = &[u8]>) {
     (if is_sorted { Kind::Sorted } else { Kind::List }, keys)
 }
 
-impl<D: Disk> Shard<D> {
-    pub(super) fn block(
-        &mut self,
-        connection: ConnectionId,
-        command: &Command,
-        words: &Words<'_>,
-        batch: &mut RequestBatch,
-    ) -> Next {
+/// A command that waits until its keys have members.
+#[derive(Debug)]
+struct Blocked {
+    connection: ConnectionId,
+    text: Vec<u8>,
+    slot: u16,
+    /// The deadline, on the host's clock.
+    until_us: u64,
+}
+
+/// The blocking commands of a shard, in order of arrival. One that is answered stays until the next tick.
+#[derive(Debug, Default)]
+pub(super) struct BlockedClients(Vec<Blocked>);
+
+impl BlockedClients {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(super) fn block(&mut self, client: &mut Connection<'_>, command: &Command, words: &Words<'_>) -> Next {
         let until_us = match commands::wait_s(command, words) {
             Ok(0.0) => u64::MAX,
-            Ok(wait_s) => self.io.now_us.saturating_add((wait_s * 1e6).ceil() as u64),
-            Err(text) => {
-                self.refuse_command(connection, text);
-                return Next::Taken;
-            }
+            Ok(wait_s) => client.shard.now.clock_us.saturating_add((wait_s * 1e6).ceil() as u64),
+            Err(text) => return client.refuse(text),
         };
-        if !self.io.clients.redis(connection).is_some_and(|client| client.is_idle()) {
+        if !client.queue.is_idle() {
             return Next::Waits;
         }
-        let operations = vec![OperationRef::Command { group: None, text: words.text() }];
-        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
-        let slot = asked.slot().unwrap_or_default();
-        let next = self.ask(connection, &asked, Then::Block, batch);
-        let client = self.io.clients.redis(connection).filter(|client| !client.is_idle()); // else it was refused
-        if let (Next::Taken, Some(client)) = (&next, client) {
-            let group = GroupId(slots::group_of_slot(slot, self.settings.groups));
-            client.blocked = Some(Blocked { text: words.text().to_vec(), group, slot, until_us, is_parked: false });
-            self.io.clients.blocked.retain(|waiting| *waiting != connection); // move it to the back of the queue
-            self.io.clients.blocked.push(connection);
+        let asked = DataRequest::verbatim(None, words.text(), Class::Exchange);
+        let next = client.ask(&asked, Then::Block);
+        if let (true, Ok(slot)) = (client.queue.is_blocked(), asked.slot()) {
+            self.0.retain(|blocked| blocked.connection != client.id);
+            self.0.push(Blocked { connection: client.id, text: words.text().to_vec(), slot, until_us });
         }
         next
     }
 
     /// Retries the blocked commands whose keys now have members. After a turn it checks only groups that a command has
     /// added members to. On a tick it checks all groups.
-    pub(in crate::shard) fn wake_blocked(&mut self, is_tick: bool) {
-        if self.io.clients.blocked.is_empty() {
-            return;
+    pub(super) fn wake(&self, is_tick: bool, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
+        if self.0.is_empty() {
+            return Vec::new();
         }
-        let is_filled = |group: &&Group| group.state.machine().take_filled() || is_tick;
-        let filled: Vec<GroupId> = self.groups.iter().filter(is_filled).map(Group::id).collect();
+        let is_filled = |group: &&Group| (group.state.machine().take_filled() || is_tick) && group.is_leader();
+        let filled: BTreeMap<GroupId, &Group> = shard.groups.iter().filter(is_filled).map(|led| (led.id(), led)).collect();
         if filled.is_empty() {
-            return;
+            return Vec::new();
         }
-        let (waiting, now_us) = (std::mem::take(&mut self.io.clients.blocked), self.io.now_us);
-        let mut asked = BTreeMap::<Vec<u8>, usize>::new();
-        for connection in &waiting {
-            let client = self.io.clients.redis(*connection).filter(|client| !client.is_full());
-            let Some(blocked) = client.and_then(|client| client.blocked.as_mut()) else { continue };
-            let replica = self.groups.get(blocked.group).filter(|replica| replica.is_leader());
-            let is_waiting = blocked.is_parked && blocked.until_us > now_us && filled.contains(&blocked.group);
-            let Some(replica) = replica.filter(|_| is_waiting) else { continue };
-            let key = {
-                let (kind, mut sources) = sources(&blocked.text);
-                let has_members = |key: &&[u8]| {
-                    let value = replica.state.machine().get(key).filter(|value| Kind::of(value) == Some(kind));
-                    let members = value.map_or(0, |value| Parts::of(value).take(ASKED_MAX).count());
-                    asked.get(*key).copied().unwrap_or(0) < members
-                };
-                sources.find(has_members).map(<[u8]>::to_vec)
+        let (mut asked, mut actions) = (BTreeMap::<&[u8], usize>::new(), Vec::new());
+        for blocked in self.0.iter().filter(|blocked| blocked.until_us > shard.now.clock_us) {
+            let (slot, group) = (blocked.slot, shard.group_of(blocked.slot));
+            let queue = shard.clients.queue(blocked.connection);
+            let queue = queue.filter(|queue| queue.awaits == Awaits::Members && !queue.is_full());
+            let Some((queue, replica)) = queue.zip(filled.get(&group)) else { continue };
+            let (kind, mut sources) = sources(&blocked.text);
+            let has_members = |key: &&[u8]| {
+                let value = replica.state.machine().get(key).filter(|value| Kind::of(value) == Some(kind));
+                let members = value.map_or(0, |value| Parts::of(value).take(ASKED_MAX).count());
+                asked.get(key).copied().unwrap_or(0) < members
             };
-            if let Some(key) = key {
+            if let Some(key) = sources.find(has_members) {
                 *asked.entry(key).or_default() += 1;
-                self.ask_again(*connection);
+                let (to, mut batch) = (Destination { group, slot, reads_here: false }, RequestBatch::default());
+                DataRequest::verbatim(None, &blocked.text, Class::Exchange).begin(to, Then::Block, queue, &mut batch);
+                actions.push(RedisAction::Submit(blocked.connection, batch));
             }
         }
-        self.io.more_work |= !asked.is_empty();
-        self.io.clients.blocked = waiting;
+        *shard.more_work |= !actions.is_empty();
+        actions
     }
 
-    fn ask_again(&mut self, connection: ConnectionId) {
-        let Some(client) = self.io.clients.redis(connection) else { return };
-        let Some(blocked) = &mut client.blocked else { return };
-        blocked.is_parked = false;
-        let (destination, text) = (Destination { group: blocked.group, slot: blocked.slot }, blocked.text.clone());
-        let operations = vec![OperationRef::Command { group: None, text: &text }];
-        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Reply };
-        let mut batch = RequestBatch::default();
-        self.begin(connection, destination, &asked, Then::Block, &mut batch);
-        self.request_all(connection, batch);
-    }
-
-    /// On each tick, unblocks the clients whose timeout has expired, whose keys are no longer led here, or who have
-    /// sent too much meanwhile.
-    pub(in crate::shard) fn tick_blocked(&mut self) {
-        self.wake_blocked(true);
-        let mut waiting = std::mem::take(&mut self.io.clients.blocked);
-        waiting.retain(|connection| {
-            let Some(client) = self.io.clients.redis(*connection) else { return false };
-            let Some(blocked) = &client.blocked else { return false };
-            if !blocked.is_parked {
-                return true;
+    /// On each tick, retries commands. It unblocks the clients whose timeout has expired, whose keys are no longer led
+    /// here, or who have sent too much meanwhile.
+    pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
+        let actions = self.wake(true, shard);
+        self.0.retain(|blocked| {
+            let is_led_here = shard.leads(shard.group_of(blocked.slot));
+            let Some(queue) = shard.clients.queue(blocked.connection) else { return false };
+            let error = match queue.awaits {
+                Awaits::Nothing | Awaits::Script => return false,
+                Awaits::Members if !is_led_here => {
+                    Some("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)")
+                }
+                Awaits::Members if blocked.until_us <= shard.now.clock_us => None,
+                Awaits::Members if queue.is_full() => {
+                    Some("UNBLOCKED too many commands wait behind this one: send it on a connection of its own")
+                }
+                Awaits::Members | Awaits::Pop => return true,
+            };
+            queue.awaits = Awaits::Nothing;
+            let (version, out) = (queue.version, shard.clients.ordered_outgoing(blocked.connection));
+            match error {
+                Some(text) => reply::error(out, text),
+                None => reply::null_array(out, version),
             }
-            let mut out = Vec::new();
-            if !self.groups.get(blocked.group).is_some_and(Group::is_leader) {
-                let text =
-                    "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)";
-                reply::error(&mut out, text);
-            } else if blocked.until_us <= self.io.now_us {
-                reply::null_array(&mut out, client.version);
-            } else if client.is_full() {
-                reply::error(
-                    &mut out,
-                    "UNBLOCKED too many commands wait behind this one: send it on a connection of its own",
-                );
-            } else {
-                return true;
-            }
-            client.blocked = None;
-            self.io.clients.reply_redis(*connection, out);
             false
         });
-        self.io.clients.blocked = waiting;
+        actions
     }
 }

@@ -6,7 +6,32 @@
 use ringraft_net::redis::commands::{self, Class, Command, Verb};
 use ringraft_net::redis::{Answer, Words};
 use ringraft_net::slots;
-use ringraft_net::wire::OperationRef;
+use ringraft_net::wire::{Consistency, OperationRef};
+use ringraft_raft::GroupId;
+
+use crate::ports::clients::{OpenRequest, Path, ReplyQueue, Then};
+use crate::shard::admission::RequestBatch;
+
+/// Why a command has no slot. The text is its reply.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SlotError {
+    #[error("ERR there is no key")]
+    NoKey,
+    #[error("{0}")]
+    WrongCount(String),
+    #[error("CROSSSLOT Keys in request don't hash to the same slot")]
+    CrossSlot,
+}
+
+/// Where a request goes.
+#[derive(Clone, Copy)]
+pub(super) struct Destination {
+    pub(super) group: GroupId,
+    /// The slot that a redirection would name.
+    pub(super) slot: u16,
+    /// It is a follower read.
+    pub(super) reads_here: bool,
+}
 
 /// The request that a command translates to.
 pub(super) struct DataRequest<'a> {
@@ -15,20 +40,32 @@ pub(super) struct DataRequest<'a> {
     pub(super) answer: Answer,
 }
 
-impl DataRequest<'_> {
+impl<'a> DataRequest<'a> {
+    /// A command that goes into the request as it is. `group` is for one without keys.
+    pub(super) fn verbatim(group: Option<u32>, text: &'a [u8], class: Class) -> Self {
+        Self { operations: vec![OperationRef::Command { group, text }], class, answer: Answer::Reply }
+    }
+
     /// The slot of the command's keys.
-    ///
-    /// # Errors
-    /// The keys are in different slots, or there is no key.
-    pub(super) fn slot(&self) -> Result<u16, String> {
+    pub(super) fn slot(&self) -> Result<u16, SlotError> {
         if let Some(keyless) = self.operations.iter().find(|operation| operation.keys().next().is_none()) {
-            let OperationRef::Command { text, .. } = keyless else { return Err(String::from("ERR there is no key")) };
-            return Err(commands::wrong_count(text));
+            let OperationRef::Command { text, .. } = keyless else { return Err(SlotError::NoKey) };
+            return Err(SlotError::WrongCount(commands::wrong_count(text)));
         }
         let mut slots = self.operations.iter().flat_map(OperationRef::keys).map(slots::slot);
         let first = slots.next().unwrap_or_default();
-        let is_one = slots.all(|slot| slot == first);
-        is_one.then_some(first).ok_or_else(|| String::from("CROSSSLOT Keys in request don't hash to the same slot"))
+        slots.all(|slot| slot == first).then_some(first).ok_or(SlotError::CrossSlot)
+    }
+
+    /// Adds this request to `batch`, and reserves the place of its reply.
+    pub(super) fn begin(&self, to: Destination, then: Then, queue: &mut ReplyQueue, batch: &mut RequestBatch) {
+        let (group, slot, class, answer) = (to.group.0, to.slot, self.class, self.answer);
+        let default = if class == Class::Read { Path::Direct } else { Path::Log };
+        let path = queue.path(group, class).unwrap_or(default); // several groups are asked at once for their keys
+        let consistency = if to.reads_here { Consistency::Follower } else { Consistency::Linearizable };
+        batch.push(&self.operations, consistency, path, |bytes| {
+            queue.begin(OpenRequest { group, class, path, bytes, slot, answer, then })
+        });
     }
 }
 

@@ -11,20 +11,18 @@
 //! unless a key expires or the leader changes.
 
 use ringraft_net::redis::{Value, commands, error_of, reply, respell};
-use ringraft_net::slots;
-use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef, RequestRef};
-use ringraft_raft::GroupId;
+use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef};
 use ringraft_scripts::{Interpreter, Script};
-use ringraft_wal::Disk;
 
-use super::RequestBatch;
-use super::lanes::{LaneId, ScriptCall};
+use super::lanes::{LaneId, Lanes, ScriptCall};
+use super::port::{RedisAction, RedisPort};
+use super::script_time::ScriptTime;
 use super::table::{CommandAction, Here, find};
 use super::time::ToldTime;
+use crate::group::Group;
 use crate::metrics::record::Rejection;
-use crate::ports::clients::{Clients, ConnectionId, Path, Requester};
-use crate::ports::io::Io;
-use crate::shard::Shard;
+use crate::ports::clients::{ConnectionId, Path, Requester};
+use crate::shard::admission::RequestBatch;
 use crate::state_machine::Trial;
 
 /// A script fails after this many runs whose keys were changed concurrently.
@@ -32,113 +30,125 @@ const LOSSES_MAX: u32 = 100;
 /// No further script joins a request while this many bytes of replies wait for it.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 
-impl<D: Disk> Shard<D> {
-    /// At the start of a turn, runs scripts while there is time for them. Their requests join the turn's commit round.
-    pub(in crate::shard) fn run_scripts(&mut self) {
-        self.answer_scripts();
-        if self.scripts.lanes.ready.is_empty() {
-            return;
+/// The scripts of one shard that are not answered yet, and what runs them.
+#[derive(Debug, Default)]
+pub(super) struct ScriptRunner {
+    pub(super) lanes: Lanes,
+    time: ScriptTime,
+    interpreter: Interpreter,
+    /// This many lanes at the head of `lanes.ready` have paused their groups.
+    pausing: usize,
+}
+
+fn replica_of<'a>(lane: LaneId, shard: &RedisPort<'a>) -> Option<&'a Group> {
+    shard.groups.get(shard.group_of(lane?))
+}
+
+impl ScriptRunner {
+    pub(super) fn are_answered(&self) -> bool {
+        self.lanes.is_empty()
+    }
+
+    #[inline]
+    pub(super) fn note_others(&mut self, now_us: u64) {
+        self.time.others_at_us = now_us;
+    }
+
+    pub(super) fn alarm_us(&self) -> Option<u64> {
+        self.time.alarm_us().filter(|_| !self.lanes.ready.is_empty())
+    }
+
+    /// Runs scripts while there is time for them.
+    pub(super) fn run(&mut self, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
+        self.answer(shard);
+        let (mut actions, mut pausing) = (Vec::new(), Vec::new());
+        if self.lanes.ready.is_empty() {
+            return actions;
         }
-        self.scripts.time.pay(self.io.now_us, self.settings.consensus.tick_us);
+        self.time.pay(shard.now.clock_us, shard.settings.consensus.tick_us);
         // A lane that has paused its group goes on in any case: otherwise busy lanes could keep it waiting for ever.
-        let (mut is_owed, mut pausing) = (std::mem::take(&mut self.scripts.pausing) > 0, Vec::new());
-        while (std::mem::take(&mut is_owed) || self.scripts.time.is_left())
-            && let Some(lane) = self.scripts.lanes.ready.pop_front()
+        let mut is_owed = self.pausing > 0;
+        while (std::mem::take(&mut is_owed) || self.time.is_left())
+            && let Some(lane) = self.lanes.ready.pop_front()
         {
-            let has_lost = self.scripts.lanes.first(lane).is_some_and(|call| call.losses > 0);
-            let replica = self.group_of(lane).and_then(|group| self.groups.get_mut(group));
-            match replica.filter(|replica| has_lost && replica.writes.open().proposed > 0) {
-                Some(replica) => {
-                    replica.writes.pause();
-                    pausing.push(lane);
-                }
-                None => self.run_lane(lane, has_lost),
+            let has_lost = self.lanes.first(lane).is_some_and(|call| call.losses > 0);
+            if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && group.writes.open().proposed > 0) {
+                actions.push(RedisAction::Pause(replica.id()));
+                pausing.push(lane);
+            } else if let Some((slot, batch)) = self.run_lane(lane, clock, shard) {
+                let requester = Requester { connection: ConnectionId::SCRIPTS, correlation: slot.into() };
+                actions.push(RedisAction::Submit(requester.connection, batch));
+                actions.extend(has_lost.then(|| RedisAction::Prefer(shard.group_of(slot), requester)));
             }
         }
-        self.scripts.pausing = pausing.len();
-        pausing.into_iter().rev().for_each(|lane| self.scripts.lanes.ready.push_front(lane));
+        self.pausing = pausing.len();
+        pausing.into_iter().rev().for_each(|lane| self.lanes.ready.push_front(lane));
+        actions
     }
 
-    /// At the end of a turn, answers the scripts that it has applied, and asks for another turn if more can run.
-    pub(in crate::shard) fn end_script_turn(&mut self) {
-        self.answer_scripts();
-        let (ready, pausing) = (&self.scripts.lanes.ready, self.scripts.pausing);
-        let is_settled = |lane: &LaneId| {
-            let replica = self.group_of(*lane).and_then(|group| self.groups.get(group));
-            replica.is_none_or(|replica| replica.writes.open().proposed == 0)
+    /// Answers the scripts that a turn has applied, and asks for another turn if more can run.
+    pub(super) fn end_turn(&mut self, shard: &mut RedisPort<'_>) {
+        self.answer(shard);
+        let (ready, pausing) = (&self.lanes.ready, self.pausing);
+        let is_settled = |lane: &LaneId| replica_of(*lane, shard).is_none_or(|group| group.writes.open().proposed == 0);
+        *shard.more_work |= ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.time.is_left();
+    }
+
+    /// Runs the first scripts of a lane. Returns its slot and the request for their effects, if they have any.
+    fn run_lane(&mut self, lane: LaneId, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> Option<(u16, RequestBatch)> {
+        let (calls, finished) = self.try_scripts(lane, clock, shard);
+        let result = match (lane, finished) {
+            (Some(slot), Ok(operations)) if !operations.is_empty() => {
+                self.lanes.begin_flight(lane, calls);
+                let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
+                let mut batch = RequestBatch::default();
+                batch.push(&operations, Consistency::Linearizable, Path::Log, |_| slot.into());
+                return Some((slot, batch));
+            }
+            (_, Ok(_)) => Value::List(Vec::new()),
+            (_, Err(text)) => Value::Error(text.into()),
         };
-        self.io.more_work |=
-            ready.iter().take(pausing).any(is_settled) || ready.len() > pausing && self.scripts.time.is_left();
-    }
-
-    /// When scripts that have used up their time go on.
-    pub(in crate::shard) fn script_alarm_us(&self) -> Option<u64> {
-        self.scripts.time.alarm_us().filter(|_| !self.scripts.lanes.ready.is_empty())
-    }
-
-    fn group_of(&self, lane: LaneId) -> Option<GroupId> {
-        lane.map(|slot| GroupId(slots::group_of_slot(slot, self.settings.groups)))
-    }
-
-    /// Runs the first scripts of a lane, and submits their effects. `goes_first` puts them before all queued writes.
-    fn run_lane(&mut self, lane: LaneId, goes_first: bool) {
-        let group = self.group_of(lane);
-        let (calls, finished) = self.try_scripts(lane);
-        let (slot, operations) = match (lane, finished) {
-            (Some(slot), Ok(operations)) if !operations.is_empty() => (slot, operations),
-            (_, Ok(_)) => return self.end_scripts(lane, calls, &Value::List(Vec::new())),
-            (_, Err(text)) => return self.end_scripts(lane, calls, &Value::Error(text.into())),
-        };
-        self.scripts.lanes.begin_flight(lane, calls);
-        let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
-        let (mut batch, consistency) = (RequestBatch::default(), Consistency::Linearizable);
-        RequestRef { client: 0, sequence: 0, acknowledged: 0, consistency, operations: &operations }
-            .append_to(&mut batch.bytes);
-        batch.requests.push((batch.bytes.len(), slot.into(), Path::Log));
-        self.request_all(ConnectionId::SCRIPTS, batch);
-        if let Some(replica) = group.filter(|_| goes_first).and_then(|group| self.groups.get_mut(group)) {
-            replica.writes.prefer(Requester { connection: ConnectionId::SCRIPTS, correlation: slot.into() });
-        }
+        self.end_scripts(lane, calls, &result, shard);
+        None
     }
 
     /// Runs as many scripts of a lane as one request and the time allow, at least one. Returns them and their effects.
-    fn try_scripts(&mut self, lane: LaneId) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
-        let now = self.io.now();
-        let replica = self.group_of(lane).and_then(|group| self.groups.get(group));
+    fn try_scripts(&mut self, lane: LaneId, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
+        let (now, replica) = (shard.now, replica_of(lane, shard));
         let state = replica.filter(|replica| replica.has_taken_over()).map(|replica| &replica.state);
         let mut trial = lane.zip(state).map(|(slot, state)| state.machine().try_out(slot, state.clock_ms(now)));
-        let (lanes, mut calls, mut reply_bytes) = (&mut self.scripts.lanes, Vec::new(), 0);
+        let (lanes, mut calls, mut reply_bytes) = (&mut self.lanes, Vec::new(), 0);
         if lane.is_some() && trial.is_none() {
             return (lanes.pop(lane).into_iter().collect(), Err("TRYAGAIN not done: another node leads the keys now"));
         }
         while let Some(mut call) = lanes.pop(lane) {
             let is_alone = call.is_alone;
-            if self.io.clients.is_open(call.connection) {
-                let mut host = ScriptHost { io: &mut self.io, time: &mut self.told_time, trial: trial.as_mut() };
-                self.scripts.time.spend(host.run(&mut self.scripts.interpreter, &mut call));
+            if shard.clients.is_open(call.connection) {
+                let mut host = ScriptHost { shard, clock, trial: trial.as_mut() };
+                self.time.spend(host.run(&mut self.interpreter, &mut call));
                 if host.settle(&call) {
                     reply_bytes += call.reply.len();
                     calls.push(call);
                 }
             }
             let is_full = reply_bytes >= REPLY_BYTES_MAX || trial.as_ref().is_some_and(Trial::is_full);
-            if is_alone || is_full || !self.scripts.time.is_left() {
+            if is_alone || is_full || !self.time.is_left() {
                 break;
             }
         }
         (calls, trial.map_or(Ok(Vec::new()), Trial::finish))
     }
 
-    fn answer_scripts(&mut self) {
-        for (slot, result) in std::mem::take(&mut self.io.clients.script_results) {
-            let calls = self.scripts.lanes.end_flight(Some(slot));
-            self.io.counters.replies += calls.len().saturating_sub(1) as u64;
-            self.end_scripts(Some(slot), calls, &Value::parse(&result).unwrap_or_else(in_part));
+    fn answer(&mut self, shard: &mut RedisPort<'_>) {
+        for (slot, result) in std::mem::take(&mut shard.clients.script_results) {
+            let calls = self.lanes.end_flight(Some(slot));
+            shard.counters.replies += calls.len().saturating_sub(1) as u64;
+            self.end_scripts(Some(slot), calls, &Value::parse(&result).unwrap_or_else(in_part), shard);
         }
     }
 
     /// Answers scripts or queues them again. `result` is that of their request, in the form of a transaction's.
-    fn end_scripts(&mut self, lane: LaneId, calls: Vec<ScriptCall>, result: &Value) {
+    fn end_scripts(&mut self, lane: LaneId, calls: Vec<ScriptCall>, result: &Value, shard: &mut RedisPort<'_>) {
         let is_error = |result: &Value| matches!(result, Value::Error(_));
         let (is_shared, mut again) = (calls.len() > 1, Vec::new());
         for call in calls {
@@ -157,11 +167,11 @@ impl<D: Disk> Shard<D> {
                 Value::List(results) if results.iter().any(is_error) => error(IN_PART),
                 _ => call.reply,
             };
-            if let Some(out) = end_wait(&mut self.io.clients, call.connection, &told) {
-                self.io.clients.reply_redis(call.connection, out);
+            if let Some(version) = shard.clients.end_wait(call.connection) {
+                reply::translated(shard.clients.ordered_outgoing(call.connection), &told, version);
             }
         }
-        self.scripts.lanes.release(lane, again);
+        self.lanes.release(lane, again);
     }
 }
 
@@ -171,23 +181,15 @@ fn in_part() -> Value {
     Value::Error(String::from(IN_PART))
 }
 
-/// Lets a client send its next command. Returns `told` in the client's version of the protocol, unless it has gone.
-fn end_wait(clients: &mut Clients, connection: ConnectionId, told: &[u8]) -> Option<Vec<u8>> {
-    let (client, mut out) = (clients.redis(connection)?, Vec::new());
-    client.awaits_script = false;
-    reply::translated(&mut out, told, client.version);
-    Some(out)
-}
-
 /// What one script can reach.
-struct ScriptHost<'a, 'b, D: Disk> {
-    io: &'a mut Io<D>,
-    time: &'a mut ToldTime,
+struct ScriptHost<'a, 'b, 'c> {
+    shard: &'a mut RedisPort<'c>,
+    clock: &'a mut ToldTime,
     /// `None` for a script without keys.
     trial: Option<&'a mut Trial<'b>>,
 }
 
-impl<D: Disk> ScriptHost<'_, '_, D> {
+impl ScriptHost<'_, '_, '_> {
     /// Runs a script, stores its reply, and returns its CPU time.
     fn run(&mut self, interpreter: &mut Interpreter, call: &mut ScriptCall) -> std::time::Duration {
         let words: Vec<&[u8]> = call.words.iter().map(Vec::as_slice).collect();
@@ -205,17 +207,18 @@ impl<D: Disk> ScriptHost<'_, '_, D> {
             trial.undo();
         }
         let (operations, bytes) = trial.cost();
-        let taken = self.io.clients.take(call.connection, operations, bytes, self.io.now_us);
+        let taken = self.shard.clients.take(call.connection, operations, bytes, self.shard.now.clock_us);
         if taken.is_err() {
             trial.undo();
         }
         trial.keep();
         let Err(retry_after_us) = taken else { return true };
-        self.io.metrics.tally.reject(Rejection::Limited);
-        self.io.counters.replies += 1;
+        self.shard.tally.reject(Rejection::Limited);
+        self.shard.counters.replies += 1;
         let refusal = error(&error_of(&OutcomeRef::Overloaded { retry_after_us }, 0));
-        let out = end_wait(&mut self.io.clients, call.connection, &refusal).unwrap_or_default();
-        self.io.clients.late(call.connection).extend_from_slice(&out);
+        if let Some(version) = self.shard.clients.end_wait(call.connection) {
+            reply::translated(self.shard.clients.late(call.connection), &refusal, version);
+        }
         false
     }
 
@@ -229,7 +232,7 @@ impl<D: Disk> ScriptHost<'_, '_, D> {
             None => reply::error(out, "ERR Unknown command called from script"),
             Some((_, false)) => reply::error(out, "ERR Wrong number of args calling command from script"),
             Some((CommandAction::Keys(command), _)) => self.use_keys(call, command, &respell::command(words), out),
-            Some((CommandAction::Here(Here::Time), _)) => self.time.tell(self.io.now(), out),
+            Some((CommandAction::Here(Here::Time), _)) => self.clock.tell(self.shard.now, out),
             Some((CommandAction::Here(Here::Ping), _)) if words.len() == 1 => reply::simple(out, "PONG"),
             Some((CommandAction::Here(Here::Ping | Here::Echo), _)) => reply::bulk(out, words[1]),
             Some(_) => reply::error(out, "ERR This Redis command is not allowed from script"),
@@ -246,7 +249,7 @@ impl<D: Disk> ScriptHost<'_, '_, D> {
         if call.is_read_only && !command.reads() {
             return reply::error(out, "ERR Write commands are not allowed from read-only scripts.");
         }
-        match self.io.clients.check(call.connection, [OperationRef::Command { group: None, text }]) {
+        match self.shard.clients.check(call.connection, [OperationRef::Command { group: None, text }]) {
             Ok(()) => trial.call(text, out),
             Err(Outcome::BadRequest { message } | Outcome::Unavailable { message }) => {
                 reply::error(out, &format!("NOPERM {message}"));

@@ -1,20 +1,20 @@
 //! Commands about the server and the connection. The replies imitate a Redis server, and are accurate wherever clients
 //! base decisions on them.
 
-use ringraft_access::ClusterRight;
 use ringraft_net::redis::{Arguments, REDIS_VERSION, Version, Words, commands, reply, token_in};
 use ringraft_net::tls::name_of_token;
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
-use super::Next;
+use super::connection::{Connection, Next};
+use super::port::RedisPort;
+use super::scripts::ScriptCache;
+use super::time::ToldTime;
 use super::cluster::{self, Reachable};
 use super::data::script_keys;
 use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
-use crate::shard::Shard;
 
 /// Longest name that a client may give itself.
 const NAME_BYTES_MAX: usize = 256;
@@ -27,22 +27,35 @@ const SETTINGS: &[(&str, &str)] = &[
     ("databases", "1"),
 ];
 
-impl<D: Disk> Shard<D> {
-    pub(super) fn reply_here(&mut self, connection: ConnectionId, action: Here, words: &Words<'_>) -> Next {
-        if action == Here::Cluster && cluster::names_masters(words) && self.awaits_reports() {
+/// What these commands remember.
+#[derive(Debug, Default)]
+pub(super) struct Server {
+    pub(super) time: ToldTime,
+    /// The shard's reply count when a client last reset the statistics.
+    counted_from: u64,
+}
+
+impl Server {
+    /// Answers a command. `blocked` is the number of clients in a blocking command.
+    pub(super) fn answer(
+        &mut self,
+        client: &mut Connection<'_>,
+        action: Here,
+        words: &Words<'_>,
+        scripts: &mut ScriptCache,
+        blocked: usize,
+    ) -> Next {
+        let RedisPort { settings, groups, leaders, now, ticks, .. } = client.shard;
+        if action == Here::Cluster && cluster::names_masters(words) && leaders.awaits_reports(ticks, settings, groups) {
             return Next::WaitsForTick; // a guessed master would not list the keys of that group (`groups.rs`)
         }
-        if self.io.clients.take(connection, 1, 0, self.io.now_us).is_err() {
+        if client.shard.clients.take(client.id, 1, 0, now.clock_us).is_err() {
             return Next::WaitsForTick; // the user is rate-limited
         }
-        let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
-        if matches!(action, Here::Hello | Here::Reset | Here::Quit | Here::Wait) && !client.is_idle() {
+        if matches!(action, Here::Hello | Here::Reset | Here::Quit | Here::Wait) && !client.queue.is_idle() {
             return Next::Waits; // send earlier replies first, in the old protocol version
         }
-        if action != Here::Script {
-            self.scripts.note_others(self.io.now_us);
-        }
-        let (version, mut out) = (client.version, Vec::new());
+        let (version, mut out) = (client.queue.version, Vec::new());
         match action {
             Here::Ping if words.len() > 2 => {
                 reply::error(&mut out, "ERR wrong number of arguments for 'ping' command");
@@ -54,88 +67,68 @@ impl<D: Disk> Shard<D> {
             Here::Echo => reply::bulk(&mut out, words.get(1).unwrap_or_default()),
             Here::Quit | Here::Asking => reply::simple(&mut out, "OK"),
             Here::ReadOnly | Here::ReadWrite => {
-                client.reads_here = action == Here::ReadOnly;
+                client.session.reads_here = action == Here::ReadOnly;
                 reply::simple(&mut out, "OK");
             }
             Here::Reset => {
-                (client.version, client.reads_here, client.name) = (Version::Two, false, Vec::new());
-                client.end_transaction();
+                (client.queue.version, client.session.reads_here, client.session.name) = (Version::Two, false, Vec::new());
+                client.session.end_transaction();
                 reply::simple(&mut out, "RESET");
             }
             Here::Select if words.get(1) == Some(b"0") => reply::simple(&mut out, "OK"),
             Here::Select => reply::error(&mut out, "ERR SELECT is not allowed in cluster mode"),
-            Here::Hello => self.hello(connection, words, &mut out),
-            Here::Auth => match self.authenticate(connection, words) {
+            Here::Hello => hello(client, words, &mut out),
+            Here::Auth => match authenticate(client, words) {
                 Ok(()) => reply::simple(&mut out, "OK"),
                 Err(text) => reply::error(&mut out, text),
             },
-            Here::Client => self.tell_client(connection, words, &mut out),
+            Here::Client => tell_client(client, words, &mut out),
             Here::Cluster => {
-                let own = (self.settings.node.0, self.settings.shard);
-                cluster::tell(&self.reachable_topology(), own, words, version, &mut out);
+                let own = (settings.node.0, settings.shard);
+                cluster::tell(&reachable_topology(&client.shard), own, words, version, &mut out);
             }
             Here::Command => tell_commands(words, version, &mut out),
             Here::Config if words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"RESETSTAT")) => {
-                if self.confirm_operator(connection, "reset the statistics", &mut out) {
-                    (self.io.clients.counted_from, self.io.clients.opened) = (self.io.counters.replies, 0);
+                if client.confirm_operator("reset the statistics", &mut out) {
+                    (self.counted_from, client.shard.clients.opened) = (client.shard.counters.replies, 0);
                 }
             }
-            Here::Config => tell_settings(words, self.io.room.own.memory_budget_bytes, version, &mut out),
-            Here::Time => self.told_time.tell(self.io.now(), &mut out),
-            Here::Role => self.tell_role(&mut out),
-            Here::Script => self.tell_scripts(connection, words, &mut out),
-            Here::Wait => reply::integer(&mut out, self.sure_replicas() as i64),
-            Here::Info => {
-                let text = sections(&self.info(connection), words);
-                reply::bulk(&mut out, text.as_bytes());
-            }
+            Here::Config => tell_settings(words, client.shard.room.memory_budget_bytes, version, &mut out),
+            Here::Time => self.time.tell(now, &mut out),
+            Here::Role => tell_role(client.shard.leads_any(), &mut out),
+            Here::Script => scripts.answer(client, words, &mut out),
+            Here::Wait => reply::integer(&mut out, sure_replicas(&client.shard) as i64),
+            Here::Info => reply::bulk(&mut out, sections(&info(client, blocked, self.counted_from), words).as_bytes()),
         }
-        self.io.clients.reply_redis(connection, out);
-        if action == Here::Quit { Next::Ends(String::from("the client said goodbye")) } else { Next::Taken }
+        client.reply(|reply| *reply = out);
+        if action == Here::Quit { Next::Ends } else { Next::Taken }
     }
-
-    /// Replies to a command that affects all clients of this address. Returns whether the client has the right to it.
-    pub(super) fn confirm_operator(
-        &mut self,
-        connection: ConnectionId,
-        action: &'static str,
-        out: &mut Vec<u8>,
-    ) -> bool {
-        let allowed = self.io.clients.caller(connection).check_cluster(ClusterRight::Operate);
-        match &allowed {
-            Ok(()) => reply::simple(out, "OK"),
-            Err(denied) => {
-                self.io.clients.note_denied(connection, action, &denied.to_string(), self.io.now_us);
-                reply::error(out, &format!("NOPERM {denied}"));
-            }
-        }
-        allowed.is_ok()
-    }
+}
 
     /// `WAIT`: every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
-    fn sure_replicas(&self) -> usize {
+    fn sure_replicas(shard: &RedisPort<'_>) -> usize {
         let sure = |group: &Group| {
             let members = group.core().membership();
             [members.voters().len(), members.outgoing().len()].into_iter().filter(|count| *count > 0).min()
         };
-        self.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
+        shard.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
     }
 
     /// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
     /// to the next leader or waits for it.
-    fn reachable_topology(&self) -> Reachable {
-        let mut topology = self.client_topology();
-        topology.nodes.retain(|node| self.is_reachable(NodeId(node.node)));
-        let groups = || (0..self.settings.groups).map(GroupId);
-        topology.leaders = groups().map(|group| self.reachable_leader(group).map(|node| node.0)).collect();
-        let member = |group| self.settings.topology.replicas(group).iter().find(|node| self.is_reachable(**node));
+    fn reachable_topology(shard: &RedisPort<'_>) -> Reachable {
+        let mut topology = shard.leaders.client_topology(shard.settings, shard.groups);
+        topology.nodes.retain(|node| shard.is_reachable(NodeId(node.node)));
+        let groups = || (0..shard.settings.groups).map(GroupId);
+        topology.leaders = groups().map(|group| shard.reachable_leader(group).map(|node| node.0)).collect();
+        let member = |group| shard.settings.topology.replicas(group).iter().find(|node| shard.is_reachable(**node));
         let shown =
             groups().zip(&topology.leaders).map(|(group, leader)| leader.or_else(|| member(group).map(|node| node.0)));
         Reachable { shown: shown.collect(), topology }
     }
 
     /// `HELLO [version [AUTH user token] [SETNAME name]]`
-    fn hello(&mut self, connection: ConnectionId, words: &Words<'_>, out: &mut Vec<u8>) {
+    fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
         let wanted = match words.get(1) {
             None => None,
             Some(b"2") => Some(Version::Two),
@@ -146,7 +139,7 @@ impl<D: Disk> Shard<D> {
         while let Some(option) = options.next() {
             if option.eq_ignore_ascii_case(b"AUTH") && options.len() >= 2 {
                 options.nth(1);
-                if let Err(text) = self.authenticate(connection, words) {
+                if let Err(text) = authenticate(client, words) {
                     return reply::error(out, text);
                 }
             } else if option.eq_ignore_ascii_case(b"SETNAME") && options.len() >= 1 {
@@ -156,20 +149,19 @@ impl<D: Disk> Shard<D> {
                 return reply::error(out, &format!("ERR Syntax error in HELLO option '{option}'"));
             }
         }
-        let role = if self.groups.iter().any(Group::is_leader) { "master" } else { "replica" };
-        let Some(client) = self.io.clients.redis(connection) else { return };
-        client.version = wanted.unwrap_or(client.version);
+        let role = if client.shard.leads_any() { "master" } else { "replica" };
+        client.queue.version = wanted.unwrap_or(client.queue.version);
         if let Some(name) = name.filter(|name| is_name(name)) {
-            client.name = name.to_vec();
+            client.session.name = name.to_vec();
         }
-        let version = client.version;
+        let version = client.queue.version;
         let number = if version == Version::Two { 2 } else { 3 };
         reply::map(out, 7, version);
         for (name, text) in [("server", "redis"), ("version", REDIS_VERSION), ("mode", "cluster"), ("role", role)] {
             reply::bulk(out, name.as_bytes());
             reply::bulk(out, text.as_bytes());
         }
-        for (name, number) in [("proto", number), ("id", id_of(connection))] {
+        for (name, number) in [("proto", number), ("id", id_of(client.id))] {
             reply::bulk(out, name.as_bytes());
             reply::integer(out, number);
         }
@@ -178,8 +170,8 @@ impl<D: Disk> Shard<D> {
     }
 
     /// Checks that this is the token that the client presented. Authentication itself happens on the first command.
-    fn authenticate(&self, connection: ConnectionId, words: &Words<'_>) -> Result<(), &'static str> {
-        let names = self.io.clients.names(connection);
+    fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'static str> {
+        let names = client.shard.clients.names(client.id);
         if names.is_empty() {
             let has_user = words.len() > 2; // as the user `default` of a Redis server without passwords
             return has_user.then_some(()).ok_or(
@@ -191,27 +183,25 @@ impl<D: Disk> Shard<D> {
         is_shown.then_some(()).ok_or("WRONGPASS a connection shows its token with its first command, and none other")
     }
 
-    fn tell_client(&mut self, connection: ConnectionId, words: &Words<'_>, out: &mut Vec<u8>) {
-        let Some(client) = self.io.clients.redis(connection) else { return };
+    fn tell_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
         match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
             (b"SETINFO", 4) | (b"NO-EVICT" | b"NO-TOUCH", 3) => reply::simple(out, "OK"),
             (b"SETNAME", 3) => match words.get(2).filter(|name| is_name(name)) {
                 Some(name) => {
-                    client.name = name.to_vec();
+                    client.session.name = name.to_vec();
                     reply::simple(out, "OK");
                 }
                 None => reply::error(out, "ERR Client names cannot contain spaces, newlines or special characters."),
             },
-            (b"GETNAME", 2) if client.name.is_empty() => reply::null(out, client.version),
-            (b"GETNAME", 2) => reply::bulk(out, &client.name),
-            (b"ID", 2) => reply::integer(out, id_of(connection)),
+            (b"GETNAME", 2) if client.session.name.is_empty() => reply::null(out, client.queue.version),
+            (b"GETNAME", 2) => reply::bulk(out, &client.session.name),
+            (b"ID", 2) => reply::integer(out, id_of(client.id)),
             (other, _) => refuse_part("CLIENT", other, out),
         }
     }
 
     /// Answers `ROLE` like a Redis master without replicas, or a replica without a master.
-    fn tell_role(&self, out: &mut Vec<u8>) {
-        let leads = self.groups.iter().any(Group::is_leader);
+    fn tell_role(leads: bool, out: &mut Vec<u8>) {
         reply::array(out, if leads { 3 } else { 5 });
         if leads {
             reply::bulk(out, b"master");
@@ -226,17 +216,17 @@ impl<D: Disk> Shard<D> {
         }
     }
 
-    fn info(&self, connection: ConnectionId) -> String {
-        let leads = self.groups.iter().any(Group::is_leader);
-        let (role, clients) = (if leads { "master" } else { "slave" }, self.io.clients.open_count());
-        let commands = self.io.counters.replies - self.io.clients.counted_from;
-        let keys = self.groups.iter().map(|group| group.state.machine().key_count()).sum::<usize>();
-        let expires = self.groups.iter().map(|group| group.state.machine().expiring_count()).sum::<usize>();
+    fn info(client: &Connection<'_>, blocked: usize, counted_from: u64) -> String {
+ let (shard, leads) = (&client.shard, client.shard.leads_any());
+        let (role, clients) = (if leads { "master" } else { "slave" }, shard.clients.open_count());
+        let commands = shard.counters.replies - counted_from;
+        let keys = shard.groups.iter().map(|group| group.state.machine().key_count()).sum::<usize>();
+        let expires = shard.groups.iter().map(|group| group.state.machine().expiring_count()).sum::<usize>();
         let count_keys = OperationRef::Command { group: Some(0), text: &reply::command(&[b"DBSIZE"]) };
-        let may_count = self.io.clients.check(connection, [count_keys]).is_ok();
+        let may_count = shard.clients.check(client.id, [count_keys]).is_ok();
         let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
-        let (blocked, opened) = (self.io.clients.blocked.len(), self.io.clients.opened);
-        let (used, budget) = (self.io.room.own.memory_bytes, self.io.room.own.memory_budget_bytes);
+        let opened = shard.clients.opened;
+        let (used, budget) = (shard.room.memory_bytes, shard.room.memory_budget_bytes);
         format!(
             "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
              arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\nblocked_clients:{blocked}\r\n\r\n\
@@ -248,7 +238,6 @@ impl<D: Disk> Shard<D> {
             env!("CARGO_PKG_VERSION")
         )
     }
-}
 
 /// The sections that `INFO section ...` requests, or the whole text if none matches.
 fn sections(text: &str, words: &Words<'_>) -> String {

@@ -12,7 +12,7 @@ const BACK_US_MAX: u64 = 1_000_000;
 
 /// The last answer to `TIME`.
 #[derive(Debug, Default)]
-pub(in crate::shard) struct ToldTime {
+pub(super) struct ToldTime {
     unix_us: u64,
     clock_us: u64,
 }

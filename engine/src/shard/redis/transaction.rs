@@ -8,15 +8,13 @@
 
 use ringraft_net::redis::commands::{Class, Command};
 use ringraft_net::redis::{Answer, Words, reply};
-use ringraft_net::slots;
 use ringraft_net::wire::OperationRef;
-use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
+use super::connection::{Connection, Next};
 use super::data::DataRequest;
-use super::{Next, RequestBatch, Responder};
-use crate::ports::clients::{ConnectionId, Then, Transaction};
-use crate::shard::Shard;
+use super::port::Responder;
+use super::session::Transaction;
+use crate::ports::clients::Then;
 
 /// A command that controls a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,130 +26,78 @@ pub(super) enum TransactionCommand {
     Unwatch,
 }
 
-impl<D: Disk> Shard<D> {
-    pub(super) fn transact(
-        &mut self,
-        connection: ConnectionId,
-        step: TransactionCommand,
-        words: &Words<'_>,
-        batch: &mut RequestBatch,
-    ) -> Next {
-        let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
-        let text = match (step, client.transaction.is_some()) {
-            (TransactionCommand::Begin, false) => {
-                client.transaction = Some(Transaction::default());
-                Ok("OK")
-            }
-            (TransactionCommand::Begin, true) => Err("ERR MULTI calls can not be nested"),
-            (TransactionCommand::Execute, true) => return self.execute(connection, batch),
-            (TransactionCommand::Execute, false) => Err("ERR EXEC without MULTI"),
-            (TransactionCommand::Discard, true) => {
-                client.end_transaction();
-                Ok("OK")
-            }
-            (TransactionCommand::Discard, false) => Err("ERR DISCARD without MULTI"),
-            (TransactionCommand::Watch, false) => return self.watch_keys(connection, words, batch),
-            (TransactionCommand::Watch, true) => Err("ERR WATCH inside MULTI is not allowed"),
-            (TransactionCommand::Unwatch, true) => Err("ERR UNWATCH inside MULTI is not allowed"),
-            (TransactionCommand::Unwatch, false) => {
-                client.watched.clear();
-                Ok("OK")
-            }
-        };
-        match text {
-            Ok(text) => self.reply_simple(connection, text),
-            Err(text) => self.reply_error(connection, text), // the transaction goes on, as in Redis
+pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, words: &Words<'_>) -> Next {
+    let error = match (step, client.session.transaction.is_some()) {
+        (TransactionCommand::Begin, false) => {
+            client.session.transaction = Some(Transaction::default());
+            return client.reply(|out| reply::simple(out, "OK"));
         }
-        Next::Taken
-    }
-
-    fn reply_simple(&mut self, connection: ConnectionId, text: &str) {
-        let mut out = Vec::new();
-        reply::simple(&mut out, text);
-        self.io.clients.reply_redis(connection, out);
-    }
-
-    /// Queues a command until `EXEC`.
-    pub(super) fn keep_command(&mut self, connection: ConnectionId, command: &Command, words: &Words<'_>) -> Next {
-        let operation = OperationRef::Command { group: None, text: words.text() };
-        let asked = DataRequest { operations: vec![operation], class: Class::Exchange, answer: Answer::Transaction };
-        let refused = match asked.slot() {
-            _ if command.is_about_group() => {
-                Err(format!("ERR '{}' cannot be part of a transaction: it is about all keys", command.name))
-            }
-            Err(text) => Err(text),
-            Ok(slot) => match self.leader_for(GroupId(slots::group_of_slot(slot, self.settings.groups)), false) {
-                Responder::At(address) => Err(format!("MOVED {slot} {address}")),
-                Responder::Here | Responder::Unknown => Ok(()),
-            },
-        };
-        let (limits, client) = (self.frame_limits, self.io.clients.redis(connection));
-        let Some(transaction) = client.and_then(|client| client.transaction.as_mut()) else { return Next::Taken };
-        let refused = refused.and_then(|()| match transaction.push(words.text(), &limits) {
-            true => Ok(()),
-            false => Err(format!(
-                "ERR a transaction has at most {} commands and {} bytes",
-                limits.operations_max / 2,
-                limits.frame_bytes_max / 2
-            )),
-        });
-        match refused {
-            Ok(()) => self.reply_simple(connection, "QUEUED"),
-            Err(text) => self.refuse_command(connection, &text),
+        (TransactionCommand::Discard, true) | (TransactionCommand::Unwatch, false) => {
+            client.session.end_transaction();
+            return client.reply(|out| reply::simple(out, "OK"));
         }
-        Next::Taken
-    }
-
-    /// Submits the queued commands as one request.
-    fn execute(&mut self, connection: ConnectionId, batch: &mut RequestBatch) -> Next {
-        let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
-        if !client.is_idle() {
+        (TransactionCommand::Execute, true) | (TransactionCommand::Watch, false) if !client.queue.is_idle() => {
             return Next::Waits; // the versions of watched keys may still be on their way
         }
-        let Some(transaction) = client.transaction.take() else { return Next::Taken };
-        let watched = std::mem::take(&mut client.watched);
-        if transaction.is_broken {
-            self.refuse_command(connection, "EXECABORT Transaction discarded because of previous errors.");
-            return Next::Taken;
-        }
-        let commands = transaction.commands().map(|text| OperationRef::Command { group: None, text });
-        let checks = watched.iter().map(|(key, version)| OperationRef::Check { key, version: version.unwrap_or(0) });
-        let operations: Vec<_> = checks.chain(commands).collect();
-        if operations.is_empty() {
-            let mut out = Vec::new();
-            reply::array(&mut out, 0);
-            self.io.clients.reply_redis(connection, out);
-            return Next::Taken;
-        }
-        let asked = DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction };
-        let next = self.ask(connection, &asked, Then::Reply, batch);
-        if !matches!(next, Next::Taken)
-            && let Some(client) = self.io.clients.redis(connection)
-        {
-            (client.transaction, client.watched) = (Some(transaction), watched); // restore them for the retry
-        }
-        next
-    }
+        (TransactionCommand::Execute, true) => return execute(client),
+        (TransactionCommand::Watch, false) => return watch(client, words),
+        (TransactionCommand::Begin, true) => "ERR MULTI calls can not be nested",
+        (TransactionCommand::Execute, false) => "ERR EXEC without MULTI",
+        (TransactionCommand::Discard, false) => "ERR DISCARD without MULTI",
+        (TransactionCommand::Watch, true) => "ERR WATCH inside MULTI is not allowed",
+        (TransactionCommand::Unwatch, true) => "ERR UNWATCH inside MULTI is not allowed",
+    };
+    client.reply(|out| reply::error(out, error)) // the transaction goes on, as in Redis
+}
 
-    /// Asks for the versions of keys.
-    fn watch_keys(&mut self, connection: ConnectionId, words: &Words<'_>, batch: &mut RequestBatch) -> Next {
-        let keys_max = self.frame_limits.operations_max / 2;
-        let Some(client) = self.io.clients.redis(connection) else { return Next::Taken };
-        if !client.is_idle() {
-            return Next::Waits;
-        }
-        if client.watched.len() + words.len() - 1 > keys_max {
-            self.refuse_command(connection, &format!("ERR a client watches at most {keys_max} keys"));
-            return Next::Taken;
-        }
-        let operations = vec![OperationRef::Command { group: None, text: words.text() }];
-        let asked = DataRequest { operations, class: Class::Read, answer: Answer::Reply };
-        let next = self.ask(connection, &asked, Then::Watch, batch);
-        if matches!(next, Next::Taken)
-            && let Some(client) = self.io.clients.redis(connection).filter(|client| !client.is_idle())
-        {
-            client.watched.extend(words.from(1).map(|key| (key.to_vec(), None)));
-        }
-        next
+/// Queues a command until `EXEC`.
+pub(super) fn queue(client: &mut Connection<'_>, command: &Command, words: &Words<'_>) -> Next {
+    if command.is_about_group() {
+        return client.refuse(&format!("ERR '{}' cannot be part of a transaction: it is about all keys", command.name));
     }
+    let slot = match DataRequest::verbatim(None, words.text(), Class::Exchange).slot() {
+        Ok(slot) => slot,
+        Err(error) => return client.refuse(&error.to_string()),
+    };
+    if let Responder::At(address) = client.shard.responder(client.shard.group_of(slot), false) {
+        return client.refuse(&format!("MOVED {slot} {address}"));
+    }
+    let limits = client.shard.limits();
+    if client.session.transaction.get_or_insert_default().push(words.text(), &limits) {
+        return client.reply(|out| reply::simple(out, "QUEUED"));
+    }
+    let (commands, bytes) = (limits.operations_max / 2, limits.frame_bytes_max / 2);
+    client.refuse(&format!("ERR a transaction has at most {commands} commands and {bytes} bytes"))
+}
+
+/// Submits the queued commands as one request.
+fn execute(client: &mut Connection<'_>) -> Next {
+    client.session.settle_watch(&mut client.queue);
+    let transaction = client.session.transaction.take().unwrap_or_default();
+    let watched = std::mem::take(&mut client.session.watched);
+    if transaction.is_broken {
+        return client.refuse("EXECABORT Transaction discarded because of previous errors.");
+    }
+    let commands = transaction.commands().map(|text| OperationRef::Command { group: None, text });
+    let checks = watched.iter().map(|(key, version)| OperationRef::Check { key, version: *version });
+    let operations: Vec<_> = checks.chain(commands).collect();
+    if operations.is_empty() {
+        return client.reply(|out| reply::array(out, 0));
+    }
+    let next = client.ask(&DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction }, Then::Reply);
+    if next != Next::Taken {
+        (client.session.transaction, client.session.watched) = (Some(transaction), watched); // for the retry
+    }
+    next
+}
+
+/// Asks for the versions of keys.
+fn watch(client: &mut Connection<'_>, words: &Words<'_>) -> Next {
+    client.session.settle_watch(&mut client.queue);
+    let keys_max = client.shard.limits().operations_max / 2;
+    if client.session.watched.len() + words.len() - 1 > keys_max {
+        return client.refuse(&format!("ERR a client watches at most {keys_max} keys"));
+    }
+    client.session.watching.extend(words.from(1).map(<[u8]>::to_vec));
+    client.ask(&DataRequest::verbatim(None, words.text(), Class::Read), Then::Watch)
 }

@@ -14,14 +14,14 @@ pub(crate) enum Then {
     /// It is a page of a scan of the group at `cursor`. The following group starts at `next`.
     Scan { cursor: ScanCursor, next: Option<ScanCursor> },
     /// It is one part of a merged reply, and more parts follow.
-    Part(Whole),
+    Part(Merge),
     /// It is the last part of a merged reply.
-    Last(Whole),
+    Last(Merge),
 }
 
 /// How partial results are merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Whole {
+pub(crate) enum Merge {
     /// Add them up.
     Sum,
     /// Concatenate their lists.
@@ -55,7 +55,7 @@ impl ScanCursor {
 
 /// The partial results received so far.
 #[derive(Debug, Default)]
-pub(super) struct Gathered {
+pub(super) struct PartialReply {
     sum: i64,
     count: usize,
     list: Vec<u8>,
@@ -65,7 +65,7 @@ pub(super) struct Gathered {
 /// Bytes of a list that one reply may have.
 const LIST_BYTES_MAX: usize = 4 << 20;
 
-impl Gathered {
+impl PartialReply {
     pub(super) fn add(&mut self, answer: &[u8]) {
         match Value::parse(answer) {
             Some(Value::Error(_)) | None => _ = self.error.get_or_insert(answer.to_vec()),
@@ -80,18 +80,18 @@ impl Gathered {
         }
     }
 
-    pub(super) fn finish(self, whole: Whole, out: &mut Vec<u8>) {
-        match (self.error, whole) {
+    pub(super) fn finish(self, merge: Merge, out: &mut Vec<u8>) {
+        match (self.error, merge) {
             (Some(error), _) => out.extend_from_slice(&error),
-            (None, Whole::Sum) => reply::integer(out, self.sum),
-            (None, Whole::List) if self.list.len() > LIST_BYTES_MAX => {
+            (None, Merge::Sum) => reply::integer(out, self.sum),
+            (None, Merge::List) if self.list.len() > LIST_BYTES_MAX => {
                 reply::error(out, "ERR there are too many keys for KEYS: use SCAN");
             }
-            (None, Whole::List) => {
+            (None, Merge::List) => {
                 reply::array(out, self.count);
                 out.extend_from_slice(&self.list);
             }
-            (None, Whole::Ok) => reply::simple(out, "OK"),
+            (None, Merge::Ok) => reply::simple(out, "OK"),
         }
     }
 }
@@ -125,18 +125,18 @@ pub(super) fn scanned(
 mod tests {
     use super::*;
 
-    fn whole(whole: Whole, answers: &[&[u8]]) -> String {
-        let (mut gathered, mut out) = (Gathered::default(), Vec::new());
-        answers.iter().for_each(|answer| gathered.add(answer));
-        gathered.finish(whole, &mut out);
+    fn merge(merge: Merge, answers: &[&[u8]]) -> String {
+        let (mut partial, mut out) = (PartialReply::default(), Vec::new());
+        answers.iter().for_each(|answer| partial.add(answer));
+        partial.finish(merge, &mut out);
         String::from_utf8(out).unwrap()
     }
 
     #[test]
     fn answers_make_one_reply() {
-        assert_eq!(whole(Whole::Sum, &[b":2\r\n", b":40\r\n"]), ":42\r\n");
-        assert_eq!(whole(Whole::List, &[b"*1\r\n$1\r\na\r\n", b"*0\r\n"]), "*1\r\n$1\r\na\r\n");
-        assert_eq!(whole(Whole::Ok, &[b"+OK\r\n", b"-TRYAGAIN no\r\n", b"+OK\r\n"]), "-TRYAGAIN no\r\n");
+        assert_eq!(merge(Merge::Sum, &[b":2\r\n", b":40\r\n"]), ":42\r\n");
+        assert_eq!(merge(Merge::List, &[b"*1\r\n$1\r\na\r\n", b"*0\r\n"]), "*1\r\n$1\r\na\r\n");
+        assert_eq!(merge(Merge::Ok, &[b"+OK\r\n", b"-TRYAGAIN no\r\n", b"+OK\r\n"]), "-TRYAGAIN no\r\n");
     }
 
     #[test]

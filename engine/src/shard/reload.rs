@@ -13,7 +13,7 @@ use std::sync::Arc;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_wal::Disk;
 
-use super::Shard;
+use super::port::ShardPort;
 use super::board::{NodeBoard, Reloaded};
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
@@ -29,42 +29,35 @@ pub(super) struct Reloads {
 /// Limit on pending reload requests per shard.
 const REQUESTERS_MAX: usize = 64;
 
-impl<D: Disk> Shard<D> {
-    /// Queues an operator's reload request.
-    pub(super) fn ask_reload(&mut self, requester: Requester) {
-        if self.reloads.requesters.len() < REQUESTERS_MAX {
-            return self.reloads.requesters.push((requester, None));
+impl Reloads {
+    /// Queues an operator's reload request. The error is the reply.
+    pub(super) fn ask(&mut self, requester: Requester) -> Result<(), AdminReply> {
+        if self.requesters.len() >= REQUESTERS_MAX {
+            let message = String::from("too many requests of this kind are waiting; try again later");
+            return Err(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
-        let message = String::from("too many requests of this kind are waiting; try again later");
-        self.io.reply_admin(requester, &AdminReply::Refused { code: AdminRefusal::Pending, message });
+        self.requesters.push((requester, None));
+        Ok(())
     }
 
-    /// Takes new settings and answers operators, after a tick.
-    pub(super) fn exchange_reloads(&mut self, board: &mut NodeBoard) {
-        let newest = board.live().cloned();
-        if let Some(live) =
-            newest.filter(|live| !self.reloads.taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, live)))
-        {
-            self.take_live(&live);
-            self.reloads.taken = Some(live);
-        }
-        for (requester, asked) in std::mem::take(&mut self.reloads.requesters) {
+    /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
+    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) -> Option<LiveSettings> {
+        for (requester, asked) in std::mem::take(&mut self.requesters) {
             let asked = asked.unwrap_or_else(|| board.ask_for_reload());
             match board.reload_outcome(asked) {
-                Some(outcome) => self.io.reply_admin(requester, &reply(&outcome)),
-                None => self.reloads.requesters.push((requester, Some(asked))),
+                Some(outcome) => shard.io.reply_admin(requester, &reply(&outcome)),
+                None => self.requesters.push((requester, Some(asked))),
             }
         }
-    }
-
-    fn take_live(&mut self, live: &LiveSettings) {
-        self.settings.live = *live;
-        self.io.rounds.set_delay_max(live.commit_delay_max_us);
-        self.io.clients.set_bounds(live.connections_max, live.reply_bytes_max);
-        self.groups.for_each(|group| {
+        let live = board.live().filter(|live| !self.taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, live)))?;
+        self.taken = Some(Arc::clone(live));
+        shard.io.rounds.set_delay_max(live.commit_delay_max_us);
+        shard.io.clients.set_bounds(live.connections_max, live.reply_bytes_max);
+        shard.groups.for_each(|group| {
             group.members.set_catch_up_bytes(live.catch_up_bytes);
             group.snapshots.set_settings(live.snapshots);
         });
+        Some(**live)
     }
 }
 

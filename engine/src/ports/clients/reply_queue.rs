@@ -1,4 +1,4 @@
-//! The state of a Redis connection, mainly the queue of commands that wait for their replies.
+//! The replies that a Redis connection is owed, in the order of its commands. Groups answer into this queue.
 //!
 //! ```text
 //!   commands    SET a      GET a      PING       SET b
@@ -8,19 +8,16 @@
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
 //! ones. Replies that are ready out of order use little memory.
 
-mod gathered;
-mod kept;
+mod merge;
 
 use std::collections::VecDeque;
 
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::{Answer, Value, Version, reply};
 use ringraft_net::wire::{OutcomeRef, ReplyRef};
-use ringraft_raft::GroupId;
 
-use self::gathered::Gathered;
-pub(crate) use self::gathered::{ScanCursor, Then, Whole};
-pub(crate) use self::kept::Transaction;
+use self::merge::PartialReply;
+pub(crate) use self::merge::{Merge, ScanCursor, Then};
 use super::{ClientState, Clients, ConnectionId, Requester};
 
 /// Commands of one connection that may wait for their replies.
@@ -44,52 +41,47 @@ pub(crate) enum Path {
     Log,
 }
 
-/// A client that speaks the Redis protocol.
+/// When the next command of a connection is tried.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Resume {
+    #[default]
+    AtOnce,
+    /// When some replies have been sent.
+    AfterReplies,
+    /// At the next tick, even if nothing is sent before then.
+    AtTick,
+}
+
+/// What a connection waits for in a command that no other one may follow before its reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Awaits {
+    #[default]
+    Nothing,
+    /// Its script is queued, or the writes of that script are on their way.
+    Script,
+    /// An attempt of its blocking command is in flight.
+    Pop,
+    /// The last attempt found nothing.
+    Members,
+}
+
+/// The commands of one Redis connection that have no reply yet.
 #[derive(Debug, Default)]
-pub(crate) struct RedisClient {
+pub(crate) struct ReplyQueue {
     pub(crate) version: Version,
-    /// Replicas may answer its reads (`READONLY`).
-    pub(crate) reads_here: bool,
-    /// The name it gave itself.
-    pub(crate) name: Vec<u8>,
-    /// The next command is deferred until some replies have been sent.
-    pub(crate) waits: bool,
-    /// The next command is retried at the next tick, even if nothing is sent before then.
-    pub(crate) waits_for_tick: bool,
-    /// The leaderless group that the client waits for, and the tick when the wait began.
-    pub(crate) leaderless: Option<(u32, u64)>,
-    /// The commands since `MULTI`.
-    pub(crate) transaction: Option<Transaction>,
-    /// Keys that must not change before `EXEC`, with their versions when they are known.
-    pub(crate) watched: Vec<(Vec<u8>, Option<u64>)>,
-    /// The command that waits until its keys have members.
-    pub(crate) blocked: Option<Blocked>,
-    /// The client's script is queued, or its writes are on their way. It has no other command in flight.
-    pub(crate) awaits_script: bool,
+    pub(crate) resume: Resume,
+    pub(crate) awaits: Awaits,
     /// Bytes of commands in the receive buffer. Limits how much a blocked client may send.
     pub(crate) unread_bytes: usize,
-    /// Partial results of a command that spans several groups.
-    gathered: Gathered,
-    /// The minimum length of the next command, in bytes.
-    pub(crate) needed_bytes: usize,
+    /// The versions of the keys of the latest `WATCH`.
+    pub(crate) watch_versions: Vec<u64>,
+    partial: PartialReply,
     /// The request number of the first element of `places`.
     first: u32,
     places: VecDeque<PendingReply>,
     parked_bytes: usize,
     under_way: Vec<UnderWay>,
     under_way_bytes: usize,
-}
-
-/// A command that waits until its keys have members.
-#[derive(Debug)]
-pub(crate) struct Blocked {
-    pub(crate) text: Vec<u8>,
-    pub(crate) group: GroupId,
-    pub(crate) slot: u16,
-    /// The deadline, on the host's clock.
-    pub(crate) until_us: u64,
-    /// The last attempt found nothing, and no attempt is in flight.
-    pub(crate) is_parked: bool,
 }
 
 /// A request that was made from a command and has no outcome yet.
@@ -124,15 +116,14 @@ struct UnderWay {
     values: usize,
 }
 
-impl RedisClient {
+impl ReplyQueue {
     /// Whether the client is under back-pressure until some replies are sent. A blocked client is still read: otherwise
     /// its disconnect would go unnoticed, and members would be popped for it.
     pub(crate) fn is_full(&self) -> bool {
-        if self.blocked.is_some() {
+        if self.is_blocked() {
             return self.unread_bytes >= UNREAD_BYTES_MAX;
         }
-        self.waits
-            || self.waits_for_tick
+        self.resume != Resume::AtOnce
             || self.places.len() >= PLACES_MAX
             || self.parked_bytes >= PARKED_BYTES_MAX
             || self.under_way_bytes >= UNDER_WAY_BYTES_MAX
@@ -140,7 +131,27 @@ impl RedisClient {
 
     /// Whether all its commands are answered.
     pub(crate) fn is_idle(&self) -> bool {
-        self.places.is_empty() && !self.awaits_script
+        self.places.is_empty() && self.awaits != Awaits::Script
+    }
+
+    /// Whether it is in a blocking command.
+    pub(crate) fn is_blocked(&self) -> bool {
+        matches!(self.awaits, Awaits::Pop | Awaits::Members)
+    }
+
+    /// Bytes of replies that wait for earlier replies.
+    pub(crate) fn parked_bytes(&self) -> usize {
+        self.parked_bytes
+    }
+
+    /// Answers a command that needs no group.
+    pub(crate) fn reply(&mut self, reply: Vec<u8>, out: &mut Vec<u8>) {
+        if self.places.is_empty() {
+            out.extend_from_slice(&reply);
+        } else {
+            self.parked_bytes += reply.len();
+            self.places.push_back(PendingReply::Answered(reply, Then::Reply));
+        }
     }
 
     /// The path that a request to `group` may take now; `None` if it must wait for earlier replies.
@@ -160,6 +171,9 @@ impl RedisClient {
         let number = self.first.wrapping_add(self.places.len() as u32);
         self.under_way_bytes += request.bytes;
         self.count(request.group, request.class, request.path, 1);
+        if request.then == Then::Block {
+            self.awaits = Awaits::Pop;
+        }
         self.places.push_back(PendingReply::Waits(request));
         number
     }
@@ -215,54 +229,32 @@ impl RedisClient {
             self.parked_bytes -= reply.len();
             match then {
                 Then::Reply => out.extend_from_slice(&reply),
-                Then::Block => self.unblock(&reply, out),
-                Then::Watch => self.note_versions(&reply, out),
-                Then::Scan { cursor, next } => gathered::scanned(&reply, cursor, next, self.version, out),
-                Then::Part(_) => self.gathered.add(&reply),
-                Then::Last(whole) => {
-                    self.gathered.add(&reply);
-                    std::mem::take(&mut self.gathered).finish(whole, out);
+                Then::Block if Value::parse(&reply) == Some(Value::Null) => self.awaits = Awaits::Members,
+                Then::Block => {
+                    self.awaits = Awaits::Nothing;
+                    reply::translated(out, &reply, self.version);
+                }
+                Then::Watch if let Some(Value::List(versions)) = Value::parse(&reply) => {
+                    let number = |found| if let Value::Integer(found) = found { found.cast_unsigned() } else { 0 };
+                    self.watch_versions = versions.into_iter().map(number).collect();
+                    reply::simple(out, "OK");
+                }
+                Then::Watch => reply::translated(out, &reply, self.version),
+                Then::Scan { cursor, next } => merge::scanned(&reply, cursor, next, self.version, out),
+                Then::Part(_) => self.partial.add(&reply),
+                Then::Last(merge) => {
+                    self.partial.add(&reply);
+                    std::mem::take(&mut self.partial).finish(merge, out);
                 }
             }
         }
-    }
-
-    /// Handles the result of a blocking command: replies, or parks the command if it found nothing.
-    fn unblock(&mut self, text: &[u8], out: &mut Vec<u8>) {
-        match &mut self.blocked {
-            Some(blocked) if Value::parse(text) == Some(Value::Null) => blocked.is_parked = true,
-            _ => {
-                self.blocked = None;
-                reply::translated(out, text, self.version);
-            }
-        }
-    }
-
-    /// Stores the versions of the keys of the latest `WATCH`.
-    fn note_versions(&mut self, text: &[u8], out: &mut Vec<u8>) {
-        let Some(Value::List(versions)) = Value::parse(text) else {
-            self.watched.retain(|(_, version)| version.is_some());
-            return reply::translated(out, text, self.version);
-        };
-        let unknown = self.watched.iter_mut().filter(|(_, version)| version.is_none());
-        for ((_, version), found) in unknown.zip(versions) {
-            *version = Some(if let Value::Integer(found) = found { found.cast_unsigned() } else { 0 });
-        }
-        reply::simple(out, "OK");
-    }
-
-    /// Forgets a transaction and what it watches.
-    pub(crate) fn end_transaction(&mut self) {
-        (self.transaction, self.watched) = (None, Vec::new());
     }
 }
 
 impl Clients {
     /// A connection speaks the Redis protocol from now on.
     pub fn speak_redis(&mut self, id: ConnectionId) {
-        if let Some(client) = self.find(id) {
-            client.redis = Some(Box::default());
-        }
+        self.put_queue(id, Box::default());
     }
 
     #[inline]
@@ -270,16 +262,38 @@ impl Clients {
         self.slots.get(id.slot as usize).is_some_and(|client| client.redis.is_some())
     }
 
-    /// The Redis state of a connection.
-    pub(crate) fn redis(&mut self, id: ConnectionId) -> Option<&mut RedisClient> {
+    /// The queue of a Redis connection, unless that is closed.
+    pub(crate) fn queue(&mut self, id: ConnectionId) -> Option<&mut ReplyQueue> {
         self.find(id)?.redis.as_deref_mut()
+    }
+
+    /// Lends that queue. It must come back by [`Self::put_queue`] before a group runs.
+    pub(crate) fn take_queue(&mut self, id: ConnectionId) -> Option<Box<ReplyQueue>> {
+        self.find(id)?.redis.take()
+    }
+
+    pub(crate) fn put_queue(&mut self, id: ConnectionId, queue: Box<ReplyQueue>) {
+        if let Some(client) = self.find(id) {
+            client.redis = Some(queue);
+        }
+    }
+
+    /// Ends a script or a blocking command. Returns the protocol version for its reply, unless the client has gone.
+    pub(crate) fn end_wait(&mut self, id: ConnectionId) -> Option<Version> {
+        let queue = self.queue(id)?;
+        queue.awaits = Awaits::Nothing;
+        Some(queue.version)
+    }
+
+    /// The buffer for the next Redis reply: it stays behind replies that are delayed until the next tick.
+    pub(crate) fn ordered_outgoing(&mut self, id: ConnectionId) -> &mut Vec<u8> {
+        if self.find(id).is_some_and(|client| !client.late.is_empty()) { self.late(id) } else { self.outgoing(id) }
     }
 
     /// Connections whose next command waits for a tick.
     #[must_use]
     pub fn waiting_for_tick(&self) -> Vec<ConnectionId> {
-        let waits =
-            |client: &ClientState| client.open && client.redis.as_ref().is_some_and(|redis| redis.waits_for_tick);
+        let waits = |client: &ClientState| client.redis.as_ref().is_some_and(|queue| queue.resume == Resume::AtTick);
         let found = (0..).zip(&self.slots).filter(|(_, client)| waits(client));
         found.map(|(slot, client)| ConnectionId { slot, generation: client.generation }).collect()
     }
@@ -290,60 +304,32 @@ impl Clients {
         client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
     }
 
-    /// Bytes of unsent replies, including those that wait for earlier replies.
-    pub(crate) fn unsent_redis_bytes(&self, id: ConnectionId) -> usize {
-        let redis = self.slots.get(id.slot as usize).and_then(|client| client.redis.as_ref());
-        self.unsent_bytes(id) + redis.map_or(0, |redis| redis.parked_bytes)
-    }
-
-    /// Answers a command that needs no group.
-    pub(crate) fn reply_redis(&mut self, id: ConnectionId, reply: Vec<u8>) {
-        self.with_redis(id, |redis, out| {
-            if redis.places.is_empty() {
-                out.extend_from_slice(&reply);
-            } else {
-                redis.parked_bytes += reply.len();
-                redis.places.push_back(PendingReply::Answered(reply, Then::Reply));
-            }
-        });
-    }
-
     /// Answers a request if it was made for Redis clients. Returns whether it was.
     #[inline]
     pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {
-        if requester.connection == ConnectionId::SCRIPTS {
-            let (slot, mut reply) = (requester.correlation as u16, Vec::new());
+        let Requester { connection, correlation } = requester;
+        if connection == ConnectionId::SCRIPTS {
+            let (slot, mut reply) = (correlation as u16, Vec::new());
             Answer::Transaction.append(outcome, slot, Version::Three, &mut reply);
             self.script_results.push((slot, reply));
             return true;
         }
-        self.speaks_redis(requester.connection)
-            && self.with_redis(requester.connection, |redis, out| redis.answer(requester.correlation, outcome, out))
+        let Some(mut queue) = self.take_queue(connection) else { return false };
+        queue.answer(correlation, outcome, self.ordered_outgoing(connection));
+        self.put_queue(connection, queue);
+        true
     }
 
     /// Answers a request with the next tick.
     pub(crate) fn answer_late(&mut self, requester: Requester, reply: ReplyRef<'_>) {
-        if !self.speaks_redis(requester.connection) {
-            reply.append_frame(self.late(requester.connection), requester.correlation);
-            return;
+        let (Requester { connection, correlation }, mut bytes) = (requester, Vec::new());
+        match self.queue(connection) {
+            Some(queue) => queue.answer(correlation, &reply.outcome, &mut bytes),
+            None => _ = reply.append_frame(&mut bytes, correlation),
         }
-        let mut bytes = Vec::new();
-        let Some(redis) = self.redis(requester.connection) else { return };
-        redis.answer(requester.correlation, &reply.outcome, &mut bytes);
         if !bytes.is_empty() {
-            self.late(requester.connection).extend_from_slice(&bytes);
+            self.late(connection).extend_from_slice(&bytes);
         }
-    }
-
-    /// Calls `change` with the connection's Redis state and reply buffer. Returns `false` if there is no such state.
-    fn with_redis(&mut self, id: ConnectionId, change: impl FnOnce(&mut RedisClient, &mut Vec<u8>)) -> bool {
-        let Some(client) = self.find(id) else { return false };
-        let has_late = !client.late.is_empty();
-        let Some(mut redis) = client.redis.take() else { return false };
-        // Keep the order: replies that are delayed until the next tick come first.
-        change(&mut redis, if has_late { self.late(id) } else { self.outgoing(id) });
-        self.slots[id.slot as usize].redis = Some(redis);
-        true
     }
 }
 
@@ -355,7 +341,7 @@ mod tests {
 
     const DONE: OutcomeRef<'_> = OutcomeRef::Done(&[OperationResultRef::Put { replaced: false }]);
 
-    fn begin(redis: &mut RedisClient, group: u32, class: Class) -> Option<u32> {
+    fn begin(redis: &mut ReplyQueue, group: u32, class: Class) -> Option<u32> {
         let path = redis.path(group, class)?;
         let answer = if class == Class::Write { Answer::Ok } else { Answer::Value };
         Some(redis.begin(OpenRequest { group, class, path, bytes: 100, slot: 7, answer, then: Then::Reply }))
@@ -366,9 +352,9 @@ mod tests {
         let mut clients = Clients::new(1, 1 << 20, 1);
         let id = clients.open().expect("room");
         clients.speak_redis(id);
-        let redis = clients.redis(id).expect("it does");
+        let redis = clients.queue(id).expect("it does");
         let numbers: Vec<_> = (0..3).filter_map(|group| begin(redis, group, Class::Write)).collect();
-        clients.reply_redis(id, b"+PONG\r\n".to_vec());
+        redis.reply(b"+PONG\r\n".to_vec(), &mut Vec::new());
         let requester = |place: usize| Requester { connection: id, correlation: numbers[place] };
         assert!(
             clients.answer_redis(requester(1), &OutcomeRef::OutcomeUnknown)
@@ -379,14 +365,14 @@ mod tests {
         let sent = String::from_utf8(std::mem::take(clients.outgoing(id))).unwrap();
         let first_words: Vec<_> = sent.lines().map(|line| line.split(' ').next().unwrap()).collect();
         assert_eq!(first_words, ["+OK", "-TIMEOUT", "+OK", "+PONG"]);
-        let redis = clients.redis(id).expect("it does");
+        let redis = clients.queue(id).expect("it does");
         assert!(redis.is_idle() && redis.under_way.is_empty());
         assert_eq!((redis.parked_bytes, redis.under_way_bytes), (0, 0));
     }
 
     #[test]
     fn reads_and_writes_of_a_connection_keep_their_order() {
-        let mut redis = RedisClient::default();
+        let mut redis = ReplyQueue::default();
         let read = begin(&mut redis, 1, Class::Read).expect("nothing is under way");
         assert_eq!(redis.path(1, Class::Read), Some(Path::Direct));
         assert_eq!(redis.path(1, Class::Write), None, "the read would see it");
@@ -404,7 +390,7 @@ mod tests {
 
     #[test]
     fn who_asks_for_much_at_once_waits_for_replies() {
-        let mut redis = RedisClient::default();
+        let mut redis = ReplyQueue::default();
         while !redis.is_full() {
             begin(&mut redis, 1, Class::Write).expect("writes need not wait for each other");
         }

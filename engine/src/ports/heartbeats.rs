@@ -3,13 +3,13 @@
 //! They are the only messages that idle groups send.
 //!
 //! ```text
-//!   group ── Heartbeat ──> Gathered of the peer ── end of the turn ──> one frame ──> each group of the peer
-//!   group <── HeartbeatResponse ── one frame <── end of its turn ── Gathered <───────────┘
+//!   group ── Heartbeat ──> batch for the peer ── end of the turn ──> one frame ──> each group of the peer
+//!   group <── HeartbeatResponse ── one frame <── end of its turn ── batch <──────────────┘
 //! ```
 //! Invariants: a message leaves in the turn that produced it, so a ReadIndex round never waits for a tick. Each replica
 //! receives exactly the message that its peer sent. Frames are bounded: a message that does not fit, or has a different
 //! timestamp, starts a new frame.
-//! The Raft core decides when heartbeats are due. `shard/heartbeats.rs` unpacks the frames.
+//! The Raft core decides when heartbeats are due. `shard/peer_input.rs` unpacks the frames.
 
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire::{HEARTBEATS_MAX, Heartbeat, HeartbeatAnswer, HeartbeatAnswersRef, HeartbeatsRef};
@@ -17,7 +17,7 @@ use ringraft_raft::{GroupId, Message};
 
 /// This turn's heartbeats and responses from a shard's groups to one peer.
 #[derive(Debug, Default)]
-pub(crate) struct Gathered {
+pub(crate) struct HeartbeatBatch {
     heartbeats: Vec<Heartbeat>,
     sent_us: u64,
     answers: Vec<HeartbeatAnswer>,
@@ -25,7 +25,7 @@ pub(crate) struct Gathered {
     answered_us: (u64, u64),
 }
 
-impl Gathered {
+impl HeartbeatBatch {
     /// Adds a heartbeat or a heartbeat response; no other message is allowed. If it cannot share a frame with the
     /// current batch, that batch is queued first. Returns whether `outgoing` got a new frame.
     pub(crate) fn take(&mut self, group: GroupId, message: &Message, outgoing: &mut Outgoing) -> bool {
@@ -112,35 +112,35 @@ mod tests {
 
     #[test]
     fn a_turn_makes_one_frame_of_each_kind() {
-        let (mut gathered, mut outgoing) = (Gathered::default(), Outgoing::new(1 << 20));
+        let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
         for group in 0..3 {
-            assert!(!gathered.take(GroupId(group), &heartbeat(9), &mut outgoing));
+            assert!(!heartbeats.take(GroupId(group), &heartbeat(9), &mut outgoing));
             let answer = Message::HeartbeatResponse { term: 2, read_sequence: 4, sent_us: 8, shield_us: 7 };
-            assert!(!gathered.take(GroupId(group), &answer, &mut outgoing));
+            assert!(!heartbeats.take(GroupId(group), &answer, &mut outgoing));
         }
         assert!(outgoing.is_empty(), "until the turn ends");
-        assert!(gathered.flush(&mut outgoing));
+        assert!(heartbeats.flush(&mut outgoing));
         assert_eq!(frames(&mut outgoing), [(FrameKind::Heartbeats, 9, 3), (FrameKind::HeartbeatAnswers, 8, 3)]);
-        assert!(!gathered.flush(&mut outgoing), "each once");
+        assert!(!heartbeats.flush(&mut outgoing), "each once");
     }
 
     #[test]
     fn frames_are_bounded_and_of_one_time() {
-        let (mut gathered, mut outgoing) = (Gathered::default(), Outgoing::new(1 << 20));
+        let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
         for group in 0..HEARTBEATS_MAX as u32 + 1 {
-            gathered.take(GroupId(group), &heartbeat(9), &mut outgoing);
+            heartbeats.take(GroupId(group), &heartbeat(9), &mut outgoing);
         }
-        gathered.take(GroupId(5_000), &heartbeat(10), &mut outgoing);
-        gathered.flush(&mut outgoing);
+        heartbeats.take(GroupId(5_000), &heartbeat(10), &mut outgoing);
+        heartbeats.flush(&mut outgoing);
         let expected = [(9, HEARTBEATS_MAX), (9, 1), (10, 1)];
         assert_eq!(frames(&mut outgoing), expected.map(|(sent_us, groups)| (FrameKind::Heartbeats, sent_us, groups)));
     }
 
     #[test]
-    fn what_was_gathered_for_a_broken_link_is_forgotten() {
-        let (mut gathered, mut outgoing) = (Gathered::default(), Outgoing::new(1 << 20));
-        gathered.take(GroupId(1), &heartbeat(9), &mut outgoing);
-        gathered.clear();
-        assert!(!gathered.flush(&mut outgoing) && outgoing.is_empty());
+    fn what_was_batched_for_a_broken_link_is_forgotten() {
+        let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
+        heartbeats.take(GroupId(1), &heartbeat(9), &mut outgoing);
+        heartbeats.clear();
+        assert!(!heartbeats.flush(&mut outgoing) && outgoing.is_empty());
     }
 }

@@ -1,0 +1,108 @@
+//! Checks and audits an operator's request, and gives it to the part that handles it.
+
+use ringraft_access::{ClusterRight, change};
+use ringraft_net::slots;
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::Disk;
+
+use super::control::{Control, TopologyChange, topology_reply};
+use super::introductions::Introductions;
+use super::port::ShardPort;
+use super::reload::Reloads;
+use crate::group::Group;
+use crate::ports::clients::{Clients, ConnectionId, Requester};
+use crate::ports::io::Io;
+
+/// Takes a request. The error is a reply that is due at once; otherwise the part replies later.
+pub(super) fn take<D: Disk>(
+    request: AdminRequest,
+    requester: Requester,
+    control: &mut Control,
+    reloads: &mut Reloads,
+    introductions: &Introductions,
+    shard: &mut ShardPort<'_, D>,
+) -> Result<(), AdminReply> {
+    allow(&request, requester.connection, &mut shard.io.clients, shard.io.now_us)?;
+    let change = match request {
+        AdminRequest::Access => return control.ask_users(None, requester, shard),
+        AdminRequest::SetAccess { text } => return control.ask_users(Some(text), requester, shard),
+        AdminRequest::Transfer { group, to }
+            if group < shard.settings.groups && to != 0 && shard.settings.topology.node(NodeId(to)).is_none() =>
+        {
+            let message = format!("the cluster has no node {to}");
+            return Err(AdminReply::Refused { code: AdminRefusal::UnknownNode, message });
+        }
+        AdminRequest::Transfer { group, to } => {
+            return ask_replica(group, control, shard, |replica, io| replica.transfer(to, requester, io));
+        }
+        AdminRequest::Snapshot { group } => {
+            return ask_replica(group, control, shard, |replica, io| {
+                replica.snapshots.request(None, requester, replica.state.last_applied(), &io.storage)
+            });
+        }
+        AdminRequest::ReadSnapshot { group, index, offset } => {
+            return ask_replica(group, control, shard, |replica, io| match index {
+                0 => replica.snapshots.request(Some(offset), requester, replica.state.last_applied(), &io.storage),
+                _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
+            });
+        }
+        AdminRequest::Topology => return Err(topology_reply(shard.settings)),
+        AdminRequest::Reload => return reloads.ask(requester),
+        AdminRequest::Times => {
+            return Err(AdminReply::Times { node: shard.settings.node.0, entries: shard.io.metrics.timeline.entries() });
+        }
+        AdminRequest::AddNode { node, addresses, instance } => TopologyChange::Add { node: NodeId(node), addresses, instance },
+        AdminRequest::RemoveNode { node } => TopologyChange::Remove { node: NodeId(node) },
+        AdminRequest::ReplaceNode { old, node, addresses, instance } => {
+            TopologyChange::Replace { old: NodeId(old), node: NodeId(node), addresses, instance }
+        }
+    };
+    control.change_nodes(change, requester, introductions, shard)
+}
+
+/// Checks that the client has the right for a request, and audits it.
+fn allow(request: &AdminRequest, client: ConnectionId, clients: &mut Clients, now_us: u64) -> Result<(), AdminReply> {
+    let right = match request {
+        AdminRequest::Topology | AdminRequest::Times => ClusterRight::Status,
+        AdminRequest::Transfer { .. } | AdminRequest::Snapshot { .. } | AdminRequest::Reload => ClusterRight::Operate,
+        AdminRequest::AddNode { .. } | AdminRequest::RemoveNode { .. } | AdminRequest::ReplaceNode { .. } => {
+            ClusterRight::Nodes
+        }
+        AdminRequest::Access | AdminRequest::SetAccess { .. } => ClusterRight::Access,
+        AdminRequest::ReadSnapshot { .. } => ClusterRight::Backup,
+    };
+    if let Err(denied) = clients.caller(client).check_cluster(right) {
+        let message = denied.to_string();
+        match change(request) {
+            Some(action) => clients.note_denied_as(client, "change", &action, &message, now_us),
+            None => clients.note_denied(client, "see the state of the cluster", &message, now_us),
+        }
+        return Err(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
+    }
+    if !matches!(request, AdminRequest::SetAccess { .. }) {
+        clients.note_operator(client, request); // the leader audits changes to users
+    }
+    Ok(())
+}
+
+/// Passes a request to a group's replica, if that is here.
+fn ask_replica<D: Disk>(
+    group: u32,
+    control: &Control,
+    shard: &mut ShardPort<'_, D>,
+    ask: impl FnOnce(&mut Group, &mut Io<D>) -> Result<(), AdminReply>,
+) -> Result<(), AdminReply> {
+    let settings = shard.settings;
+    if group >= settings.groups {
+        let message = format!("there is no group {group}; groups are 0 to {}", settings.groups - 1);
+        return Err(AdminReply::Refused { code: AdminRefusal::UnknownGroup, message });
+    }
+    if !shard.groups.lives_here(GroupId(group)) {
+        return Err(AdminReply::Moved { group, shard: slots::shard_of_group(group, settings.shards) });
+    }
+    match shard.groups.get_mut(GroupId(group)) {
+        Some(replica) => ask(replica, shard.io),
+        None => Err(AdminReply::NotLeader { group, leader: control.leaders.hint(GroupId(group), settings, shard.groups) }),
+    }
+}

@@ -1,0 +1,124 @@
+//! Cuts the bytes of a client into frames, and gives each to the part that handles its kind.
+//!
+//! Data path 1/9.
+
+use std::rc::Rc;
+
+use ringraft_access::ClusterRight;
+use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::frame::{self, Frame, FrameKind};
+use ringraft_net::wire;
+use ringraft_wal::Disk;
+
+use super::admission::Admission;
+use super::port::port;
+use super::redis::{Redis, RedisAction, RedisPort};
+use super::status::error_json;
+use super::{Shard, admin, watches};
+use crate::ports::clients::{ConnectionId, Path, Requester};
+use crate::ports::protocol_error::ClientError;
+
+impl<D: Disk> Shard<D> {
+    /// Processes the bytes that a client sent. It takes complete frames together with their buffer, and leaves an incomplete
+    /// frame in a fresh one. While the connection is [full](crate::ports::clients::Clients::is_full), complete frames stay
+    /// too: the host stops reading, and calls again after it has sent some replies.
+    ///
+    /// # Errors
+    /// The connection must close; the error says why. Its earlier requests are still answered if possible.
+    pub fn client_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), String> {
+        let result = if self.io.clients.speaks_redis(connection) {
+            self.redis_bytes(connection, received)
+        } else {
+            self.client_frames(connection, received).inspect_err(|_| self.io.counters.bad_frames += 1)
+        };
+        result.map_err(|error| error.to_string())
+    }
+
+    fn client_frames(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), ClientError> {
+        let limits = self.settings.limits.client();
+        let is_part = matches!(frame::bytes_needed(received.filled(), &limits), Ok(needed) if needed > received.filled().len());
+        if is_part || self.io.clients.is_full(connection) {
+            return Ok(());
+        }
+        let mut buffer = self.buffers.take(&mut self.io.counters);
+        std::mem::swap(Rc::get_mut(&mut buffer).expect("a spare buffer is not shared"), received);
+        let mut start = 0;
+        let mut take_all = || {
+            while let Some(parsed) = frame::parse(&buffer.filled()[start..], &limits)? {
+                self.client_frame(connection, &buffer, &parsed)?;
+                start += parsed.total_bytes;
+                if self.io.clients.is_full(connection) {
+                    break;
+                }
+            }
+            Ok(())
+        };
+        let result = take_all();
+        received.extend(&buffer.filled()[start..]);
+        self.buffers.hold(buffer);
+        result
+    }
+
+    fn client_frame(&mut self, connection: ConnectionId, buffer: &Rc<ReceiveBuffer>, parsed: &Frame<'_>) -> Result<(), ClientError> {
+        let requester = Requester { connection, correlation: parsed.correlation };
+        match parsed.kind {
+            FrameKind::Request => {
+                self.redis.note_others(self.io.now_us);
+                self.admission().request(connection, buffer, parsed, Path::Direct);
+            }
+            FrameKind::Status => {
+                let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
+                let json = denied.map_or_else(|denied| error_json(&denied.to_string()), |()| self.status_json());
+                wire::append_status_reply(self.io.clients.outgoing(connection), parsed.correlation, &json);
+            }
+            FrameKind::Admin => {
+                let (request, introductions) = (wire::view_admin_request(parsed.head)?, self.founding.introductions());
+                let (control, reloads) = (&mut self.control, &mut self.reloads);
+                if let Err(reply) = admin::take(request, requester, control, reloads, introductions, &mut port!(self)) {
+                    self.io.reply_admin(requester, &reply);
+                }
+            }
+            FrameKind::Watch => watches::watch(requester, wire::view_watch_request(parsed.head)?, &mut port!(self)),
+            FrameKind::Unwatch => watches::unwatch(requester, &mut port!(self)),
+            FrameKind::Goodbye => return Err(ClientError::Goodbye),
+            other => return Err(ClientError::Kind(other)),
+        }
+        Ok(())
+    }
+
+    fn redis_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), ClientError> {
+        let shard = RedisPort::new(port!(self), &self.control.leaders);
+        let (batch, result) = self.redis.client_bytes(connection, received, shard);
+        if !batch.is_empty() {
+            self.carry_out(RedisAction::Submit(connection, batch));
+        }
+        result
+    }
+
+    /// Lets the Redis front end take a step, and does what it asks for.
+    pub(super) fn run_redis(&mut self, step: impl FnOnce(&mut Redis, &mut RedisPort<'_>) -> Vec<RedisAction>) {
+        for action in step(&mut self.redis, &mut RedisPort::new(port!(self), &self.control.leaders)) {
+            self.carry_out(action);
+        }
+    }
+
+    fn carry_out(&mut self, action: RedisAction) {
+        match action {
+            RedisAction::Submit(connection, batch) => {
+                if connection != ConnectionId::SCRIPTS {
+                    self.redis.note_others(self.io.now_us);
+                }
+                self.admission().submit(connection, batch);
+            }
+            RedisAction::Pause(group) => self.groups.get_mut(group).into_iter().for_each(|group| group.writes.pause()),
+            RedisAction::Prefer(group, requester) => {
+                self.groups.get_mut(group).into_iter().for_each(|group| group.writes.prefer(requester));
+            }
+        }
+    }
+
+    #[inline]
+    pub(super) fn admission(&mut self) -> Admission<'_, D> {
+        Admission::new(port!(self), &mut self.buffers, &self.control)
+    }
+}

@@ -1,0 +1,165 @@
+//! A shard as a member of its node and its cluster: what it exchanges after a tick, and what its host asks about that.
+
+use std::sync::Arc;
+
+use ringraft_access::Access;
+use ringraft_net::wire;
+use ringraft_raft::{EntryId, GroupId, NodeId};
+use ringraft_wal::Disk;
+
+use super::board::NodeBoard;
+use super::control::Contact;
+use super::port::port;
+use super::replicas::ReplicaError;
+use super::{Shard, Target};
+use crate::group::leadership::LeaderChange;
+use crate::ports::clients::ConnectionId;
+use crate::topology::Topology;
+
+impl<D: Disk> Shard<D> {
+    /// Exchanges state with the node's other shards. The host calls it after each tick.
+    pub fn exchange(&mut self, board: &mut NodeBoard) {
+        let is_source = self.settings.shard == 0;
+        self.control.read_board(board);
+        if is_source {
+            if let Some(topology) = self.control.lead.read_topology(&mut port!(self)) {
+                self.adopt(Arc::new(topology));
+            }
+            self.control.users.publish(board);
+        }
+        self.control.users.adopt(board, &mut port!(self));
+        self.adopt(Arc::clone(board.meet(&self.settings.topology, is_source)));
+        if self.control.has_new_contacts(&self.settings) {
+            self.meet_contacts();
+        }
+        self.founding.follow(board.introductions(), self.ticks);
+        for (group, to) in board.take_transfer_requests(self.settings.shard) {
+            if let Some(replica) = self.groups.get_mut(group) {
+                replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
+            }
+        }
+        if let Some(live) = self.reloads.exchange(board, &mut port!(self)) {
+            self.settings.live = live;
+        }
+        self.gauges.exchange(board, self.buffers.bytes(), &mut self.fitness, &mut port!(self));
+        if self.settings.is_report_due(self.ticks) {
+            self.control.gossip.publish(board, &port!(self));
+            self.io.metrics.end_second();
+            board.publish_sample(self.settings.shard, self.sample());
+            board.note_transitions(self.io.metrics.take_transitions());
+            self.follow_topology();
+        }
+        if is_source {
+            self.control.tick(board, &mut port!(self));
+        }
+    }
+
+    /// Switches to a topology, if it is a new one.
+    fn adopt(&mut self, topology: Arc<Topology>) {
+        if topology != self.settings.topology {
+            self.settings.topology = topology;
+            self.meet_contacts();
+            self.follow_topology();
+        }
+    }
+
+    /// Updates the links to match the topology and the reported nodes.
+    fn meet_contacts(&mut self) {
+        if let Some(nodes) = self.control.update_contacts(&self.settings) {
+            self.set_peers(&nodes);
+        }
+    }
+
+    fn follow_topology(&mut self) {
+        if !self.is_removed() {
+            self.replicas.follow_topology(&self.control.leaders, &mut port!(self));
+        }
+    }
+
+    /// The topology this shard acts on.
+    #[must_use]
+    pub fn topology(&self) -> &Arc<Topology> {
+        &self.settings.topology
+    }
+
+    /// The topology as clients see it, with the leaders that are known here.
+    #[must_use]
+    pub fn client_topology(&self) -> wire::Topology {
+        self.control.leaders.client_topology(&self.settings, &self.groups)
+    }
+
+    /// The nodes that this shard links to. The `Arc` is replaced only when the list changes.
+    #[must_use]
+    pub fn contacts(&self) -> &Arc<Vec<Contact>> {
+        &self.control.contacts
+    }
+
+    /// The nodes that may link to this one. Empty, meaning any node, if it reaches no node of its topology and does not
+    /// lead group 0: those nodes may all be gone, and a node that dials in may know more.
+    #[must_use]
+    pub fn admitted(&self) -> Vec<u64> {
+        self.control.admitted(&self.settings, &self.groups, &self.io.peers)
+    }
+
+    /// Whether this node was permanently removed, according to group 0's log or to a majority of the other nodes that
+    /// it last knew. If only a minority says so, the node idles and keeps its data. Other removed nodes may still talk
+    /// to it.
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        self.control.is_removed(&self.settings)
+    }
+
+    /// Records that a peer, dialed at its topology address, refused the link because this node was removed.
+    pub fn refused_as_removed(&mut self, by: NodeId) {
+        self.control.refused_by.extend(self.settings.topology.node(by).map(|_| by));
+    }
+
+    /// The rights that this shard enforces.
+    #[must_use]
+    pub fn access(&self) -> &Access {
+        &self.control.users.access
+    }
+
+    /// Takes the clients that have lost all rights, with the reason. The host closes their connections.
+    pub fn take_dismissed(&mut self) -> Vec<(ConnectionId, String)> {
+        std::mem::take(&mut self.control.users.dismissed)
+    }
+
+    /// Sets the target members of a group, if it has a replica here.
+    pub fn set_target(&mut self, group: u32, target: Target) {
+        self.groups.set_target(GroupId(group), target);
+    }
+
+    /// Sets the peers to `nodes`, except this node. Links to all others are dropped.
+    pub fn set_peers(&mut self, nodes: &[NodeId]) {
+        let mut peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != self.settings.node).collect();
+        peers.sort_unstable();
+        peers.dedup();
+        for gone in self.io.peers.set(&peers) {
+            self.groups.for_each(|group| group.on_unreachable(gone, &mut self.io));
+        }
+    }
+
+    /// The groups this node holds a replica of.
+    pub fn replicas(&self) -> impl Iterator<Item = u32> + '_ {
+        self.groups.iter().map(|group| group.id().0)
+    }
+
+    /// Creates an empty replica of a group. It knows no members until its leader sends them.
+    ///
+    /// # Errors
+    /// The replica exists, does not belong to this shard, or cannot be created now.
+    pub fn create_replica(&mut self, group: u32) -> Result<(), ReplicaError> {
+        self.replicas.create(group, &mut port!(self))
+    }
+
+    /// Drops the replica of a group that this node has left. Its log and snapshots are removed; its term and vote stay.
+    /// `proof` comes from a leader of the group: an entry that is committed under a configuration without this node
+    /// ([`crate::ports::views::MembershipView::excludes`]). Pending requests are told that this node is not the leader.
+    ///
+    /// # Errors
+    /// The replica does not exist, may still be needed, or cannot be dropped now.
+    pub fn drop_replica(&mut self, group: u32, proof: EntryId) -> Result<(), ReplicaError> {
+        self.replicas.drop(group, proof, &mut port!(self))
+    }
+}

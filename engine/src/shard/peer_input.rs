@@ -1,0 +1,143 @@
+//! Cuts the bytes of a peer into frames, and gives each to its replica or to the control plane.
+//!
+//! Data path 6b/9.
+
+use ringraft_net::frame::{self, Frame, FrameKind};
+use ringraft_net::limits::Limits;
+use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage};
+use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
+use ringraft_wal::Disk;
+
+use super::Shard;
+use super::port::{ShardPort, port};
+use crate::group::Group;
+use crate::group::reads::ReadIndexId;
+use crate::ports::convert;
+use crate::ports::io::Io;
+use crate::ports::protocol_error::PeerError;
+
+impl<D: Disk> Shard<D> {
+    /// Processes bytes from the peer `from`. Returns how many were consumed; the rest is an incomplete frame.
+    ///
+    /// # Errors
+    /// The link must close: a frame or its records are damaged or do not belong here, or `from` was removed from the
+    /// cluster, which it learns when it dials again.
+    pub fn peer_bytes(&mut self, from: NodeId, bytes: &[u8]) -> Result<usize, String> {
+        self.peer_frames(from, bytes).map_err(|error| error.to_string())
+    }
+
+    fn peer_frames(&mut self, from: NodeId, bytes: &[u8]) -> Result<usize, PeerError> {
+        if self.settings.topology.removed().binary_search(&from.0).is_ok() {
+            return Err(PeerError::Removed(from));
+        }
+        let limits = Limits { frame_bytes_max: Limits::PEER.frame_bytes_max, ..self.settings.limits.client() };
+        let mut start = 0;
+        while let Some(parsed) = frame::parse(&bytes[start..], &limits)? {
+            start += parsed.total_bytes;
+            if self.founding.is_newcomer() && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
+                continue; // to the other nodes' groups, this node appears to be down
+            }
+            self.io.metrics.timeline.caused_by(from.0);
+            if parsed.kind == FrameKind::Append {
+                self.redis.note_others(self.io.now_us);
+            }
+            let (shard, head) = (&mut port!(self), parsed.head);
+            match parsed.kind {
+                FrameKind::Report if parsed.correlation == wire::CONDITION => self.gauges.on_condition(from, head, shard),
+                FrameKind::Report => self.control.gossip.on_report(from, head, shard),
+                FrameKind::TransferWish => self.control.gossip.on_transfer_request(head, shard),
+                _ => replica_frame(from, &parsed, shard),
+            }?;
+        }
+        Ok(start)
+    }
+}
+
+fn replica_frame<D: Disk>(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+    let Frame { head, tail, .. } = *parsed;
+    match parsed.kind {
+        FrameKind::Raft => raft_message(from, &wire::view_peer_message(head)?, shard),
+        FrameKind::Append => {
+            let (group, append) = convert::append_from_wire(&wire::view_peer_message(head)?)?;
+            let mut taken = Ok(());
+            with_replica(group.0, shard, |replica, io| taken = replica.on_append(from, &append, tail, io))?;
+            taken
+        }
+        FrameKind::Digest => {
+            let digest = wire::view_digest(head)?;
+            with_replica(digest.group, shard, |replica, io| {
+                match replica.state.digests().compare(replica.id(), digest.index, digest.hash) {
+                    Ok(is_compared) => io.counters.digests_compared += u64::from(is_compared),
+                    Err(fatal) => io.storage.fail(fatal),
+                }
+            })
+        }
+        FrameKind::Snapshot => {
+            let piece = wire::view_snapshot_piece(head)?;
+            with_replica(piece.group, shard, |replica, io| replica.on_snapshot_piece(from, &piece, tail, io))
+        }
+        FrameKind::SnapshotAnswer => {
+            let answer = wire::view_snapshot_answer(head)?;
+            with_replica(answer.group, shard, |replica, io| replica.on_snapshot_answer(from, &answer, io))
+        }
+        FrameKind::Heartbeats => {
+            let view = wire::view_heartbeats(head)?;
+            let sent_us = view.sent_us.to_native();
+            view.heartbeats().try_for_each(|Heartbeat { group, term, leader_commit, read_sequence }| {
+                heartbeat(from, group, Message::Heartbeat { term, leader_commit, read_sequence, sent_us }, shard)
+            })
+        }
+        FrameKind::HeartbeatAnswers => {
+            let view = wire::view_heartbeat_answers(head)?;
+            let (sent_us, shield_us) = (view.sent_us.to_native(), view.shield_us.to_native());
+            view.answers().try_for_each(|HeartbeatAnswer { group, term, read_sequence }| {
+                heartbeat(from, group, Message::HeartbeatResponse { term, read_sequence, sent_us, shield_us }, shard)
+            })
+        }
+        other => Err(PeerError::Kind(other)),
+    }
+}
+
+fn raft_message<D: Disk>(from: NodeId, message: &PeerMessage, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+    match message.body {
+        PeerBody::ReadIndex { incarnation, question } => {
+            let id = ReadIndexId { incarnation, number: question };
+            with_replica(message.group, shard, |replica, io| replica.on_read_index(from, id, io))
+        }
+        PeerBody::ReadIndexResponse { incarnation, question, index, confirmed } => {
+            let (id, index) = (ReadIndexId { incarnation, number: question }, confirmed.then_some(index));
+            with_replica(message.group, shard, |replica, io| replica.on_read_index_response(from, id, index, io))
+        }
+        PeerBody::TimeoutNow if shard.stopping => Ok(()), // keep leading, or pick a successor that is staying
+        _ => {
+            let (group, message) = convert::from_wire(message)?;
+            with_replica(group.0, shard, |replica, io| replica.on_message(from, message, io))
+        }
+    }
+}
+
+/// Delivers a heartbeat or its response to a replica, which can stay quiesced. Idle groups send nothing else.
+fn heartbeat<D: Disk>(from: NodeId, group: u32, message: Message, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+    match shard.groups.step_quiesced(GroupId(group), from, &message) {
+        Some(QuiescedStep::Handled) => {}
+        Some(QuiescedStep::Reply(answer)) => shard.io.peers.send(from, GroupId(group), &answer),
+        Some(QuiescedStep::Wake) | None => {
+            if !shard.groups.wake_briefly(GroupId(group), |replica| replica.on_message(from, message, shard.io)) {
+                return with_replica(group, shard, |_, _| {});
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Gives a frame to its replica. A missing one is counted but is not an error: members change.
+fn with_replica<D: Disk>(group: u32, shard: &mut ShardPort<'_, D>, take: impl FnOnce(&mut Group, &mut Io<D>)) -> Result<(), PeerError> {
+    if !shard.groups.lives_here(GroupId(group)) {
+        return Err(PeerError::OtherShard(GroupId(group)));
+    }
+    match shard.groups.get_mut(GroupId(group)) {
+        Some(replica) => take(replica, shard.io),
+        None => shard.io.counters.frames_without_replica += 1,
+    }
+    Ok(())
+}

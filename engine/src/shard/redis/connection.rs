@@ -1,0 +1,127 @@
+//! One Redis connection while its commands run: it answers them, or turns them into requests to a group.
+
+use ringraft_access::ClusterRight;
+use ringraft_net::redis::commands::Class;
+use ringraft_net::redis::reply;
+use ringraft_raft::GroupId;
+
+use super::data::{DataRequest, Destination};
+use super::port::{RedisPort, Responder};
+use super::session::RedisSession;
+use crate::group::writes::COSTLY_BYTES;
+use crate::ports::clients::{ConnectionId, ReplyQueue, Then};
+use crate::shard::admission::RequestBatch;
+
+/// What has become of a command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Next {
+    /// It is answered, or will be.
+    Taken,
+    /// It is retried after some replies have been sent.
+    Waits,
+    /// It is retried at the next tick.
+    WaitsForTick,
+    /// It is answered, and the connection ends.
+    Ends,
+}
+
+/// A connection, looked up once for all commands of a read.
+pub(super) struct Connection<'a> {
+    pub(super) id: ConnectionId,
+    pub(super) session: &'a mut RedisSession,
+    pub(super) queue: Box<ReplyQueue>,
+    pub(super) shard: RedisPort<'a>,
+    /// The requests made of those commands.
+    pub(super) batch: RequestBatch,
+}
+
+impl Connection<'_> {
+    pub(super) fn is_full(&self) -> bool {
+        self.shard.clients.is_full_with(self.id, Some(&self.queue))
+    }
+
+    /// Bytes of unsent replies, including those that wait for earlier replies.
+    pub(super) fn unsent_bytes(&self) -> usize {
+        self.shard.clients.unsent_bytes(self.id) + self.queue.parked_bytes()
+    }
+
+    /// Answers a command with what `encode` appends.
+    pub(super) fn reply(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> Next {
+        let mut out = Vec::new();
+        encode(&mut out);
+        self.queue.reply(out, self.shard.clients.ordered_outgoing(self.id));
+        Next::Taken
+    }
+
+    /// Replies with an error. If a transaction is open, none of its commands will be executed.
+    pub(super) fn refuse(&mut self, text: &str) -> Next {
+        if let Some(transaction) = &mut self.session.transaction {
+            transaction.is_broken = true;
+        }
+        self.reply(|out| reply::error(out, text))
+    }
+
+    /// Replies to a command that affects all clients of this address. Returns whether the client has the right to it.
+    pub(super) fn confirm_operator(&mut self, action: &'static str, out: &mut Vec<u8>) -> bool {
+        let allowed = self.shard.clients.caller(self.id).check_cluster(ClusterRight::Operate);
+        match &allowed {
+            Ok(()) => reply::simple(out, "OK"),
+            Err(denied) => {
+                self.shard.clients.note_denied(self.id, action, &denied.to_string(), self.shard.now.clock_us);
+                reply::error(out, &format!("NOPERM {denied}"));
+            }
+        }
+        allowed.is_ok()
+    }
+
+    /// Turns a command into a request, if it may run now.
+    pub(super) fn ask(&mut self, asked: &DataRequest<'_>, then: Then) -> Next {
+        let slot = match asked.slot() {
+            Ok(slot) => slot,
+            Err(error) => return self.refuse(&error.to_string()),
+        };
+        let group = self.shard.group_of(slot);
+        if self.queue.path(group.0, asked.class).is_none() {
+            return Next::Waits;
+        }
+        if let Some(next) = self.redirect(group, slot, self.session.reads_here && asked.class == Class::Read) {
+            return next;
+        }
+        let replica = self.shard.groups.get(group);
+        let cost_bytes = replica.map_or(0, |replica| replica.state.cost_bytes(&asked.operations));
+        let under_way = self.batch.cost_bytes + replica.map_or(0, |replica| replica.writes.cost_bytes());
+        if under_way > 0 && under_way + cost_bytes > COSTLY_BYTES {
+            return Next::Waits; // the pipeline resumes when some commands finish
+        }
+        self.batch.cost_bytes += cost_bytes;
+        self.begin(group, slot, asked, then)
+    }
+
+    /// Adds the request for a command to the batch. The caller has checked that it may run now.
+    pub(super) fn begin(&mut self, group: GroupId, slot: u16, asked: &DataRequest<'_>, then: Then) -> Next {
+        let reads_here = asked.class == Class::Read && (self.session.reads_here || !self.shard.leads(group));
+        asked.begin(Destination { group, slot, reads_here }, then, &mut self.queue, &mut self.batch);
+        Next::Taken
+    }
+
+    /// Handles a command for a group that is led elsewhere or has no leader. `None` if this shard serves it.
+    pub(super) fn redirect(&mut self, group: GroupId, slot: u16, reads_here: bool) -> Option<Next> {
+        let since = self.session.leaderless.take_if(|(of, _)| *of == group).map(|(_, since)| since);
+        Some(match self.shard.responder(group, reads_here) {
+            Responder::Here => return None,
+            Responder::At(address) => {
+                self.shard.counters.moved += 1;
+                self.refuse(&format!("MOVED {slot} {address}"))
+            }
+            Responder::Unknown => {
+                let since = since.unwrap_or(self.shard.ticks);
+                self.session.leaderless = Some((group, since));
+                if self.shard.ticks < since + 2 * u64::from(self.shard.settings.consensus.election_ticks_max) {
+                    Next::WaitsForTick
+                } else {
+                    self.refuse("CLUSTERDOWN Hash slot not served")
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! All that the Redis front end sees of its shard, and what it may ask of it.
+//!
+//! It reads groups and routes, and writes only to clients and counters. It reaches neither the disk nor a peer.
+
+use ringraft_net::limits::Limits;
+use ringraft_net::slots;
+use ringraft_net::wire::Condition;
+use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::Disk;
+
+use super::cluster;
+use crate::group::Group;
+use crate::metrics::counters::Counters;
+use crate::metrics::record::Tally;
+use crate::ports::clients::{Clients, ConnectionId, Requester};
+use crate::ports::io::Now;
+use crate::ports::peers::Peers;
+use crate::shard::admission::RequestBatch;
+use crate::shard::control::Leaders;
+use crate::shard::groups::Groups;
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
+
+/// What the shard must do for the front end.
+pub(in crate::shard) enum RedisAction {
+    /// Admit these requests.
+    Submit(ConnectionId, RequestBatch),
+    /// Make no entry in this group until its proposed writes are applied.
+    Pause(GroupId),
+    /// Put the request that was just admitted before the other queued writes of its group.
+    Prefer(GroupId, Requester),
+}
+
+/// The shard, as the front end sees it.
+pub(in crate::shard) struct RedisPort<'a> {
+    pub(super) settings: &'a ShardSettings,
+    pub(super) groups: &'a Groups,
+    pub(super) leaders: &'a Leaders,
+    pub(super) peers: &'a Peers,
+    pub(super) room: &'a Condition,
+    pub(super) now: Now,
+    pub(super) ticks: u64,
+    pub(super) clients: &'a mut Clients,
+    pub(super) counters: &'a mut Counters,
+    pub(super) tally: &'a mut Tally,
+    pub(super) more_work: &'a mut bool,
+}
+
+/// Where a group's requests are served.
+pub(super) enum Responder {
+    Here,
+    At(String),
+    Unknown,
+}
+
+impl<'a> RedisPort<'a> {
+    #[inline]
+    pub(in crate::shard) fn new<D: Disk>(shard: ShardPort<'a, D>, leaders: &'a Leaders) -> Self {
+        let ShardPort { settings, groups, io, ticks, .. } = shard;
+        let (now, peers, room) = (io.now(), &io.peers, &io.room.own);
+        let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
+        Self { settings, groups, leaders, peers, room, now, ticks, clients, counters, tally, more_work: &mut io.more_work }
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        self.settings.limits.client()
+    }
+
+    pub(super) fn group_of(&self, slot: u16) -> GroupId {
+        GroupId(slots::group_of_slot(slot, self.settings.groups))
+    }
+
+    pub(super) fn leads(&self, group: GroupId) -> bool {
+        self.groups.get(group).is_some_and(Group::is_leader)
+    }
+
+    pub(super) fn leads_any(&self) -> bool {
+        self.groups.iter().any(Group::is_leader)
+    }
+
+    /// Where the requests for a group are served.
+    pub(super) fn responder(&self, group: GroupId, reads_here: bool) -> Responder {
+        if self.groups.get(group).is_some_and(|replica| replica.is_leader() || reads_here) {
+            return Responder::Here;
+        }
+        let shard = slots::shard_of_group(group.0, self.settings.shards);
+        let is_own = |node| node == self.settings.node && shard == self.settings.shard;
+        let leader = self.reachable_leader(group).filter(|node| !is_own(*node));
+        let node = leader.and_then(|node| self.settings.topology.node(node));
+        match node.and_then(|node| node.addresses.get(usize::from(shard))) {
+            Some(address) => Responder::At(cluster::plain(address)),
+            None => Responder::Unknown,
+        }
+    }
+
+    /// The group's leader, if it is reachable. A local replica takes precedence over reports.
+    pub(super) fn reachable_leader(&self, group: GroupId) -> Option<NodeId> {
+        let leader = match self.groups.get(group) {
+            Some(replica) => replica.core().leader(),
+            None => self.leaders.of(group, self.settings, self.groups),
+        };
+        leader.filter(|node| self.is_reachable(*node))
+    }
+
+    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+        node == self.settings.node || self.peers.is_connected(node)
+    }
+}

@@ -1,0 +1,99 @@
+//! What a Redis client has set for its connection: its name, its transaction, the keys that it watches.
+
+use ringraft_net::limits::Limits;
+use ringraft_raft::GroupId;
+
+use crate::ports::clients::{Clients, ConnectionId, ReplyQueue};
+
+/// The sessions of a shard's connections, by slot.
+#[derive(Debug, Default)]
+pub(super) struct Sessions(Vec<Option<(ConnectionId, RedisSession)>>);
+
+impl Sessions {
+    /// The session of an open connection. It begins with the first command.
+    pub(super) fn of(&mut self, id: ConnectionId) -> &mut RedisSession {
+        let slot = id.slot as usize;
+        self.0.resize_with(self.0.len().max(slot + 1), || None);
+        self.0[slot].take_if(|(owner, _)| *owner != id);
+        &mut self.0[slot].get_or_insert_with(|| (id, RedisSession::default())).1
+    }
+
+    pub(super) fn forget_closed(&mut self, clients: &Clients) {
+        self.0.iter_mut().for_each(|session| _ = session.take_if(|(id, _)| !clients.is_open(*id)));
+    }
+}
+
+/// The state of one connection between its commands.
+#[derive(Debug, Default)]
+pub(super) struct RedisSession {
+    /// Replicas may answer its reads (`READONLY`).
+    pub(super) reads_here: bool,
+    /// The name it gave itself.
+    pub(super) name: Vec<u8>,
+    /// The leaderless group that the client waits for, and the tick when the wait began.
+    pub(super) leaderless: Option<(GroupId, u64)>,
+    /// The minimum length of the next command, in bytes.
+    pub(super) needed_bytes: usize,
+    /// The commands since `MULTI`.
+    pub(super) transaction: Option<Transaction>,
+    /// Keys that must not change before `EXEC`, with their versions.
+    pub(super) watched: Vec<(Vec<u8>, u64)>,
+    /// The keys of the latest `WATCH`, whose versions come with its reply.
+    pub(super) watching: Vec<Vec<u8>>,
+}
+
+impl RedisSession {
+    /// Adds the keys of the latest `WATCH` to the watched ones, unless it has failed. The queue must be idle.
+    pub(super) fn settle_watch(&mut self, queue: &mut ReplyQueue) {
+        self.watched.extend(self.watching.drain(..).zip(std::mem::take(&mut queue.watch_versions)));
+    }
+
+    /// Forgets a transaction and what it watches.
+    pub(super) fn end_transaction(&mut self) {
+        (self.transaction, self.watched, self.watching) = Default::default();
+    }
+}
+
+/// Commands to execute atomically, stored as received.
+#[derive(Debug, Default)]
+pub(super) struct Transaction {
+    text: Vec<u8>,
+    /// The end offset of each command in `text`.
+    ends: Vec<usize>,
+    /// A command was refused, so none will be executed.
+    pub(super) is_broken: bool,
+}
+
+impl Transaction {
+    /// Queues a command; `false` if there is no room. Half of a request's operations are reserved for watched keys.
+    pub(super) fn push(&mut self, text: &[u8], limits: &Limits) -> bool {
+        let has_room =
+            self.ends.len() < limits.operations_max / 2 && self.text.len() + text.len() < limits.frame_bytes_max / 2;
+        if has_room {
+            self.text.extend_from_slice(text);
+            self.ends.push(self.text.len());
+        }
+        has_room
+    }
+
+    /// The queued commands, in order.
+    pub(super) fn commands(&self) -> impl Iterator<Item = &[u8]> {
+        let starts = std::iter::once(0).chain(self.ends.iter().copied());
+        starts.zip(&self.ends).map(|(start, end)| &self.text[start..*end])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_are_queued_as_they_came_and_bounded() {
+        let limits = Limits { operations_max: 6, frame_bytes_max: 100, ..Limits::CLIENT };
+        let mut transaction = Transaction::default();
+        assert!(transaction.push(b"one", &limits) && transaction.push(b"two", &limits));
+        assert!(!transaction.push(&[0; 50], &limits), "too long");
+        assert!(transaction.push(b"three", &limits) && !transaction.push(b"four", &limits), "too many");
+        assert_eq!(transaction.commands().collect::<Vec<_>>(), [&b"one"[..], b"two", b"three"]);
+    }
+}

@@ -16,6 +16,7 @@ mod opening;
 pub mod payload;
 pub mod ports;
 pub mod recover;
+mod rounds;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod shard;

@@ -11,16 +11,3 @@ use ringraft_mutants::{Mutant, is_active};
 pub fn creation_goes_on(being_made: bool) -> bool {
     !is_active(Mutant::FirstStartOnlyOnce) && sound::creation_goes_on(being_made)
 }
-
-pub(crate) fn stream_has_ended(now_us: u64, last_round_us: u64, pause_max_us: u64) -> bool {
-    !is_active(Mutant::HeldForEver) && sound::stream_has_ended(now_us, last_round_us, pause_max_us)
-}
-
-pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    is_active(Mutant::HeldForEver) || sound::hold_requests(now_us, deadline_us, wake_at_us)
-}
-
-pub(crate) fn hold_flush(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    let now_us = if is_active(Mutant::FlushHeldForEver) { 0 } else { now_us };
-    sound::hold_flush(now_us, deadline_us, wake_at_us)
-}

@@ -1,4 +1,4 @@
-//! The rules of a first start and of commit rounds, one function each. `planted.rs` breaks them for the simulator.
+//! The rule of a first start. `planted.rs` breaks it for the simulator.
 
 /// A first start that was interrupted goes on with the next start, and creates the missing logs. `being_made` is the mark
 /// that it left in the data directory. Without the mark, a missing log is a lost log.
@@ -6,23 +6,4 @@
 #[must_use]
 pub fn creation_goes_on(being_made: bool) -> bool {
     being_made
-}
-
-/// A stream of requests has ended after a long pause. Its clients may be gone, so no new request waits for them.
-#[inline]
-pub(crate) fn stream_has_ended(now_us: u64, last_round_us: u64, pause_max_us: u64) -> bool {
-    now_us > last_round_us + pause_max_us
-}
-
-/// Requests wait for others only until a deadline, and the shard wakes up at that time. Returns whether they still wait.
-#[inline]
-pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    *wake_at_us = (now_us < deadline_us).then_some(deadline_us);
-    wake_at_us.is_some()
-}
-
-/// A flush waits for other leaders only until a deadline, and the shard wakes up at that time. Returns whether it still waits.
-#[inline]
-pub(crate) fn hold_flush(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    hold_requests(now_us, deadline_us, wake_at_us)
 }

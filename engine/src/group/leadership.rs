@@ -6,7 +6,7 @@
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
-use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
+use ringraft_raft::{GroupId, NodeId, RaftCore, Role, TransferError};
 
 use super::rules;
 use crate::ports::clients::Requester;
@@ -119,10 +119,9 @@ impl Leadership {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
                 // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
                 // seems to keep up, so a pause lets writes through between two attempts.
-                let keeps_up =
-                    core.progress().any(|(node, _, _, state)| node == to && state == ProgressState::Replicate);
-                let is_able =
-                    keeps_up && successors.contains(&to) && rules::may_be_preferred(peers.conditions.is_fit(to));
+                let is_fit = peers.conditions.is_fit(to);
+                let is_able = successors.contains(&to)
+                    && core.progress().any(|(node, _, _, state)| node == to && rules::may_be_preferred(state, is_fit));
                 let is_possible = is_able && core.transfer_target().is_none();
                 if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;

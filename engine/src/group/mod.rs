@@ -49,9 +49,9 @@ use crate::ports::io::Io;
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::room::Room;
-use crate::ports::rounds::Received;
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
+use crate::rounds::{Received, RoundEvent};
 use crate::state_machine::StateMachine;
 
 /// The settings that a replica starts with.
@@ -236,7 +236,8 @@ impl Group {
         self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
-                io.rounds.received(Received { leader: from, bytes: records.len() - start, requests }, io.now_us);
+                let received = Received { leader: from, bytes: records.len() - start, requests };
+                io.rounds.note(RoundEvent::Received(received), io.now_us);
                 self.advance(Input::Records(&records[start..]), io);
             }
             Ok(None) => self.advance(Input::Nothing, io),
@@ -263,7 +264,7 @@ impl Group {
 
     /// Takes a follower's ReadIndex request.
     pub(crate) fn on_read_index<D: Disk>(&mut self, from: NodeId, id: ReadIndexId, io: &mut Io<D>) {
-        io.rounds.asked(io.now_us);
+        io.rounds.note(RoundEvent::ReadIndex, io.now_us);
         self.reads.on_request(from, id, &mut self.replication.core, &mut io.peers);
     }
 

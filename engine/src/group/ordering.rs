@@ -20,6 +20,7 @@ use super::snapshots::receive::Installed;
 use super::writes::LogFull;
 use crate::ports::clients::Requester;
 use crate::ports::io::Io;
+use crate::rounds::TurnPlan;
 use crate::topology::CONTROL_GROUP;
 
 /// The records that come with a call of [`Group::advance`].
@@ -29,25 +30,12 @@ pub(super) enum Input<'a> {
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
-    /// The queued writes.
-    Proposals,
+    /// The queued writes, and the number that selects a quorum if they go to only one.
+    Proposals(Option<usize>),
     /// The mark of a leader's snapshot that has just replaced the log.
     Installed(&'a SnapshotMark),
     /// A configuration that this leader proposes.
     Membership(&'a Membership),
-}
-
-/// The shard's decisions for one turn. They hold for all its groups (`ports/rounds.rs`).
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct TurnPlan {
-    /// A commit round begins.
-    pub(crate) may_propose: bool,
-    /// The round in flight takes too long, so the followers that were left out of it should help.
-    pub(crate) is_late: bool,
-    /// The new round uses the same quorum as the last one.
-    pub(crate) keeps_quorum: bool,
-    /// Received entries go to the disk first. Applying waits for the next turn.
-    pub(crate) flushes_first: bool,
 }
 
 impl Group {
@@ -75,7 +63,7 @@ impl Group {
         match input {
             Input::Records(records) => replication.append_records(records, &mut io.append_port(&mut stats.tally)),
             Input::Installed(mark) => rules::persist_install(*mark, replication, &mut io.storage),
-            Input::Nothing | Input::Proposals | Input::Membership(_) => {}
+            Input::Nothing | Input::Proposals(_) | Input::Membership(_) => {}
         }
 
         // Send. A leader's entries leave in parallel with its own flush (thesis 10.2.1). Promises wait for the flush.
@@ -116,7 +104,7 @@ impl Group {
     /// Proposes and appends the entries that `input` asks for, so that the next output of the core sends them.
     fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
         match input {
-            Input::Proposals if self.is_leader() => {
+            Input::Proposals(quorum) if self.is_leader() => {
                 self.queue_clock(io);
                 let Self { replication, writes, stats, .. } = self;
                 if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
@@ -125,11 +113,11 @@ impl Group {
                         self.leadership.on_unfit();
                     }
                 }
-                if let Some(turn) = io.rounds.quorum_turn() {
+                if let Some(turn) = quorum {
                     replication.core.send_to_quorum(turn);
                 }
             }
-            Input::Proposals => {
+            Input::Proposals(_) => {
                 let (position, leader) = (self.state.position(), self.core().leader());
                 self.writes.abandon(WriteStage::Queued, position, leader, &mut io.replies(&mut self.stats.tally));
             }
@@ -222,22 +210,9 @@ impl Group {
 
     /// Does the work that the events since the last turn have left, and one slice of each long task.
     pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
-        let round_skips_group = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
-        if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
-            self.advance(Input::Proposals, io);
-        } else if (plan.is_late || round_skips_group) && self.core().leaves_out_any() {
-            self.replication.core.send_to_all(); // no new entry brings the followers that were left out up to date
-            self.advance(Input::Nothing, io);
-        }
-        if self.reads.need_quorum() {
-            self.advance(Input::Nothing, io); // sends one round of heartbeats for all reads of this turn
-        }
-        if self.reads.send_request(&self.replication.core, &mut io.peers, io.now_us).is_err() {
-            self.read_server(io).fail_unconfirmed_follower_reads();
-        }
-        if !plan.flushes_first && self.state.can_apply(self.core()) {
-            self.advance(Input::Nothing, io);
-        }
+        self.replicate(plan, io);
+        self.confirm_reads(io);
+        self.apply_slice(plan, io);
         if self.reads.need_key_order() {
             if self.state.machine.build_order() {
                 self.read_server(io).serve_ranges();
@@ -248,6 +223,34 @@ impl Group {
         io.more_work |= self.state.machine.has_leftovers() && self.state.machine.give_back();
         io.more_work |= self.watches.send_changes(self.state.machine(), &mut io.replies(&mut self.stats.tally));
         self.snapshots.turn(&mut self.replication, &mut self.state, &mut io.snapshot_port());
+    }
+
+    /// Proposes the queued writes if a round begins. Without a new entry, it brings the followers that were left out up to date.
+    fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+        let round_skips_group = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
+        if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
+            self.advance(Input::Proposals(plan.quorum), io);
+        } else if (plan.is_late || round_skips_group) && self.core().leaves_out_any() {
+            self.replication.core.send_to_all();
+            self.advance(Input::Nothing, io);
+        }
+    }
+
+    /// Sends one round of heartbeats, or one ReadIndex request, for all reads of this turn.
+    fn confirm_reads<D: Disk>(&mut self, io: &mut Io<D>) {
+        if self.reads.need_quorum() {
+            self.advance(Input::Nothing, io);
+        }
+        if self.reads.send_request(&self.replication.core, &mut io.peers, io.now_us).is_err() {
+            self.read_server(io).fail_unconfirmed_follower_reads();
+        }
+    }
+
+    /// Applies what came with a leader's records, or did not fit into the last slice.
+    fn apply_slice<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+        if !plan.flushes_first && self.state.can_apply(self.core()) {
+            self.advance(Input::Nothing, io);
+        }
     }
 
     /// Counts one tick in all parts, or in the core alone if the replica is idle.

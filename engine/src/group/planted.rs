@@ -5,7 +5,7 @@ mod sound;
 
 use ringraft_mutants::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
-use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, ProgressState, RaftCore, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 pub(crate) use self::sound::{FileStage, WriteStage};
@@ -88,6 +88,6 @@ pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
     if is_active(Mutant::LogWaitsForClocks) { clock_ms } else { sound::time_for_log(clock_ms, continued_ms) }
 }
 
-pub(crate) fn may_be_preferred(is_fit: bool) -> bool {
-    is_active(Mutant::UnfitNodePreferred) || sound::may_be_preferred(is_fit)
+pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {
+    sound::may_be_preferred(state, is_fit || is_active(Mutant::UnfitNodePreferred))
 }

@@ -1,7 +1,7 @@
 //! The safety rules of a replica, each as one small function.
 
 use ringraft_net::wire::{ArchivedRequest, Consistency};
-use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, ProgressState, RaftCore, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 use crate::group::replication::Replication;
@@ -124,7 +124,8 @@ pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
     clock_ms.max(continued_ms)
 }
 
-/// The balance of leaders gives no group to a node that is slow, full, or still applies its log.
-pub(crate) fn may_be_preferred(is_fit: bool) -> bool {
-    is_fit
+/// The balance of leaders gives a group only to a node that keeps up with its log, and that is fit: not slow, full, or
+/// still applying.
+pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {
+    state == ProgressState::Replicate && is_fit
 }

@@ -29,7 +29,7 @@ use crate::metrics::record::Rejection;
 use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES, request_prefix};
 use crate::ports::clients::Requester;
 use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
-use crate::ports::rounds::Open;
+use crate::rounds::Open;
 use crate::state_machine::{AHEAD_KEY, StateMachine};
 
 /// Back-pressure on commands starts when the open ones cost this many bytes together.

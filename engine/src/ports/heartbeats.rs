@@ -114,24 +114,24 @@ mod tests {
     fn a_turn_makes_one_frame_of_each_kind() {
         let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
         for group in 0..3 {
-            assert!(!heartbeats.take(GroupId(group), &heartbeat(9), &mut outgoing));
+            assert!(!batch.take(GroupId(group), &heartbeat(9), &mut outgoing));
             let answer = Message::HeartbeatResponse { term: 2, read_sequence: 4, sent_us: 8, shield_us: 7 };
-            assert!(!heartbeats.take(GroupId(group), &answer, &mut outgoing));
+            assert!(!batch.take(GroupId(group), &answer, &mut outgoing));
         }
         assert!(outgoing.is_empty(), "until the turn ends");
-        assert!(heartbeats.flush(&mut outgoing));
+        assert!(batch.flush(&mut outgoing));
         assert_eq!(frames(&mut outgoing), [(FrameKind::Heartbeats, 9, 3), (FrameKind::HeartbeatAnswers, 8, 3)]);
-        assert!(!heartbeats.flush(&mut outgoing), "each once");
+        assert!(!batch.flush(&mut outgoing), "each once");
     }
 
     #[test]
     fn frames_are_bounded_and_of_one_time() {
         let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
         for group in 0..HEARTBEATS_MAX as u32 + 1 {
-            heartbeats.take(GroupId(group), &heartbeat(9), &mut outgoing);
+            batch.take(GroupId(group), &heartbeat(9), &mut outgoing);
         }
-        heartbeats.take(GroupId(5_000), &heartbeat(10), &mut outgoing);
-        heartbeats.flush(&mut outgoing);
+        batch.take(GroupId(5_000), &heartbeat(10), &mut outgoing);
+        batch.flush(&mut outgoing);
         let expected = [(9, HEARTBEATS_MAX), (9, 1), (10, 1)];
         assert_eq!(frames(&mut outgoing), expected.map(|(sent_us, groups)| (FrameKind::Heartbeats, sent_us, groups)));
     }
@@ -139,8 +139,8 @@ mod tests {
     #[test]
     fn what_was_batched_for_a_broken_link_is_forgotten() {
         let (mut batch, mut outgoing) = (HeartbeatBatch::default(), Outgoing::new(1 << 20));
-        heartbeats.take(GroupId(1), &heartbeat(9), &mut outgoing);
-        heartbeats.clear();
-        assert!(!heartbeats.flush(&mut outgoing) && outgoing.is_empty());
+        batch.take(GroupId(1), &heartbeat(9), &mut outgoing);
+        batch.clear();
+        assert!(!batch.flush(&mut outgoing) && outgoing.is_empty());
     }
 }

@@ -18,12 +18,12 @@ use super::clients::{Clients, Requester};
 use super::losses::Losses;
 use super::peers::Peers;
 use super::room::Room;
-use super::rounds::Rounds;
 use super::settings::SnapshotSettings;
 use super::storage::Storage;
 use super::warnings::Warnings;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
+use crate::rounds::{RoundEvent, Rounds};
 use crate::state_machine::Applied;
 
 /// How long a client should wait after `Overloaded`, in microseconds.
@@ -205,7 +205,7 @@ impl Replies<'_> {
             let took_us = self.now.clock_us.saturating_sub(at_us);
             self.metrics.latencies.commit.record(took_us);
             self.metrics.timeline.applied(number, self.now.clock_us);
-            self.rounds.applied(took_us);
+            self.rounds.note(RoundEvent::Applied(took_us), self.now.clock_us);
         }
     }
 

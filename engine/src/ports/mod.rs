@@ -19,7 +19,6 @@ pub mod losses;
 pub mod peers;
 pub(crate) mod protocol_error;
 pub(crate) mod room;
-pub(crate) mod rounds;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod settings;

@@ -2,6 +2,7 @@
 //!
 //! The `config` module defines the allowed values.
 
+pub use crate::rounds::LargeRound;
 use crate::snapshot::ChunkBytes;
 
 /// When snapshots are taken and how fast they move; the same for all groups of a shard.
@@ -89,21 +90,5 @@ impl Default for LiveSettings {
             catch_up_bytes: 1 << 20,
             snapshots: SnapshotSettings::default(),
         }
-    }
-}
-
-/// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LargeRound {
-    /// From this many requests on, a leader tests whether sending to only a quorum commits faster.
-    pub requests: usize,
-    /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
-    /// entries. Applying fewer bytes takes no longer than the extra turn would.
-    pub bytes: usize,
-}
-
-impl Default for LargeRound {
-    fn default() -> Self {
-        Self { requests: 16, bytes: 12 << 10 }
     }
 }

@@ -50,9 +50,14 @@ pub(super) fn take<D: Disk>(
         AdminRequest::Topology => return Err(topology_reply(shard.settings)),
         AdminRequest::Reload => return reloads.ask(requester),
         AdminRequest::Times => {
-            return Err(AdminReply::Times { node: shard.settings.node.0, entries: shard.io.metrics.timeline.entries() });
+            return Err(AdminReply::Times {
+                node: shard.settings.node.0,
+                entries: shard.io.metrics.timeline.entries(),
+            });
         }
-        AdminRequest::AddNode { node, addresses, instance } => TopologyChange::Add { node: NodeId(node), addresses, instance },
+        AdminRequest::AddNode { node, addresses, instance } => {
+            TopologyChange::Add { node: NodeId(node), addresses, instance }
+        }
         AdminRequest::RemoveNode { node } => TopologyChange::Remove { node: NodeId(node) },
         AdminRequest::ReplaceNode { old, node, addresses, instance } => {
             TopologyChange::Replace { old: NodeId(old), node: NodeId(node), addresses, instance }
@@ -103,6 +108,8 @@ fn ask_replica<D: Disk>(
     }
     match shard.groups.get_mut(GroupId(group)) {
         Some(replica) => ask(replica, shard.io),
-        None => Err(AdminReply::NotLeader { group, leader: control.leaders.hint(GroupId(group), settings, shard.groups) }),
+        None => {
+            Err(AdminReply::NotLeader { group, leader: control.leaders.hint(GroupId(group), settings, shard.groups) })
+        }
     }
 }

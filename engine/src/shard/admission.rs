@@ -10,7 +10,9 @@ use std::rc::Rc;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{Frame, FrameKind};
 use ringraft_net::slots;
-use ringraft_net::wire::{self, ArchivedRequest, Consistency, OperationRef, Outcome, Position, RequestClass, RequestRef};
+use ringraft_net::wire::{
+    self, ArchivedRequest, Consistency, OperationRef, Outcome, Position, RequestClass, RequestRef,
+};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
@@ -27,6 +29,7 @@ use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
 use crate::ports::room::NoRoom;
+use crate::rounds::RoundEvent;
 use crate::state_machine::RESERVED;
 
 /// Requests that the shard has encoded for a client, stored back to back.
@@ -133,7 +136,11 @@ impl<'a, D: Disk> Admission<'a, D> {
             return Err(self.moved(group).into());
         }
         let Some(replica) = self.groups.get_mut(group) else {
-            return Err(Outcome::NotLeader { group: group.0, leader: self.leaders.hint(group, self.settings, self.groups) }.into());
+            return Err(Outcome::NotLeader {
+                group: group.0,
+                leader: self.leaders.hint(group, self.settings, self.groups),
+            }
+            .into());
         };
         if self.stopping {
             return Err(stopping_outcome(self.settings, replica).into());
@@ -163,7 +170,7 @@ impl<'a, D: Disk> Admission<'a, D> {
         }
         match class {
             RequestClass::Read => {
-                self.io.rounds.read(self.io.now_us);
+                self.io.rounds.note(RoundEvent::Read, self.io.now_us);
                 replica.read_server(self.io).take(request, parsed.head, requester);
             }
             RequestClass::OpenSession => {
@@ -185,7 +192,7 @@ impl<'a, D: Disk> Admission<'a, D> {
 
     /// Validates a request against the limits, and returns it with its class.
     #[inline]
-    fn view<'a>(&self, parsed: &Frame<'a>, path: Path) -> Result<(&'a ArchivedRequest, RequestClass), NotAdmitted> {
+    fn view<'b>(&self, parsed: &Frame<'b>, path: Path) -> Result<(&'b ArchivedRequest, RequestClass), NotAdmitted> {
         let request = wire::view_request(parsed.head).map_err(bad_request)?;
         let limits = self.settings.limits.client();
         let class = wire::validate_request(request, &limits).map_err(bad_request)?;

@@ -36,7 +36,8 @@ impl<D: Disk> Shard<D> {
 
     fn client_frames(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), ClientError> {
         let limits = self.settings.limits.client();
-        let is_part = matches!(frame::bytes_needed(received.filled(), &limits), Ok(needed) if needed > received.filled().len());
+        let is_part =
+            matches!(frame::bytes_needed(received.filled(), &limits), Ok(needed) if needed > received.filled().len());
         if is_part || self.io.clients.is_full(connection) {
             return Ok(());
         }
@@ -59,7 +60,12 @@ impl<D: Disk> Shard<D> {
         result
     }
 
-    fn client_frame(&mut self, connection: ConnectionId, buffer: &Rc<ReceiveBuffer>, parsed: &Frame<'_>) -> Result<(), ClientError> {
+    fn client_frame(
+        &mut self,
+        connection: ConnectionId,
+        buffer: &Rc<ReceiveBuffer>,
+        parsed: &Frame<'_>,
+    ) -> Result<(), ClientError> {
         let requester = Requester { connection, correlation: parsed.correlation };
         match parsed.kind {
             FrameKind::Request => {

@@ -91,12 +91,7 @@ impl Fitness {
     /// Once a second: finds out whether this shard should lead, and hands its groups over if its disk is slow.
     pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut ShardPort<'_, D>) {
         let io = &mut *shard.io;
-        self.judge(
-            &mut io.room.own,
-            io.peers.conditions.all(),
-            io.storage.wal.stats().bytes_written,
-            io.now_us,
-        );
+        self.judge(&mut io.room.own, io.peers.conditions.all(), io.storage.wal.stats().bytes_written, io.now_us);
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));

@@ -22,7 +22,7 @@ use ringraft_wal::Disk;
 use crate::group::Group;
 use crate::group::membership::plan::Target;
 use crate::ports::io::Io;
-use crate::ports::rounds::Open;
+use crate::rounds::Open;
 
 /// One group's replica, if any, and its scheduling state.
 struct GroupCell {

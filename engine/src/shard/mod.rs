@@ -56,7 +56,6 @@ use self::replicas::Replicas;
 use self::room::Gauges;
 use self::unpin::Shrinking;
 use crate::group::leadership::LeaderChange;
-use crate::group::ordering::TurnPlan;
 use crate::metrics::counters::Counters;
 use crate::metrics::record::Recorder;
 use crate::ports::clients::Clients;
@@ -65,9 +64,9 @@ use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::room::Room;
-use crate::ports::rounds::Rounds;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::Warnings;
+use crate::rounds::Rounds;
 
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
@@ -338,12 +337,8 @@ impl<D: Disk> Shard<D> {
         self.run_redis(Redis::begin_turn);
         // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
-        let is_late = self.io.rounds.is_late(self.io.now_us);
-        let may_propose = self.io.rounds.begins(self.io.now_us, open, can_flush);
-        let keeps_quorum = self.io.rounds.keeps_quorum();
-        let flushes_first = self.io.rounds.flushes_first(can_flush);
-        self.io.more_work |= flushes_first;
-        let plan = TurnPlan { may_propose, is_late, keeps_quorum, flushes_first };
+        let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
+        self.io.more_work |= plan.flushes_first;
         self.groups.turn(|group| group.turn(plan, &mut self.io));
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
@@ -371,12 +366,7 @@ impl<D: Disk> Shard<D> {
     /// host has deferred reading some client sockets.
     #[must_use]
     pub fn alarm_us(&self, unread: bool) -> Option<u64> {
-        let rounds = &self.io.rounds;
-        let next_look_us = rounds.next_look_us().filter(|_| unread);
-        [rounds.held_until_us(), rounds.flush_held_until_us(), rounds.late_us(), next_look_us, self.redis.alarm_us()]
-            .into_iter()
-            .flatten()
-            .min()
+        [self.io.rounds.alarm_us(unread), self.redis.alarm_us()].into_iter().flatten().min()
     }
 
     /// The time until which requests are held for batching.

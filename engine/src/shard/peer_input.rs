@@ -43,7 +43,9 @@ impl<D: Disk> Shard<D> {
             }
             let (shard, head) = (&mut port!(self), parsed.head);
             match parsed.kind {
-                FrameKind::Report if parsed.correlation == wire::CONDITION => self.gauges.on_condition(from, head, shard),
+                FrameKind::Report if parsed.correlation == wire::CONDITION => {
+                    self.gauges.on_condition(from, head, shard)
+                }
                 FrameKind::Report => self.control.gossip.on_report(from, head, shard),
                 FrameKind::TransferWish => self.control.gossip.on_transfer_request(head, shard),
                 _ => replica_frame(from, &parsed, shard),
@@ -117,7 +119,12 @@ fn raft_message<D: Disk>(from: NodeId, message: &PeerMessage, shard: &mut ShardP
 }
 
 /// Delivers a heartbeat or its response to a replica, which can stay quiesced. Idle groups send nothing else.
-fn heartbeat<D: Disk>(from: NodeId, group: u32, message: Message, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+fn heartbeat<D: Disk>(
+    from: NodeId,
+    group: u32,
+    message: Message,
+    shard: &mut ShardPort<'_, D>,
+) -> Result<(), PeerError> {
     match shard.groups.step_quiesced(GroupId(group), from, &message) {
         Some(QuiescedStep::Handled) => {}
         Some(QuiescedStep::Reply(answer)) => shard.io.peers.send(from, GroupId(group), &answer),
@@ -131,7 +138,11 @@ fn heartbeat<D: Disk>(from: NodeId, group: u32, message: Message, shard: &mut Sh
 }
 
 /// Gives a frame to its replica. A missing one is counted but is not an error: members change.
-fn with_replica<D: Disk>(group: u32, shard: &mut ShardPort<'_, D>, take: impl FnOnce(&mut Group, &mut Io<D>)) -> Result<(), PeerError> {
+fn with_replica<D: Disk>(
+    group: u32,
+    shard: &mut ShardPort<'_, D>,
+    take: impl FnOnce(&mut Group, &mut Io<D>),
+) -> Result<(), PeerError> {
     if !shard.groups.lives_here(GroupId(group)) {
         return Err(PeerError::OtherShard(GroupId(group)));
     }

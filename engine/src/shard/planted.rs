@@ -59,6 +59,6 @@ pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
     !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, own)
 }
 
-pub(crate) fn volume_for_log(volume_bytes: Option<u64>) -> Option<u64> {
-    sound::volume_for_log(volume_bytes).filter(|_| !is_active(Mutant::LogIgnoresVolume))
+pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
+    sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
 }

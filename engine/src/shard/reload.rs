@@ -13,8 +13,8 @@ use std::sync::Arc;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
 use super::board::{NodeBoard, Reloaded};
+use super::port::ShardPort;
 use crate::ports::clients::Requester;
 use crate::ports::settings::LiveSettings;
 
@@ -41,7 +41,11 @@ impl Reloads {
     }
 
     /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
-    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) -> Option<LiveSettings> {
+    pub(super) fn exchange<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        shard: &mut ShardPort<'_, D>,
+    ) -> Option<LiveSettings> {
         for (requester, asked) in std::mem::take(&mut self.requesters) {
             let asked = asked.unwrap_or_else(|| board.ask_for_reload());
             match board.reload_outcome(asked) {

@@ -136,7 +136,12 @@ impl Replicas {
         Ok(())
     }
 
-    pub(super) fn drop<D: Disk>(&mut self, group: u32, proof: EntryId, shard: &mut ShardPort<'_, D>) -> Result<(), ReplicaError> {
+    pub(super) fn drop<D: Disk>(
+        &mut self,
+        group: u32,
+        proof: EntryId,
+        shard: &mut ShardPort<'_, D>,
+    ) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         let replica = shard.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
         if !rules::may_drop(replica) {
@@ -145,8 +150,11 @@ impl Replicas {
         let last = replica.core().last();
         let proof = rules::vote_floor_after_drop(last, proof).ok_or(ReplicaError::Needed { group, last, proof })?;
         let proof = proof.max(floor(shard.io.storage.wal.beginning(group)));
-        let sequence =
-            begin_anew(group, Beginning { held: false, term: proof.term, index: proof.index, is_first: false }, &mut shard.io.storage)?;
+        let sequence = begin_anew(
+            group,
+            Beginning { held: false, term: proof.term, index: proof.index, is_first: false },
+            &mut shard.io.storage,
+        )?;
         if let Some(mut replica) = shard.groups.remove(id) {
             let files = replica.close(shard.io);
             self.dropped.push(Dropped { group: id, sequence, files });
@@ -186,14 +194,13 @@ impl Replicas {
     }
 }
 
-    fn begin_anew<D: Disk>(group: u32, beginning: Beginning, storage: &mut Storage<D>) -> Result<u64, ReplicaError> {
-        match storage.wal.append_beginning(group, beginning, &mut storage.disk) {
-            Ok(accepted) => Ok(accepted.sequence),
-            Err(error @ WalError::Poisoned { .. }) => {
-                storage.fail(Fatal::Wal(error.to_string()));
-                Err(ReplicaError::Full(error.to_string()))
-            }
-            Err(error) => Err(ReplicaError::Full(error.to_string())),
+fn begin_anew<D: Disk>(group: u32, beginning: Beginning, storage: &mut Storage<D>) -> Result<u64, ReplicaError> {
+    match storage.wal.append_beginning(group, beginning, &mut storage.disk) {
+        Ok(accepted) => Ok(accepted.sequence),
+        Err(error @ WalError::Poisoned { .. }) => {
+            storage.fail(Fatal::Wal(error.to_string()));
+            Err(ReplicaError::Full(error.to_string()))
         }
+        Err(error) => Err(ReplicaError::Full(error.to_string())),
     }
-
+}

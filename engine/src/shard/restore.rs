@@ -47,4 +47,3 @@ impl<D: Disk> Shard<D> {
         Ok(shard)
     }
 }
-

@@ -23,8 +23,6 @@ use crate::ports::warnings::SNAPSHOTS;
 pub(super) const SNAPSHOTS_KEPT: u64 = 2;
 /// The memory of an entry in the indexes of the log and of the core.
 const ENTRY_BYTES: u64 = 32;
-/// The most space that is left to other files of the volume.
-const MARGIN_BYTES_MAX: u64 = 1 << 30;
 /// Report intervals for which writes wait until the log gives back a file. Then the disk counts as full.
 const SHRINK_PATIENCE_REPORTS: u64 = 2;
 /// A clock that is off by more than this is reported.
@@ -101,7 +99,13 @@ fn is_news(told: i64, now: i64) -> bool {
 
 impl Gauges {
     /// Measures the room with the node's other shards, and begins a new credit.
-    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, request_bytes: usize, fitness: &mut Fitness, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn exchange<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        request_bytes: usize,
+        fitness: &mut Fitness,
+        shard: &mut ShardPort<'_, D>,
+    ) {
         let applied = shard.io.metrics.tally.applied + shard.io.counters.snapshots_installed;
         if std::mem::replace(&mut self.measured_at, applied) != applied
             || shard.settings.is_report_due(shard.ticks)
@@ -131,8 +135,7 @@ impl Gauges {
     fn measure_disk<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let (wal, sizes) = (&shard.io.storage.wal, &self.sizes);
         let (log, segment_bytes, ready) = (wal.stats(), wal.config().segment_bytes, wal.config().segments_ready);
-        let volume_bytes = rules::volume_for_log(self.volume_bytes).unwrap_or(u64::MAX / 4);
-        let usable = (volume_bytes - (volume_bytes / 32).min(MARGIN_BYTES_MAX)).cast_signed();
+        let usable = rules::usable_bytes(self.volume_bytes);
         let for_log = usable.saturating_sub_unsigned(sizes.newest_bytes + sizes.largest_bytes);
         let files = |count: u32| (u64::from(count) * segment_bytes).cast_signed();
         // The log stays two files short, so that it can give back a file before the data has grown into it.
@@ -155,8 +158,8 @@ impl Gauges {
         let mut data_room_bytes = ((for_log - files(ready + 1)) / 2) & !0xfff;
         if log.files > ready + 1 && for_log < files(log.files + 1) {
             // The log must give back a file first. Room for one byte makes writes wait, without refusing them.
-            let is_late = shard.ticks
-                > self.log_fitted_at + SHRINK_PATIENCE_REPORTS * u64::from(shard.settings.report_ticks);
+            let is_late =
+                shard.ticks > self.log_fitted_at + SHRINK_PATIENCE_REPORTS * u64::from(shard.settings.report_ticks);
             data_room_bytes = data_room_bytes.min(i64::from(!room.is_log_stuck && !is_late));
         } else {
             self.log_fitted_at = shard.ticks;
@@ -182,7 +185,12 @@ impl Gauges {
     }
 
     /// Takes a peer's condition. One without an echo is answered at once, so that the peer can trust this clock.
-    pub(super) fn on_condition<D: Disk>(&self, from: NodeId, head: &[u8], shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+    pub(super) fn on_condition<D: Disk>(
+        &self,
+        from: NodeId,
+        head: &[u8],
+        shard: &mut ShardPort<'_, D>,
+    ) -> Result<(), PeerError> {
         let condition = wire::view_condition(head)?;
         shard.io.peers.conditions.record(from, condition);
         if condition.echo_us == 0 && condition.sent_us > 0 {
@@ -232,39 +240,38 @@ impl Gauges {
     }
 }
 
-    fn measure_groups<D: Disk>(shard: &ShardPort<'_, D>) -> GroupSizes {
-        let mut sizes = GroupSizes::default();
-        for group in shard.groups.iter() {
-            let (marks, bytes) =
-                (shard.io.storage.wal.continued_marks(group.id().0), group.state.machine().snapshot_bytes());
-            sizes.memory_bytes += group.memory_bytes();
-            sizes.entries +=
-                group.core().last().index - marks.first().map_or(0, |mark| mark.index.min(group.core().last().index));
-            sizes.state_bytes += bytes;
-            sizes.newest_bytes += bytes.max(marks.last().map_or(0, |mark| mark.file_bytes));
-            sizes.largest_bytes = sizes.largest_bytes.max(bytes);
-        }
-        sizes
+fn measure_groups<D: Disk>(shard: &ShardPort<'_, D>) -> GroupSizes {
+    let mut sizes = GroupSizes::default();
+    for group in shard.groups.iter() {
+        let (marks, bytes) =
+            (shard.io.storage.wal.continued_marks(group.id().0), group.state.machine().snapshot_bytes());
+        sizes.memory_bytes += group.memory_bytes();
+        sizes.entries +=
+            group.core().last().index - marks.first().map_or(0, |mark| mark.index.min(group.core().last().index));
+        sizes.state_bytes += bytes;
+        sizes.newest_bytes += bytes.max(marks.last().map_or(0, |mark| mark.file_bytes));
+        sizes.largest_bytes = sizes.largest_bytes.max(bytes);
     }
+    sizes
+}
 
-    /// The sizes do not show what the allocator wastes or the gateway holds. So the resident memory has a limit too.
-    fn measure_memory<D: Disk>(node: MemoryUse, budget_bytes: u64, resident_bytes: u64, shard: &mut ShardPort<'_, D>) {
-        let Room { own, headroom_bytes, buffer_bytes_max, .. } = &mut shard.io.room;
-        let counted_bytes = node.data_bytes + node.working_bytes;
-        (own.memory_bytes, own.memory_budget_bytes) =
-            (counted_bytes.max(resident_bytes.saturating_sub(budget_bytes / 8)), budget_bytes);
-        if budget_bytes == 0 {
-            (own.memory_room_bytes, *headroom_bytes, *buffer_bytes_max) = (i64::MAX, i64::MAX, u64::MAX);
-            return;
-        }
-        let left =
-            |sixteenths: u64, bytes: u64| (budget_bytes / 16 * sixteenths).cast_signed().saturating_sub_unsigned(bytes);
-        let working_bytes = room::working_bytes(budget_bytes);
-        own.memory_room_bytes =
-            left(16, node.data_bytes + node.working_bytes.max(working_bytes)).min(left(18, resident_bytes));
-        *headroom_bytes = left(18, counted_bytes).min(left(19, resident_bytes));
-        let free_bytes = left(16, node.data_bytes + working_bytes).max(0).unsigned_abs();
-        let bytes_max = ((working_bytes + free_bytes) / 4).min((*headroom_bytes).max(0).unsigned_abs() / 3);
-        *buffer_bytes_max = bytes_max.max(working_bytes / 8) / u64::from(shard.settings.shards);
+/// The sizes do not show what the allocator wastes or the gateway holds. So the resident memory has a limit too.
+fn measure_memory<D: Disk>(node: MemoryUse, budget_bytes: u64, resident_bytes: u64, shard: &mut ShardPort<'_, D>) {
+    let Room { own, headroom_bytes, buffer_bytes_max, .. } = &mut shard.io.room;
+    let counted_bytes = node.data_bytes + node.working_bytes;
+    (own.memory_bytes, own.memory_budget_bytes) =
+        (counted_bytes.max(resident_bytes.saturating_sub(budget_bytes / 8)), budget_bytes);
+    if budget_bytes == 0 {
+        (own.memory_room_bytes, *headroom_bytes, *buffer_bytes_max) = (i64::MAX, i64::MAX, u64::MAX);
+        return;
     }
-
+    let left =
+        |sixteenths: u64, bytes: u64| (budget_bytes / 16 * sixteenths).cast_signed().saturating_sub_unsigned(bytes);
+    let working_bytes = room::working_bytes(budget_bytes);
+    own.memory_room_bytes =
+        left(16, node.data_bytes + node.working_bytes.max(working_bytes)).min(left(18, resident_bytes));
+    *headroom_bytes = left(18, counted_bytes).min(left(19, resident_bytes));
+    let free_bytes = left(16, node.data_bytes + working_bytes).max(0).unsigned_abs();
+    let bytes_max = ((working_bytes + free_bytes) / 4).min((*headroom_bytes).max(0).unsigned_abs() / 3);
+    *buffer_bytes_max = bytes_max.max(working_bytes / 8) / u64::from(shard.settings.shards);
+}

@@ -65,8 +65,9 @@ pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
     peer.flushed_bytes > own.flushed_bytes / 2 && own.flush_us > peer.flush_us.saturating_mul(4).saturating_add(25_000)
 }
 
-/// The limits of a log follow its volume, whatever the settings allow.
+/// The limits of a log follow its volume, whatever the settings allow. A 32nd of it is left to other files, at most 1 GiB.
 #[inline]
-pub(crate) fn volume_for_log(volume_bytes: Option<u64>) -> Option<u64> {
-    volume_bytes
+pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
+    let volume_bytes = volume_bytes.unwrap_or(u64::MAX / 4);
+    (volume_bytes - (volume_bytes / 32).min(1 << 30)).cast_signed()
 }

@@ -40,7 +40,8 @@ impl SnapshotSettings {
     /// the log's limit would be rewritten constantly. Groups that retain their log for members add `kept_bytes`, the
     /// size of their states. Neither allowance applies if the log has half of its maximum files.
     fn is_too_long(&self, log: &Stats, config: &WalConfig, state_bytes: u64, kept_bytes: u64) -> bool {
-        let asked_bytes = SNAPSHOTS_KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
+        let asked_bytes =
+            SNAPSHOTS_KEPT * (state_bytes.saturating_mul(u64::from(self.state_percent)) / 100) + kept_bytes;
         let asked = usize::try_from(asked_bytes.div_ceil(config.segment_bytes)).unwrap_or(usize::MAX);
         log.segments > config.segments_max as usize / 2 || log.segments > self.segments.saturating_add(asked)
     }
@@ -53,7 +54,9 @@ impl Shrinking {
         let is_urgent = log.disk_full || log.files > limits.files_kept || shard.io.room.log_bytes <= 0;
         let is_long =
             log.segments as u32 > limits.files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
-        if log.segments > 1 && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard)) {
+        if log.segments > 1
+            && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard))
+        {
             for (group, end) in shard.io.storage.wal.oldest_segment_groups() {
                 let Some(group) = shard.groups.get_mut(GroupId(group)) else { continue };
                 let applied = group.state.last_applied();
@@ -92,7 +95,8 @@ impl Shrinking {
         let is_short = |node: &Condition| {
             node.disk_room_bytes <= 0 || node.memory_room_bytes <= -(node.memory_budget_bytes / 16).cast_signed()
         };
-        let mut lagging = shard.groups
+        let mut lagging = shard
+            .groups
             .iter()
             .filter(|group| group.is_leader() && !group.snapshots.is_sending())
             .flat_map(|group| group.members.lagging(group.core()));
@@ -108,25 +112,26 @@ impl Shrinking {
     }
 }
 
-    /// Whether older snapshots take the space of the next one.
-    pub(super) fn is_crowded<D: Disk>(gauges: &Gauges, shard: &ShardPort<'_, D>) -> bool {
-        let bytes_max = gauges.log.snapshot_bytes_max;
-        let files = || {
-            shard.groups
-                .iter()
-                .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &shard.io.storage))
-        };
-        bytes_max / 16 < gauges.sizes.newest_bytes
-            && files().any(|(count, _)| count > 1)
-            && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
-    }
+/// Whether older snapshots take the space of the next one.
+pub(super) fn is_crowded<D: Disk>(gauges: &Gauges, shard: &ShardPort<'_, D>) -> bool {
+    let bytes_max = gauges.log.snapshot_bytes_max;
+    let files = || {
+        shard
+            .groups
+            .iter()
+            .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &shard.io.storage))
+    };
+    bytes_max / 16 < gauges.sizes.newest_bytes
+        && files().any(|(count, _)| count > 1)
+        && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
+}
 
-    fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {
-        let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
-        let state_bytes = bytes(&mut shard.groups.iter());
-        let kept_bytes = bytes(&mut shard.groups.iter().filter(|group| group.snapshots.keep_log()));
-        shard.settings.live.snapshots.is_too_long(log, shard.io.storage.wal.config(), state_bytes, kept_bytes)
-    }
+fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {
+    let bytes = |groups: &mut dyn Iterator<Item = &Group>| groups.map(|group| group.state.machine().bytes()).sum();
+    let state_bytes = bytes(&mut shard.groups.iter());
+    let kept_bytes = bytes(&mut shard.groups.iter().filter(|group| group.snapshots.keep_log()));
+    shard.settings.live.snapshots.is_too_long(log, shard.io.storage.wal.config(), state_bytes, kept_bytes)
+}
 
 #[cfg(test)]
 mod tests {

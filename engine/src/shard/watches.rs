@@ -7,47 +7,47 @@ use ringraft_net::wire::{WatchEnd, WatchRequest};
 use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
-use super::port::ShardPort;
 use super::admission::RESERVED_MESSAGE;
+use super::port::ShardPort;
 use crate::group::watches::end_watch;
 use crate::ports::clients::Requester;
 use crate::state_machine::RESERVED;
 
-    /// Handles a client's request to watch the changes of a group.
-    pub(super) fn watch<D: Disk>(requester: Requester, request: WatchRequest, shard: &mut ShardPort<'_, D>) {
-        let group = GroupId(request.group);
-        let may_watch = shard.io.clients.caller(requester.connection).check_watch(&request.prefix);
-        if let Err(denied) = &may_watch {
-            shard.io.clients.note_denied(requester.connection, "watch", &denied.to_string(), shard.io.now_us);
-        }
-        let mut end = |end, message: &str| end_watch(requester, group.0, end, 0, message, &mut shard.io.clients);
-        if group.0 >= shard.settings.groups {
-            let message = format!("there is no group {group}; groups are 0 to {}", shard.settings.groups - 1);
-            return end(WatchEnd::BadRequest, &message);
-        }
-        if request.prefix.starts_with(RESERVED) {
-            return end(WatchEnd::BadRequest, RESERVED_MESSAGE);
-        }
-        if let Err(denied) = may_watch {
-            let code = if denied.is_temporary() { WatchEnd::Unavailable } else { WatchEnd::BadRequest };
-            return end(code, &denied.to_string());
-        }
-        if shard.stopping {
-            return end(WatchEnd::Unavailable, "this node is stopping; ask another node");
-        }
-        match shard.groups.get_mut(group) {
-            Some(replica) => {
-                let has_leader = replica.core().has_live_leader();
-                replica.watches.add(request, requester, &replica.state, has_leader, &mut shard.io.clients);
-            }
-            None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
-        }
+/// Handles a client's request to watch the changes of a group.
+pub(super) fn watch<D: Disk>(requester: Requester, request: WatchRequest, shard: &mut ShardPort<'_, D>) {
+    let group = GroupId(request.group);
+    let may_watch = shard.io.clients.caller(requester.connection).check_watch(&request.prefix);
+    if let Err(denied) = &may_watch {
+        shard.io.clients.note_denied(requester.connection, "watch", &denied.to_string(), shard.io.now_us);
     }
+    let mut end = |end, message: &str| end_watch(requester, group.0, end, 0, message, &mut shard.io.clients);
+    if group.0 >= shard.settings.groups {
+        let message = format!("there is no group {group}; groups are 0 to {}", shard.settings.groups - 1);
+        return end(WatchEnd::BadRequest, &message);
+    }
+    if request.prefix.starts_with(RESERVED) {
+        return end(WatchEnd::BadRequest, RESERVED_MESSAGE);
+    }
+    if let Err(denied) = may_watch {
+        let code = if denied.is_temporary() { WatchEnd::Unavailable } else { WatchEnd::BadRequest };
+        return end(code, &denied.to_string());
+    }
+    if shard.stopping {
+        return end(WatchEnd::Unavailable, "this node is stopping; ask another node");
+    }
+    match shard.groups.get_mut(group) {
+        Some(replica) => {
+            let has_leader = replica.core().has_live_leader();
+            replica.watches.add(request, requester, &replica.state, has_leader, &mut shard.io.clients);
+        }
+        None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
+    }
+}
 
-    /// Ends a watch, if there is one.
-    pub(super) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
-        let group = shard.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());
-        if let Some(replica) = group.and_then(|group| shard.groups.get_mut(group)) {
-            replica.watches.remove(requester, &mut shard.io.clients);
-        }
+/// Ends a watch, if there is one.
+pub(super) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
+    let group = shard.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());
+    if let Some(replica) = group.and_then(|group| shard.groups.get_mut(group)) {
+        replica.watches.remove(requester, &mut shard.io.clients);
     }
+}

@@ -112,7 +112,9 @@ enum ReceiveError {
     #[error(transparent)]
     State(#[from] crate::state_machine::LoadError),
     #[error(transparent)]
-    Disk(#[from] ringraft_wal::SnapshotError),
+    Start(#[from] ringraft_wal::SnapshotError),
+    #[error(transparent)]
+    Disk(#[from] ringraft_wal::DiskError),
     #[error("the file is not the one that was announced")]
     OtherFile,
     #[error("the file has no head")]
@@ -135,9 +137,7 @@ impl Receiving {
                 self.content = Some((head, loader));
                 Ok(())
             }
-            Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => {
-                Ok(loader.push(bytes)?)
-            }
+            Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => Ok(loader.push(bytes)?),
             Chunk::End if self.offset + chunk.len() as u64 == self.offer.file_bytes => Ok(()),
             _ => Err(ReceiveError::OtherFile),
         }
@@ -314,7 +314,7 @@ impl SnapshotReceiver {
         receiving.offset += written as u64;
         let offer = receiving.offer;
         let next = if let Err(error) = &done.result {
-            Err(error.to_string())
+            Err(error.clone().into())
         } else if receiving.reader.is_complete() {
             receiving.conclude(file, catalog, port.storage)
         } else {

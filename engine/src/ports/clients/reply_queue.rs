@@ -304,6 +304,11 @@ impl Clients {
         client.is_some_and(|client| client.redis.is_some() && !client.held.is_empty())
     }
 
+    /// Bytes of unsent replies, including those that wait for earlier replies.
+    pub(crate) fn unsent_redis_bytes(&mut self, id: ConnectionId) -> usize {
+        self.unsent_bytes(id) + self.queue(id).map_or(0, |queue| queue.parked_bytes)
+    }
+
     /// Answers a request if it was made for Redis clients. Returns whether it was.
     #[inline]
     pub(super) fn answer_redis(&mut self, requester: Requester, outcome: &OutcomeRef<'_>) -> bool {

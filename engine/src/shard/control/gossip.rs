@@ -16,14 +16,14 @@ use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, Transfe
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::Disk;
 
-use crate::shard::port::ShardPort;
-use crate::shard::settings::ShardSettings;
-use crate::ports::peers::Peers;
-use crate::ports::protocol_error::PeerError;
-use crate::shard::board::{KnownGroups, LedGroup, NodeBoard, Services};
 use super::contacts::PeerTopologies;
 use crate::group::membership::driver::logged_epoch;
+use crate::ports::peers::Peers;
+use crate::ports::protocol_error::PeerError;
 use crate::ports::views::MembershipView;
+use crate::shard::board::{KnownGroups, LedGroup, NodeBoard, Services};
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
 use crate::snapshot::MEMBERS_MAX;
 use crate::topology::LiveNode;
 
@@ -144,8 +144,7 @@ impl Gossip {
             return;
         }
         self.forget(shard.ticks.saturating_sub(shard.settings.reports(EXPIRY_REPORTS)));
-        let mut known: KnownGroups =
-            shard.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
+        let mut known: KnownGroups = self.groups.iter().map(|(group, (_, led))| (*group, led.clone())).collect();
         for led in board.led() {
             let group = led.view.group;
             if known.get(&group).is_none_or(|peer| peer.view.term <= led.view.term) {
@@ -189,7 +188,12 @@ impl Gossip {
     }
 
     /// Handles another node's report.
-    pub(in crate::shard) fn on_report<D: Disk>(&mut self, from: NodeId, head: &[u8], shard: &ShardPort<'_, D>) -> Result<(), PeerError> {
+    pub(in crate::shard) fn on_report<D: Disk>(
+        &mut self,
+        from: NodeId,
+        head: &[u8],
+        shard: &ShardPort<'_, D>,
+    ) -> Result<(), PeerError> {
         let report = wire::view_report(head)?;
         if shard.settings.shard != 0 || report.node != from.0 {
             return Err(PeerError::ForeignReport { from, node: report.node, shard: shard.settings.shard });
@@ -205,7 +209,11 @@ impl Gossip {
     }
 
     /// Handles another node's request to transfer the leadership of a group that this node leads.
-    pub(in crate::shard) fn on_transfer_request<D: Disk>(&mut self, head: &[u8], shard: &ShardPort<'_, D>) -> Result<(), PeerError> {
+    pub(in crate::shard) fn on_transfer_request<D: Disk>(
+        &mut self,
+        head: &[u8],
+        shard: &ShardPort<'_, D>,
+    ) -> Result<(), PeerError> {
         let TransferWish { group, to } = wire::view_transfer_wish(head)?;
         let transfer_requests = &mut self.transfer_requests;
         if transfer_requests.len() < TRANSFER_REQUESTS_MAX && group < shard.settings.groups {
@@ -237,7 +245,6 @@ impl Gossip {
         self.reports.iter().map(status).collect()
     }
 }
-
 
 /// Validates and converts a leader's report on a group.
 fn led_group(leader: NodeId, group: ReportedGroup) -> Result<LedGroup, PeerError> {

@@ -22,14 +22,14 @@ use ringraft_wal::Disk;
 
 use super::gossip::Gossip;
 use super::leaders::Leaders;
-use crate::ports::fatal::Fatal;
-use crate::shard::introductions::Introductions;
-use crate::shard::port::ShardPort;
-use crate::shard::settings::ShardSettings;
-use crate::shard::board::{LedGroup, NodeBoard};
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
+use crate::ports::fatal::Fatal;
+use crate::shard::board::{LedGroup, NodeBoard};
+use crate::shard::introductions::Introductions;
+use crate::shard::port::ShardPort;
+use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan};
 
@@ -143,7 +143,13 @@ impl Lead {
     }
 
     /// Does the work of the leader of group 0. Shard 0 calls it on each tick.
-    pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, leaders: &Leaders, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        gossip: &Gossip,
+        leaders: &Leaders,
+        shard: &mut ShardPort<'_, D>,
+    ) {
         let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || shard.stopping {
             self.write = None;
@@ -195,8 +201,7 @@ impl Lead {
         for mut pending in std::mem::take(&mut self.changes) {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
             let control = shard.groups.get_mut(CONTROL_GROUP);
-            let is_followed =
-                control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, shard.io));
+            let is_followed = control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, shard.io));
             let is_known = is_followed && self.stored.is_some();
             let reply = match pending.change.apply(&topology) {
                 Ok(None) if is_known => topology_reply(shard.settings),
@@ -261,7 +266,7 @@ impl Lead {
         }
         let before = self.stored.clone();
         let write = OperationRef::CompareAndSet { key: TOPOLOGY_KEY, expected: before.as_deref(), value: &value };
-write_control_key(write, Requester::NOBODY, shard);
+        write_control_key(write, Requester::NOBODY, shard);
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
@@ -274,9 +279,8 @@ pub(super) fn write_control_key<D: Disk>(write: OperationRef<'_>, requester: Req
     }
 }
 
-    /// The reply to a topology request.
-    pub(in crate::shard) fn topology_reply(settings: &ShardSettings) -> AdminReply {
-        let text = String::from_utf8_lossy(&settings.topology.encode()).into_owned();
-        AdminReply::Topology { text, shared: settings.shared.as_ref().clone() }
-    }
-
+/// The reply to a topology request.
+pub(in crate::shard) fn topology_reply(settings: &ShardSettings) -> AdminReply {
+    let text = String::from_utf8_lossy(&settings.topology.encode()).into_owned();
+    AdminReply::Topology { text, shared: settings.shared.as_ref().clone() }
+}

@@ -148,7 +148,11 @@ impl Control {
     }
 
     /// Redirects an operator, unless this shard's replica of group 0 `leads`.
-    fn check_leader<D: Disk>(&self, leads: impl Fn(&Group) -> bool, shard: &ShardPort<'_, D>) -> Result<(), AdminReply> {
+    fn check_leader<D: Disk>(
+        &self,
+        leads: impl Fn(&Group) -> bool,
+        shard: &ShardPort<'_, D>,
+    ) -> Result<(), AdminReply> {
         let group = CONTROL_GROUP.0;
         if shard.settings.shard != 0 {
             Err(AdminReply::Moved { group, shard: 0 })

@@ -21,11 +21,11 @@ use ringraft_raft::GroupId;
 use ringraft_wal::Disk;
 
 use super::lead::write_control_key;
-use crate::shard::port::ShardPort;
-use crate::shard::board::NodeBoard;
-use crate::shard::rules;
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Requester};
+use crate::shard::board::NodeBoard;
+use crate::shard::port::ShardPort;
+use crate::shard::rules;
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
 
@@ -125,12 +125,15 @@ impl ShardUsers {
     }
 
     /// Takes an operator's request to replace the users. The error is the reply.
-    pub(super) fn begin_change<D: Disk>(&mut self, text: String, requester: Requester, shard: &mut ShardPort<'_, D>) -> Result<(), AdminReply> {
+    pub(super) fn begin_change<D: Disk>(
+        &mut self,
+        text: String,
+        requester: Requester,
+        shard: &mut ShardPort<'_, D>,
+    ) -> Result<(), AdminReply> {
         let not_allowed = |message: String| AdminReply::Refused { code: AdminRefusal::NotAllowed, message };
         let control = shard.groups.get(CONTROL_GROUP);
-        if self.change.is_some()
-            || control.is_some_and(|replica| replica.writes.contains(Requester::USERS))
-        {
+        if self.change.is_some() || control.is_some_and(|replica| replica.writes.contains(Requester::USERS)) {
             let message = "another change of the users is in progress; try again later";
             return Err(refused(AdminRefusal::Pending, message));
         }
@@ -148,7 +151,8 @@ impl ShardUsers {
             let message = "without certificates nobody can tell who a user is: set tls = require on every node first";
             return Err(not_allowed(String::from(message)));
         }
-        let author = Access::read(text.as_bytes(), shard.settings.security.cluster).caller(shard.io.clients.names(requester.connection));
+        let author = Access::read(text.as_bytes(), shard.settings.security.cluster)
+            .caller(shard.io.clients.names(requester.connection));
         if !author.is_ok_and(|author| author.check_cluster(ClusterRight::Access).is_ok()) {
             return Err(refused(AdminRefusal::NotAllowed, LOCKED_OUT));
         }
@@ -157,8 +161,9 @@ impl ShardUsers {
             return Err(not_allowed(String::from(message)));
         }
         shard.io.clients.note_done(requester.connection, changes(&known, &next));
-        let write = OperationRef::CompareAndSet { key: ACCESS_KEY, expected: before.as_deref(), value: text.as_bytes() };
-write_control_key(write, Requester::USERS, shard);
+        let write =
+            OperationRef::CompareAndSet { key: ACCESS_KEY, expected: before.as_deref(), value: text.as_bytes() };
+        write_control_key(write, Requester::USERS, shard);
         let ticks_left = shard.settings.reports(CHANGE_REPORTS);
         self.change = Some(PendingChange { requester, before, text: text.into_bytes(), ticks_left });
         Ok(())

@@ -79,7 +79,8 @@ impl BlockedClients {
             return Vec::new();
         }
         let is_filled = |group: &&Group| (group.state.machine().take_filled() || is_tick) && group.is_leader();
-        let filled: BTreeMap<GroupId, &Group> = shard.groups.iter().filter(is_filled).map(|led| (led.id(), led)).collect();
+        let filled: BTreeMap<GroupId, &Group> =
+            shard.groups.iter().filter(is_filled).map(|led| (led.id(), led)).collect();
         if filled.is_empty() {
             return Vec::new();
         }

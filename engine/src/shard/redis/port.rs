@@ -59,7 +59,19 @@ impl<'a> RedisPort<'a> {
         let ShardPort { settings, groups, io, ticks, .. } = shard;
         let (now, peers, room) = (io.now(), &io.peers, &io.room.own);
         let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
-        Self { settings, groups, leaders, peers, room, now, ticks, clients, counters, tally, more_work: &mut io.more_work }
+        Self {
+            settings,
+            groups,
+            leaders,
+            peers,
+            room,
+            now,
+            ticks,
+            clients,
+            counters,
+            tally,
+            more_work: &mut io.more_work,
+        }
     }
 
     pub(super) fn limits(&self) -> Limits {

@@ -72,7 +72,8 @@ impl ScriptRunner {
             && let Some(lane) = self.lanes.ready.pop_front()
         {
             let has_lost = self.lanes.first(lane).is_some_and(|call| call.losses > 0);
-            if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && group.writes.open().proposed > 0) {
+            if let Some(replica) = replica_of(lane, shard).filter(|group| has_lost && group.writes.open().proposed > 0)
+            {
                 actions.push(RedisAction::Pause(replica.id()));
                 pausing.push(lane);
             } else if let Some((slot, batch)) = self.run_lane(lane, clock, shard) {
@@ -95,7 +96,12 @@ impl ScriptRunner {
     }
 
     /// Runs the first scripts of a lane. Returns its slot and the request for their effects, if they have any.
-    fn run_lane(&mut self, lane: LaneId, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> Option<(u16, RequestBatch)> {
+    fn run_lane(
+        &mut self,
+        lane: LaneId,
+        clock: &mut ToldTime,
+        shard: &mut RedisPort<'_>,
+    ) -> Option<(u16, RequestBatch)> {
         let (calls, finished) = self.try_scripts(lane, clock, shard);
         let result = match (lane, finished) {
             (Some(slot), Ok(operations)) if !operations.is_empty() => {
@@ -113,7 +119,12 @@ impl ScriptRunner {
     }
 
     /// Runs as many scripts of a lane as one request and the time allow, at least one. Returns them and their effects.
-    fn try_scripts(&mut self, lane: LaneId, clock: &mut ToldTime, shard: &mut RedisPort<'_>) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
+    fn try_scripts(
+        &mut self,
+        lane: LaneId,
+        clock: &mut ToldTime,
+        shard: &mut RedisPort<'_>,
+    ) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
         let (now, replica) = (shard.now, replica_of(lane, shard));
         let state = replica.filter(|replica| replica.has_taken_over()).map(|replica| &replica.state);
         let mut trial = lane.zip(state).map(|(slot, state)| state.machine().try_out(slot, state.clock_ms(now)));

@@ -6,13 +6,13 @@ use ringraft_net::tls::name_of_token;
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{GroupId, NodeId};
 
+use super::cluster::{self, Reachable};
 use super::connection::{Connection, Next};
+use super::data::script_keys;
 use super::port::RedisPort;
 use super::scripts::ScriptCache;
-use super::time::ToldTime;
-use super::cluster::{self, Reachable};
-use super::data::script_keys;
 use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
+use super::time::ToldTime;
 use crate::group::Group;
 use crate::ports::clients::ConnectionId;
 
@@ -71,7 +71,8 @@ impl Server {
                 reply::simple(&mut out, "OK");
             }
             Here::Reset => {
-                (client.queue.version, client.session.reads_here, client.session.name) = (Version::Two, false, Vec::new());
+                (client.queue.version, client.session.reads_here, client.session.name) =
+                    (Version::Two, false, Vec::new());
                 client.session.end_transaction();
                 reply::simple(&mut out, "RESET");
             }
@@ -105,139 +106,139 @@ impl Server {
     }
 }
 
-    /// `WAIT`: every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
-    fn sure_replicas(shard: &RedisPort<'_>) -> usize {
-        let sure = |group: &Group| {
-            let members = group.core().membership();
-            [members.voters().len(), members.outgoing().len()].into_iter().filter(|count| *count > 0).min()
-        };
-        shard.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
-    }
+/// `WAIT`: every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
+fn sure_replicas(shard: &RedisPort<'_>) -> usize {
+    let sure = |group: &Group| {
+        let members = group.core().membership();
+        [members.voters().len(), members.outgoing().len()].into_iter().filter(|count| *count > 0).min()
+    };
+    shard.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
+}
 
-    /// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
-    /// to the next leader or waits for it.
-    fn reachable_topology(shard: &RedisPort<'_>) -> Reachable {
-        let mut topology = shard.leaders.client_topology(shard.settings, shard.groups);
-        topology.nodes.retain(|node| shard.is_reachable(NodeId(node.node)));
-        let groups = || (0..shard.settings.groups).map(GroupId);
-        topology.leaders = groups().map(|group| shard.reachable_leader(group).map(|node| node.0)).collect();
-        let member = |group| shard.settings.topology.replicas(group).iter().find(|node| shard.is_reachable(**node));
-        let shown =
-            groups().zip(&topology.leaders).map(|(group, leader)| leader.or_else(|| member(group).map(|node| node.0)));
-        Reachable { shown: shown.collect(), topology }
-    }
+/// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
+/// to the next leader or waits for it.
+fn reachable_topology(shard: &RedisPort<'_>) -> Reachable {
+    let mut topology = shard.leaders.client_topology(shard.settings, shard.groups);
+    topology.nodes.retain(|node| shard.is_reachable(NodeId(node.node)));
+    let groups = || (0..shard.settings.groups).map(GroupId);
+    topology.leaders = groups().map(|group| shard.reachable_leader(group).map(|node| node.0)).collect();
+    let member = |group| shard.settings.topology.replicas(group).iter().find(|node| shard.is_reachable(**node));
+    let shown =
+        groups().zip(&topology.leaders).map(|(group, leader)| leader.or_else(|| member(group).map(|node| node.0)));
+    Reachable { shown: shown.collect(), topology }
+}
 
-    /// `HELLO [version [AUTH user token] [SETNAME name]]`
-    fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
-        let wanted = match words.get(1) {
-            None => None,
-            Some(b"2") => Some(Version::Two),
-            Some(b"3") => Some(Version::Three),
-            Some(_) => return reply::error(out, "NOPROTO unsupported protocol version"),
-        };
-        let (mut options, mut name) = (words.from(2), None);
-        while let Some(option) = options.next() {
-            if option.eq_ignore_ascii_case(b"AUTH") && options.len() >= 2 {
-                options.nth(1);
-                if let Err(text) = authenticate(client, words) {
-                    return reply::error(out, text);
-                }
-            } else if option.eq_ignore_ascii_case(b"SETNAME") && options.len() >= 1 {
-                name = options.next();
-            } else {
-                let option = String::from_utf8_lossy(&option[..option.len().min(NAME_BYTES_MAX)]);
-                return reply::error(out, &format!("ERR Syntax error in HELLO option '{option}'"));
+/// `HELLO [version [AUTH user token] [SETNAME name]]`
+fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+    let wanted = match words.get(1) {
+        None => None,
+        Some(b"2") => Some(Version::Two),
+        Some(b"3") => Some(Version::Three),
+        Some(_) => return reply::error(out, "NOPROTO unsupported protocol version"),
+    };
+    let (mut options, mut name) = (words.from(2), None);
+    while let Some(option) = options.next() {
+        if option.eq_ignore_ascii_case(b"AUTH") && options.len() >= 2 {
+            options.nth(1);
+            if let Err(text) = authenticate(client, words) {
+                return reply::error(out, text);
             }
-        }
-        let role = if client.shard.leads_any() { "master" } else { "replica" };
-        client.queue.version = wanted.unwrap_or(client.queue.version);
-        if let Some(name) = name.filter(|name| is_name(name)) {
-            client.session.name = name.to_vec();
-        }
-        let version = client.queue.version;
-        let number = if version == Version::Two { 2 } else { 3 };
-        reply::map(out, 7, version);
-        for (name, text) in [("server", "redis"), ("version", REDIS_VERSION), ("mode", "cluster"), ("role", role)] {
-            reply::bulk(out, name.as_bytes());
-            reply::bulk(out, text.as_bytes());
-        }
-        for (name, number) in [("proto", number), ("id", id_of(client.id))] {
-            reply::bulk(out, name.as_bytes());
-            reply::integer(out, number);
-        }
-        reply::bulk(out, b"modules");
-        reply::array(out, 0);
-    }
-
-    /// Checks that this is the token that the client presented. Authentication itself happens on the first command.
-    fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'static str> {
-        let names = client.shard.clients.names(client.id);
-        if names.is_empty() {
-            let has_user = words.len() > 2; // as the user `default` of a Redis server without passwords
-            return has_user.then_some(()).ok_or(
-                "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
-                 configuration is correct?",
-            );
-        }
-        let is_shown = token_in(words).is_some_and(|token| names.contains(&name_of_token(&token.hash())));
-        is_shown.then_some(()).ok_or("WRONGPASS a connection shows its token with its first command, and none other")
-    }
-
-    fn tell_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
-        match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
-            (b"SETINFO", 4) | (b"NO-EVICT" | b"NO-TOUCH", 3) => reply::simple(out, "OK"),
-            (b"SETNAME", 3) => match words.get(2).filter(|name| is_name(name)) {
-                Some(name) => {
-                    client.session.name = name.to_vec();
-                    reply::simple(out, "OK");
-                }
-                None => reply::error(out, "ERR Client names cannot contain spaces, newlines or special characters."),
-            },
-            (b"GETNAME", 2) if client.session.name.is_empty() => reply::null(out, client.queue.version),
-            (b"GETNAME", 2) => reply::bulk(out, &client.session.name),
-            (b"ID", 2) => reply::integer(out, id_of(client.id)),
-            (other, _) => refuse_part("CLIENT", other, out),
-        }
-    }
-
-    /// Answers `ROLE` like a Redis master without replicas, or a replica without a master.
-    fn tell_role(leads: bool, out: &mut Vec<u8>) {
-        reply::array(out, if leads { 3 } else { 5 });
-        if leads {
-            reply::bulk(out, b"master");
-            reply::integer(out, 0);
-            reply::array(out, 0);
+        } else if option.eq_ignore_ascii_case(b"SETNAME") && options.len() >= 1 {
+            name = options.next();
         } else {
-            reply::bulk(out, b"slave");
-            reply::bulk(out, b"");
-            reply::integer(out, 0);
-            reply::bulk(out, b"connected");
-            reply::integer(out, 0);
+            let option = String::from_utf8_lossy(&option[..option.len().min(NAME_BYTES_MAX)]);
+            return reply::error(out, &format!("ERR Syntax error in HELLO option '{option}'"));
         }
     }
+    let role = if client.shard.leads_any() { "master" } else { "replica" };
+    client.queue.version = wanted.unwrap_or(client.queue.version);
+    if let Some(name) = name.filter(|name| is_name(name)) {
+        client.session.name = name.to_vec();
+    }
+    let version = client.queue.version;
+    let number = if version == Version::Two { 2 } else { 3 };
+    reply::map(out, 7, version);
+    for (name, text) in [("server", "redis"), ("version", REDIS_VERSION), ("mode", "cluster"), ("role", role)] {
+        reply::bulk(out, name.as_bytes());
+        reply::bulk(out, text.as_bytes());
+    }
+    for (name, number) in [("proto", number), ("id", id_of(client.id))] {
+        reply::bulk(out, name.as_bytes());
+        reply::integer(out, number);
+    }
+    reply::bulk(out, b"modules");
+    reply::array(out, 0);
+}
 
-    fn info(client: &Connection<'_>, blocked: usize, counted_from: u64) -> String {
- let (shard, leads) = (&client.shard, client.shard.leads_any());
-        let (role, clients) = (if leads { "master" } else { "slave" }, shard.clients.open_count());
-        let commands = shard.counters.replies - counted_from;
-        let keys = shard.groups.iter().map(|group| group.state.machine().key_count()).sum::<usize>();
-        let expires = shard.groups.iter().map(|group| group.state.machine().expiring_count()).sum::<usize>();
-        let count_keys = OperationRef::Command { group: Some(0), text: &reply::command(&[b"DBSIZE"]) };
-        let may_count = shard.clients.check(client.id, [count_keys]).is_ok();
-        let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
-        let opened = shard.clients.opened;
-        let (used, budget) = (shard.room.memory_bytes, shard.room.memory_budget_bytes);
-        format!(
-            "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
+/// Checks that this is the token that the client presented. Authentication itself happens on the first command.
+fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'static str> {
+    let names = client.shard.clients.names(client.id);
+    if names.is_empty() {
+        let has_user = words.len() > 2; // as the user `default` of a Redis server without passwords
+        return has_user.then_some(()).ok_or(
+            "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
+                 configuration is correct?",
+        );
+    }
+    let is_shown = token_in(words).is_some_and(|token| names.contains(&name_of_token(&token.hash())));
+    is_shown.then_some(()).ok_or("WRONGPASS a connection shows its token with its first command, and none other")
+}
+
+fn tell_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+    match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
+        (b"SETINFO", 4) | (b"NO-EVICT" | b"NO-TOUCH", 3) => reply::simple(out, "OK"),
+        (b"SETNAME", 3) => match words.get(2).filter(|name| is_name(name)) {
+            Some(name) => {
+                client.session.name = name.to_vec();
+                reply::simple(out, "OK");
+            }
+            None => reply::error(out, "ERR Client names cannot contain spaces, newlines or special characters."),
+        },
+        (b"GETNAME", 2) if client.session.name.is_empty() => reply::null(out, client.queue.version),
+        (b"GETNAME", 2) => reply::bulk(out, &client.session.name),
+        (b"ID", 2) => reply::integer(out, id_of(client.id)),
+        (other, _) => refuse_part("CLIENT", other, out),
+    }
+}
+
+/// Answers `ROLE` like a Redis master without replicas, or a replica without a master.
+fn tell_role(leads: bool, out: &mut Vec<u8>) {
+    reply::array(out, if leads { 3 } else { 5 });
+    if leads {
+        reply::bulk(out, b"master");
+        reply::integer(out, 0);
+        reply::array(out, 0);
+    } else {
+        reply::bulk(out, b"slave");
+        reply::bulk(out, b"");
+        reply::integer(out, 0);
+        reply::bulk(out, b"connected");
+        reply::integer(out, 0);
+    }
+}
+
+fn info(client: &Connection<'_>, blocked: usize, counted_from: u64) -> String {
+    let (shard, leads) = (&client.shard, client.shard.leads_any());
+    let (role, clients) = (if leads { "master" } else { "slave" }, shard.clients.open_count());
+    let commands = shard.counters.replies - counted_from;
+    let keys = shard.groups.iter().map(|group| group.state.machine().key_count()).sum::<usize>();
+    let expires = shard.groups.iter().map(|group| group.state.machine().expiring_count()).sum::<usize>();
+    let count_keys = OperationRef::Command { group: Some(0), text: &reply::command(&[b"DBSIZE"]) };
+    let may_count = shard.clients.check(client.id, [count_keys]).is_ok();
+    let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
+    let opened = shard.clients.opened;
+    let (used, budget) = (shard.room.memory_bytes, shard.room.memory_budget_bytes);
+    format!(
+        "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
              arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\nblocked_clients:{blocked}\r\n\r\n\
              # Memory\r\nused_memory:{used}\r\n\
              maxmemory:{budget}\r\nmaxmemory_policy:noeviction\r\n\r\n# Persistence\r\nloading:0\r\naof_enabled:1\r\n\
              \r\n# Stats\r\ntotal_connections_received:{opened}\r\ntotal_commands_processed:{commands}\r\n\r\n\
              # Replication\r\nrole:{role}\r\n\r\n# Cluster\r\n\
              cluster_enabled:1\r\n\r\n# Keyspace\r\n{keyspace}",
-            env!("CARGO_PKG_VERSION")
-        )
-    }
+        env!("CARGO_PKG_VERSION")
+    )
+}
 
 /// The sections that `INFO section ...` requests, or the whole text if none matches.
 fn sections(text: &str, words: &Words<'_>) -> String {

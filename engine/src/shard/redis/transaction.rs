@@ -84,7 +84,8 @@ fn execute(client: &mut Connection<'_>) -> Next {
     if operations.is_empty() {
         return client.reply(|out| reply::array(out, 0));
     }
-    let next = client.ask(&DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction }, Then::Reply);
+    let next =
+        client.ask(&DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction }, Then::Reply);
     if next != Next::Taken {
         (client.session.transaction, client.session.watched) = (Some(transaction), watched); // for the retry
     }

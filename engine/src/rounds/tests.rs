@@ -166,7 +166,7 @@ fn what_a_stream_sends_is_looked_at_when_a_round_is_due() {
     assert_eq!(look_us, model.rounds.began_us + ROUND_GAP * TAKES_US);
     assert_eq!(model.rounds.unread_since_us(look_us - 1), look_us - 1, "who was not left unread");
     assert_eq!(model.rounds.unread_since_us(look_us), model.rounds.began_us);
-    model.rounds.read(model.now_us);
+    model.rounds.note(RoundEvent::Read, model.now_us);
     model.step(0);
     assert_eq!(model.rounds.next_look_us(), None, "who reads does not wait for a round");
     (0..FORGET_US / STEP_US + 1).for_each(|step| _ = model.step(usize::from(step % 2 == 0)));
@@ -186,11 +186,11 @@ fn a_stream_needs_only_a_quorum_unless_it_is_late_or_somebody_asks_another_repli
         assert_eq!(model.rounds.quorum_turn(), None, "no round is under way");
         model.step(1);
     }
-    let late_us = model.rounds.late_us().expect("a round of a stream");
+    let late_us = model.rounds.late_us.expect("a round of a stream");
     assert_eq!(late_us, model.now_us + LATE * TAKES_US);
     assert!(model.rounds.quorum_turn().is_some());
     assert!(!model.rounds.is_late(late_us - 1) && model.rounds.is_late(late_us) && !model.rounds.is_late(late_us));
-    model.rounds.asked(model.now_us);
+    model.rounds.note(RoundEvent::ReadIndex, model.now_us);
     for _ in 0..(FORGET_US / 2) / STEP_US {
         model.step(1);
         assert_eq!(model.rounds.quorum_turn(), None);

@@ -18,8 +18,7 @@
 
 use ringraft_raft::NodeId;
 
-use super::FORGET_US;
-use crate::rules;
+use super::{FORGET_US, rules};
 
 /// A node that sent entries lately.
 #[derive(Clone, Copy, Debug)]

@@ -21,6 +21,8 @@
 //! receives its entries, and when a follower applies.
 
 mod merging;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+mod rules;
 mod sharing;
 #[cfg(test)]
 mod tests;
@@ -28,12 +30,9 @@ mod trial;
 
 use ringraft_raft::NodeId;
 
-use crate::rules;
-
 use self::merging::Merging;
 use self::sharing::Sharing;
 use self::trial::Trial;
-use super::settings::LargeRound;
 
 /// The gap between the starts of rounds in a steady stream, in round durations. A round costs about the same whatever
 /// it holds, so the CPU falls as the gap grows. At 3 the median latency is 2.5 rounds. At 2 it is a fifth lower, for
@@ -93,6 +92,50 @@ impl Open {
         self.queued_bytes = self.queued_bytes + now.queued_bytes - before.queued_bytes;
         self.proposed = self.proposed + now.proposed - before.proposed;
     }
+}
+
+/// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LargeRound {
+    /// From this many requests on, a leader tests whether sending to only a quorum commits faster.
+    pub requests: usize,
+    /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
+    /// entries. Applying fewer bytes takes no longer than the extra turn would.
+    pub bytes: usize,
+}
+
+impl Default for LargeRound {
+    fn default() -> Self {
+        Self { requests: 16, bytes: 12 << 10 }
+    }
+}
+
+/// What happens between two turns, as far as rounds depend on it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum RoundEvent {
+    /// An entry was applied, this many microseconds after its proposal.
+    Applied(u64),
+    /// A client reads. It must not wait for a round.
+    Read,
+    /// A follower has asked for a read index. It must not be left out.
+    ReadIndex,
+    /// Entries of another leader have joined the next flush.
+    Received(Received),
+}
+
+/// What all groups of a shard do in one turn.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TurnPlan {
+    /// A commit round begins.
+    pub(crate) may_propose: bool,
+    /// If its entries go to only a quorum, a rotating number that selects it.
+    pub(crate) quorum: Option<usize>,
+    /// The round in flight takes too long, so the followers that were left out of it should help.
+    pub(crate) is_late: bool,
+    /// The new round uses the same quorum as the last one.
+    pub(crate) keeps_quorum: bool,
+    /// Received entries go to the disk first. Applying waits for the next turn.
+    pub(crate) flushes_first: bool,
 }
 
 /// One of the latest rounds.
@@ -165,6 +208,30 @@ impl Rounds {
         Self { delay_max_us, large, ..Self::default() }
     }
 
+    /// The way in.
+    #[inline]
+    pub(crate) fn note(&mut self, event: RoundEvent, now_us: u64) {
+        match event {
+            RoundEvent::Applied(took_us) => self.applied(took_us),
+            RoundEvent::Read => self.read_us = now_us,
+            RoundEvent::ReadIndex => self.asked_us = now_us,
+            RoundEvent::Received(received) => self.received(received, now_us),
+        }
+    }
+
+    /// The way out: decides one turn. `can_flush` says whether the log can start another flush.
+    pub(crate) fn plan(&mut self, now_us: u64, open: Open, can_flush: bool) -> TurnPlan {
+        let (is_late, may_propose) = (self.is_late(now_us), self.begins(now_us, open, can_flush));
+        let (quorum, keeps_quorum) = (self.quorum_turn(), self.keeps_quorum());
+        TurnPlan { may_propose, quorum, is_late, keeps_quorum, flushes_first: self.flushes_first(can_flush) }
+    }
+
+    /// When the next turn is due. `unread` says whether the host has left requests in the sockets.
+    pub(crate) fn alarm_us(&self, unread: bool) -> Option<u64> {
+        let next_look_us = self.next_look_us.filter(|_| unread);
+        [self.held_until_us, self.flush_held_until_us(), self.late_us, next_look_us].into_iter().flatten().min()
+    }
+
     /// Applies a reloaded setting.
     pub(crate) fn set_delay_max(&mut self, delay_max_us: u64) {
         self.delay_max_us = delay_max_us;
@@ -176,24 +243,19 @@ impl Rounds {
         self.held_until_us
     }
 
-    /// Records that a follower requested a read index.
-    pub(crate) fn asked(&mut self, now_us: u64) {
-        self.asked_us = now_us;
-    }
-
     /// If this round's entries go to only a quorum, a rotating number that selects it. `None` if they go to all
     /// replicas.
-    pub(crate) fn quorum_turn(&self) -> Option<usize> {
+    fn quorum_turn(&self) -> Option<usize> {
         self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
     }
 
     /// Whether the followers that this round skips may keep lagging in groups where no request awaits a commit.
-    pub(crate) fn keeps_quorum(&self) -> bool {
+    fn keeps_quorum(&self) -> bool {
         self.kept_quorum.is_some()
     }
 
     /// Records entries of another leader that have joined the next flush.
-    pub(crate) fn received(&mut self, received: Received, now_us: u64) {
+    fn received(&mut self, received: Received, now_us: u64) {
         self.received_bytes += received.bytes;
         self.received_requests += received.requests;
         self.sharing.received(received.leader, now_us);
@@ -219,19 +281,14 @@ impl Rounds {
 
     /// Whether this turn defers applying to the next turn, which runs during the flush. The leader waits for the flush,
     /// not for the apply. Call it once per turn. It is never true twice in a row, so applying always keeps up.
-    pub(crate) fn flushes_first(&mut self, can_flush: bool) -> bool {
+    fn flushes_first(&mut self, can_flush: bool) -> bool {
         let is_much = std::mem::take(&mut self.received_bytes) >= self.large.bytes;
         self.flushed_first = is_much && can_flush && !self.flushed_first;
         self.flushed_first
     }
 
-    /// When to send the current round to the skipped followers too; `None` if that is not needed.
-    pub(crate) fn late_us(&self) -> Option<u64> {
-        self.late_us
-    }
-
-    /// Whether that deadline has passed. Returns `true` at most once per round.
-    pub(crate) fn is_late(&mut self, now_us: u64) -> bool {
+    /// Whether the round in flight has passed its deadline. Returns `true` at most once per round.
+    fn is_late(&mut self, now_us: u64) -> bool {
         let is_late = self.late_us.take_if(|late_us| *late_us <= now_us).is_some();
         if is_late {
             self.lateness = LATE_MAX.min(self.lateness + LATE_WEIGHT);
@@ -249,13 +306,8 @@ impl Rounds {
         if self.next_look_us.is_some_and(|look_us| look_us <= now_us) { self.began_us } else { now_us }
     }
 
-    /// Records a read request. Reads must not wait for a round.
-    pub(crate) fn read(&mut self, now_us: u64) {
-        self.read_us = now_us;
-    }
-
     /// Records the time from an entry's proposal until it was applied.
-    pub(crate) fn applied(&mut self, took_us: u64) {
+    fn applied(&mut self, took_us: u64) {
         let before = if self.takes_us == 0 { took_us } else { self.takes_us };
         // A stall says little about the next round, and must not widen the gap. The 16 lets a tiny mean grow.
         let sample = took_us.min(before + before / 2 + 16);
@@ -264,7 +316,7 @@ impl Rounds {
     }
 
     /// Whether the waiting requests become entries now. `can_flush` says whether the log can start another flush.
-    pub(crate) fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
+    fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
             self.choose_followers(now_us, open.queued);

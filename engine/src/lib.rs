@@ -11,7 +11,6 @@ pub mod host;
 pub mod identity;
 pub mod limits;
 pub mod metrics;
-pub mod node;
 mod opening;
 pub mod payload;
 pub mod ports;
@@ -19,7 +18,11 @@ pub mod recover;
 mod rounds;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
+pub mod server;
 pub mod shard;
 pub mod snapshot;
 pub mod state_machine;
 pub mod topology;
+
+/// Another name of [`server`].
+pub use server as node;

@@ -7,7 +7,7 @@
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-use ringraft_engine::node::SenderId;
+use ringraft_engine::server::SenderId;
 
 use crate::nemesis::{FaultAction, Undo};
 use crate::network::{LinkId, Side};

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ringraft_access::Access;
-use ringraft_engine::node::{Guest, Parcel, SenderId, ShardServer, To};
+use ringraft_engine::server::{Guest, Parcel, SenderId, ShardServer, To};
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::introductions::Kept;

@@ -3,7 +3,7 @@
 //! Invariant: connections cannot use up the file descriptors that the log needs, because those are reserved first.
 
 use super::NodeConfig;
-use crate::node::HANDSHAKES_MAX;
+use crate::server::HANDSHAKES_MAX;
 
 /// Descriptors reserved per process: standard streams, locks, listeners, the gateway's own connections.
 const PROCESS: u64 = 32;

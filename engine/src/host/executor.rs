@@ -24,10 +24,10 @@ use super::NodeContext;
 use super::clock::now;
 use super::signal::{Alarm, Signal};
 use super::timers::{between_slices, sleep};
-use crate::node::{HostCommand, Notice, Parcel, ShardServer, To};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
+use crate::server::{HostCommand, Notice, Parcel, ShardServer, To};
 use crate::shard::changes::GroupChange;
 use crate::shard::life::End;
 

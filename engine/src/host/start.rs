@@ -32,7 +32,7 @@ use super::{HostError, NodeContext, environment};
 use crate::config::{FlushMethod as FlushSetting, NodeConfig, ValidNodeConfig};
 use crate::exit;
 use crate::identity::finish_creation;
-use crate::node::{Local, ShardServer};
+use crate::server::{Local, ShardServer};
 use crate::shard::Shard;
 use crate::shard::life::End;
 use crate::snapshot::Loaded;

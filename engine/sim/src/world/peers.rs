@@ -2,7 +2,7 @@
 //!
 //! The counterpart of `engine/src/host/executor/peer.rs`.
 
-use ringraft_engine::node::{AfterGreeting, SenderId, SenderStep};
+use ringraft_engine::server::{AfterGreeting, SenderId, SenderStep};
 use ringraft_net::buffer::ReceiveBuffer;
 
 use super::World;

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use ringraft_access::Access;
 use ringraft_engine::identity::creation_goes_on;
-use ringraft_engine::node::{Local, ShardServer};
 use ringraft_engine::ports::settings::LiveSettings;
+use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::life::End;
 use ringraft_engine::shard::{Shard, ShardSettings};

@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use ringraft_engine::node::{AfterReceive, Greeting, HostCommand, Parcel, To};
+use ringraft_engine::server::{AfterReceive, Greeting, HostCommand, Parcel, To};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame;
 use ringraft_net::limits::Limits;

@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ringraft_access::{ADMIN, Access, Caller, Document, User};
-use ringraft_engine::node::Proof;
 use ringraft_engine::ports::clients::ConnectionId;
+use ringraft_engine::server::Proof;
 use ringraft_engine::shard::{SecuritySettings, Shard};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::tls::{self, Mode, Proven};

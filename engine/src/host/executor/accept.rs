@@ -1,4 +1,4 @@
-//! Reads from accepted connections and hands the bytes to the [`ShardServer`](crate::node::ShardServer), which decides
+//! Reads from accepted connections and hands the bytes to the [`ShardServer`](crate::server::ShardServer), which decides
 //! what to do next.
 //!
 //! Data path 1/9.
@@ -19,7 +19,7 @@ use tracing::{debug, warn};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
 use crate::host::timers::sleep;
-use crate::node::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
+use crate::server::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
 
 /// Polling interval while waiting for an introduction to become durable.
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);

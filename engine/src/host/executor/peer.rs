@@ -1,4 +1,4 @@
-//! Outgoing links to peers: one task per link executes the steps that the [`ShardServer`](crate::node::ShardServer)
+//! Outgoing links to peers: one task per link executes the steps that the [`ShardServer`](crate::server::ShardServer)
 //! decides.
 //!
 //! Invariants: names are resolved on a separate thread. Connecting and the handshake have deadlines.
@@ -15,7 +15,7 @@ use super::accept::{in_time, read_first};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::lookup::Lookup;
 use crate::host::timers::sleep;
-use crate::node::{AfterGreeting, SenderId, SenderStep, To};
+use crate::server::{AfterGreeting, SenderId, SenderStep, To};
 
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
 const CONNECT_PATIENCE: Duration = Duration::from_secs(2);

@@ -14,20 +14,14 @@
 
 mod ahead;
 mod commands;
-mod copying;
 mod digest;
 mod growth;
-mod keys;
-mod load;
-mod load_error;
 mod recent;
-mod records;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod session;
-mod snapshot;
-mod snapshot_head;
 mod store;
+mod stream;
 mod transaction;
 mod trial;
 
@@ -40,16 +34,16 @@ use self::ahead::Ahead;
 use self::commands::{Keyspace, KeyspaceView};
 pub use self::digest::StateDigest;
 pub(crate) use self::growth::Growth;
-pub(crate) use self::keys::LogOffsets;
-pub use self::keys::{KeyReader, KeyRecord, KeysDigest};
-pub use self::load::StateLoader;
-pub use self::load_error::{LoadError, LoadProblem};
 pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
-pub use self::records::RecordError;
 use self::session::{Begun, RequestPosition, Sessions};
-pub use self::snapshot::SnapshotRuns;
-pub use self::snapshot_head::SnapshotHead;
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
+pub use self::stream::SnapshotHead;
+pub(crate) use self::stream::key_reader::LogOffsets;
+pub use self::stream::key_reader::{KeyReader, KeyRecord, KeysDigest};
+pub use self::stream::load_error::{LoadError, LoadProblem};
+pub use self::stream::loader::StateLoader;
+pub use self::stream::records::RecordError;
+pub use self::stream::writer::SnapshotRuns;
 pub use self::trial::Trial;
 use crate::limits::Limits;
 use crate::opening::session_salt;

@@ -28,8 +28,8 @@ use hashbrown::HashMap;
 use ringraft_net::wire::{OperationResult, OperationResultRef};
 
 pub(super) use self::copy::SessionsLoader;
-use super::copying::Copying;
 use super::digest::{bytes_hash, combine};
+use super::stream::copy_on_write::Copying;
 use crate::limits::Limits;
 use crate::opening::SECRET;
 

@@ -40,7 +40,7 @@ pub(super) use self::order::Listing;
 pub(super) use self::table::POSITION_BITS;
 use self::table::Table;
 use self::work::WorkMeter;
-use super::copying::Copying;
+use super::stream::copy_on_write::Copying;
 use super::{RESERVED, digest};
 
 /// Maximum number of keys that are prefetched together.

@@ -10,9 +10,9 @@ use std::collections::VecDeque;
 use super::{ANSWER_BYTES, CachedAnswer, Large, RequestPosition, SessionState, Sessions};
 use crate::limits::Limits;
 use crate::opening::SECRET;
-use crate::state_machine::copying::Copying;
-use crate::state_machine::load_error::LoadProblem;
-use crate::state_machine::records;
+use crate::state_machine::stream::copy_on_write::Copying;
+use crate::state_machine::stream::load_error::LoadProblem;
+use crate::state_machine::stream::records;
 use ringraft_net::wire::{OperationResult, OperationResultRef};
 
 /// Slots that one slice visits at most.

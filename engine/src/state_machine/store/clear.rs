@@ -91,7 +91,7 @@ mod tests {
     use super::super::Content;
     use super::*;
     use crate::state_machine::TOPOLOGY_KEY;
-    use crate::state_machine::records::{self, Record};
+    use crate::state_machine::stream::records::{self, Record};
 
     #[test]
     fn all_keys_go_at_once_and_their_memory_bit_by_bit() {

@@ -7,8 +7,8 @@
 //! visits a bounded number of buckets.
 
 use super::{Content, Item, Store, rules};
-use crate::state_machine::copying::Copying;
-use crate::state_machine::records;
+use crate::state_machine::stream::copy_on_write::Copying;
+use crate::state_machine::stream::records;
 
 /// Buckets that one slice visits at most, so that a sparse table does not hold up the shard.
 const BUCKETS_MAX: usize = 8_192;

@@ -5,8 +5,8 @@ mod sound;
 
 use ringraft_mutants::{Mutant, is_active};
 
-use crate::state_machine::copying::Copying;
 use crate::state_machine::store::Item;
+use crate::state_machine::stream::copy_on_write::Copying;
 
 pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
     if !is_active(Mutant::SnapshotWithoutPreImages) {

@@ -1,8 +1,8 @@
 //! The rules of what a snapshot copies from the store, one function each. `planted.rs` breaks them for the simulator.
 
-use crate::state_machine::copying::Copying;
-use crate::state_machine::records;
 use crate::state_machine::store::Item;
+use crate::state_machine::stream::copy_on_write::Copying;
+use crate::state_machine::stream::records;
 
 /// A key that changes while a snapshot is taken goes into the snapshot as it was before (thesis 5.1.1).
 #[inline]

@@ -1,6 +1,7 @@
 //! Tests of snapshots: taken in slices among any requests, loaded from bytes cut anywhere, damaged in any place.
 
 use super::super::store::Content;
+use super::super::stream::records;
 use super::*;
 
 /// Limits that cause evicted sessions, full windows and oversized answers.

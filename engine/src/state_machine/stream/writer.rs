@@ -13,7 +13,8 @@
 //!                      as of here ^
 //! ```
 
-use super::{SnapshotHead, StateMachine, rules};
+use super::SnapshotHead;
+use crate::state_machine::{StateMachine, rules};
 
 /// A snapshot cannot begin, since another one is not finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

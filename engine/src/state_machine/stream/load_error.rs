@@ -1,6 +1,6 @@
 //! What can be wrong with the stream of a snapshot.
 
-use super::RecordError;
+use super::records::RecordError;
 
 /// Why a snapshot cannot be loaded. Another snapshot may still be usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -23,8 +23,8 @@
 
 use ringraft_net::wire::OperationResultRef;
 
-use super::store::Content;
 use crate::limits::Limits;
+use crate::state_machine::store::Content;
 
 const KEY: u8 = 1;
 const SESSION: u8 = 2;
@@ -44,14 +44,14 @@ const RESULT_BYTES_MAX: u64 = 9;
 
 /// Limits for the length fields of a record.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct RecordBounds {
+pub(in super::super) struct RecordBounds {
     key_bytes_max: u64,
     value_bytes_max: u64,
     body_bytes_max: u64,
 }
 
 impl RecordBounds {
-    pub(super) fn new(limits: &Limits) -> Self {
+    pub(in super::super) fn new(limits: &Limits) -> Self {
         let value_bytes_max = u64::from(limits.value_bytes_max);
         let results = RESULT_BYTES_MAX * u64::from(limits.operations_max.max(1));
         // An answer holds at most `answer_bytes_max` from several gets, plus one value from a single get or a
@@ -87,7 +87,7 @@ pub enum RecordError {
 
 /// One record, borrowed from the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Record<'a> {
+pub(in super::super) enum Record<'a> {
     Key { key: &'a [u8], content: Content<'a>, version: u64 },
     Clock { unix_ms: u64 },
     Session { client: u64, acknowledged: u64, last_used: u64, answers: u32 },
@@ -95,18 +95,23 @@ pub(super) enum Record<'a> {
 }
 
 /// Where records are written: `Vec<u8>` and `VecDeque<u8>`.
-pub(super) trait Out: for<'a> Extend<&'a u8> {}
+pub(in super::super) trait Out: for<'a> Extend<&'a u8> {}
 impl<T: for<'a> Extend<&'a u8>> Out for T {}
 
 /// Appends the time of the log.
-pub(super) fn append_clock(out: &mut impl Out, unix_ms: u64) {
+pub(in super::super) fn append_clock(out: &mut impl Out, unix_ms: u64) {
     out.extend(&[CLOCK]);
     out.extend(&unix_ms.to_le_bytes());
 }
 
 /// Appends a key.
 #[inline]
-pub(super) fn append_key(out: &mut impl Out, key: &[u8], Content { value, expires_ms }: Content<'_>, version: u64) {
+pub(in super::super) fn append_key(
+    out: &mut impl Out,
+    key: &[u8],
+    Content { value, expires_ms }: Content<'_>,
+    version: u64,
+) {
     let mut header = [0; KEY_HEADER_BYTES];
     header[0] = if expires_ms.is_some() { EXPIRING_KEY } else { KEY };
     header[1..5].copy_from_slice(&(key.len() as u32).to_le_bytes());
@@ -121,7 +126,13 @@ pub(super) fn append_key(out: &mut impl Out, key: &[u8], Content { value, expire
 }
 
 /// Appends a session; `answers` answers must follow.
-pub(super) fn append_session(out: &mut impl Out, client: u64, acknowledged: u64, last_used: u64, answers: u32) {
+pub(in super::super) fn append_session(
+    out: &mut impl Out,
+    client: u64,
+    acknowledged: u64,
+    last_used: u64,
+    answers: u32,
+) {
     out.extend(&[SESSION]);
     for word in [client, acknowledged, last_used] {
         out.extend(&word.to_le_bytes());
@@ -130,7 +141,7 @@ pub(super) fn append_session(out: &mut impl Out, client: u64, acknowledged: u64,
 }
 
 /// Appends a kept answer of the session before it.
-pub(super) fn append_answer(out: &mut impl Out, ahead: u32, place: u64, results: &[OperationResultRef<'_>]) {
+pub(in super::super) fn append_answer(out: &mut impl Out, ahead: u32, place: u64, results: &[OperationResultRef<'_>]) {
     let body_bytes: usize = results.iter().map(result_bytes).sum();
     out.extend(&[ANSWER]);
     out.extend(&ahead.to_le_bytes());
@@ -183,7 +194,7 @@ fn append_result(out: &mut impl Out, result: &OperationResultRef<'_>) {
 
 /// Splits a stream into records, however its bytes are chunked.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Splitter {
+pub(in super::super) struct Splitter {
     /// The bytes of an incomplete record.
     partial: Vec<u8>,
     /// The stream offset of that record.
@@ -192,17 +203,17 @@ pub(super) struct Splitter {
 
 impl Splitter {
     /// The stream offset of the current record, or of the record that failed.
-    pub(super) fn offset(&self) -> u64 {
+    pub(in super::super) fn offset(&self) -> u64 {
         self.offset
     }
 
     /// The buffered bytes of an incomplete record.
-    pub(super) fn partial_bytes(&self) -> usize {
+    pub(in super::super) fn partial_bytes(&self) -> usize {
         self.partial.len()
     }
 
     /// Takes the next bytes of the stream; `take` gets every record that is whole.
-    pub(super) fn push<E: From<RecordError>>(
+    pub(in super::super) fn push<E: From<RecordError>>(
         &mut self,
         mut bytes: &[u8],
         bounds: &RecordBounds,
@@ -234,7 +245,7 @@ impl Splitter {
 }
 
 /// The bytes needed to make progress on the record at the start of `bytes`: first its header, then its whole length.
-pub(super) fn wanted(bytes: &[u8], bounds: &RecordBounds) -> Result<usize, RecordError> {
+pub(in super::super) fn wanted(bytes: &[u8], bounds: &RecordBounds) -> Result<usize, RecordError> {
     let header_bytes = match bytes.first() {
         None => return Ok(1),
         Some(&(KEY | EXPIRING_KEY)) => KEY_HEADER_BYTES,
@@ -264,7 +275,7 @@ fn checked(what: &'static str, bytes: &[u8], at: usize, least: u64, bytes_max: u
 }
 
 /// Reads a record of exactly the length that [`wanted`] returned for it.
-pub(super) fn decode(record: &[u8]) -> Record<'_> {
+pub(in super::super) fn decode(record: &[u8]) -> Record<'_> {
     match record[0] {
         kind @ (KEY | EXPIRING_KEY) => {
             let (key, rest) = record[KEY_HEADER_BYTES..].split_at(read_u32(record, 1) as usize);
@@ -290,7 +301,7 @@ pub(super) fn decode(record: &[u8]) -> Record<'_> {
 }
 
 /// The results in the body of an answer, at most `count_max` of them.
-pub(super) fn results(body: &[u8], count_max: usize) -> Result<Vec<OperationResultRef<'_>>, RecordError> {
+pub(in super::super) fn results(body: &[u8], count_max: usize) -> Result<Vec<OperationResultRef<'_>>, RecordError> {
     let (mut results, mut rest) = (Vec::new(), body);
     while !rest.is_empty() {
         let error = RecordError::Results { at: body.len() - rest.len() };

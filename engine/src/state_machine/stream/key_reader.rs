@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use ringraft_net::limits::{CLIENT_FRAME_BYTES_MAX, KEY_BYTES_MAX, OPERATIONS_MAX, VALUE_BYTES_MAX};
 use ringraft_raft::EntryId;
 
-use super::AHEAD_KEY;
-use super::digest::combine;
+use super::SnapshotHead;
 use super::records::{self, Record, RecordBounds, RecordError, Splitter};
-use super::snapshot_head::SnapshotHead;
-use super::store::{Content, record_hash};
 use crate::limits::Limits;
+use crate::state_machine::AHEAD_KEY;
+use crate::state_machine::digest::combine;
+use crate::state_machine::store::{Content, record_hash};
 
 /// Reads keys out of a stream, whatever the limits of its cluster were.
 #[derive(Clone, Debug)]
@@ -123,9 +123,9 @@ mod tests {
     use ringraft_net::wire::{Consistency, OperationRef, RequestRef};
     use ringraft_raft::GroupId;
 
-    use super::super::{StateLoader, StateMachine};
     use super::*;
     use crate::payload::push_request;
+    use crate::state_machine::{StateLoader, StateMachine};
 
     #[test]
     fn a_key_of_a_log_that_is_ahead_expires_by_the_clocks_when_it_is_copied() {

@@ -20,24 +20,24 @@ const SLACK_BYTES: usize = 1 << 20;
 
 /// One walk of a snapshot.
 #[derive(Debug)]
-pub(super) struct Copying {
+pub(in super::super) struct Copying {
     /// The number of this snapshot; parts with another one are not copied yet.
-    pub(super) epoch: u32,
+    pub(in super::super) epoch: u32,
     /// Parts not copied yet.
-    pub(super) left: usize,
+    pub(in super::super) left: usize,
     /// Where the next slice resumes.
-    pub(super) cursor: usize,
+    pub(in super::super) cursor: usize,
     /// Records for the next slice.
-    pub(super) pending: VecDeque<u8>,
+    pub(in super::super) pending: VecDeque<u8>,
     /// Beyond this many pending bytes the snapshot gives up, rather than the process.
-    pub(super) pending_bytes_max: usize,
+    pub(in super::super) pending_bytes_max: usize,
     /// A pre-image was not kept, so the snapshot cannot be finished.
-    pub(super) has_overflowed: bool,
+    pub(in super::super) has_overflowed: bool,
 }
 
 impl Copying {
     /// Starts snapshot `epoch`, which has `parts` parts to copy.
-    pub(super) fn new(epoch: u32, parts: usize) -> Self {
+    pub(in super::super) fn new(epoch: u32, parts: usize) -> Self {
         Self {
             epoch,
             left: parts,
@@ -49,7 +49,7 @@ impl Copying {
     }
 
     /// Moves pending bytes to `out` until it has `end` bytes.
-    pub(super) fn drain(&mut self, out: &mut Vec<u8>, end: usize) {
+    pub(in super::super) fn drain(&mut self, out: &mut Vec<u8>, end: usize) {
         let taken = self.pending.len().min(end.saturating_sub(out.len()));
         let (front, back) = self.pending.as_slices();
         let from_front = taken.min(front.len());
@@ -62,7 +62,7 @@ impl Copying {
     }
 
     /// Whether every part is copied and drained.
-    pub(super) fn is_done(&self) -> bool {
+    pub(in super::super) fn is_done(&self) -> bool {
         self.left == 0 && self.pending.is_empty()
     }
 }

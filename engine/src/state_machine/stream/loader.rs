@@ -6,12 +6,13 @@
 
 use ringraft_raft::GroupId;
 
+use super::SnapshotHead;
 use super::load_error::{LoadError, LoadProblem};
 use super::records::{self, Record, RecordBounds, Splitter};
-use super::session::SessionsLoader;
-use super::store::{Content, Store};
-use super::{LASTING_KEYS, SnapshotHead, StateMachine, rules};
 use crate::limits::Limits;
+use crate::state_machine::session::SessionsLoader;
+use crate::state_machine::store::{Content, Store};
+use crate::state_machine::{LASTING_KEYS, StateMachine, rules};
 
 /// All log indexes are below this; see `session`.
 const INDEX_END: u64 = 1 << 48;

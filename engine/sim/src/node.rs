@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ringraft_access::Access;
-use ringraft_engine::server::{Guest, Parcel, SenderId, ShardServer, To};
+use ringraft_engine::server::{AcceptedConnection, OutgoingBuffer, SenderId, ShardServer, To};
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::introductions::Kept;
@@ -277,15 +277,15 @@ pub(crate) struct SimHost {
     pub(crate) dialed: BTreeMap<LinkId, Dialed>,
     /// The writers of connections whose sockets were full.
     pub(crate) writers: BTreeMap<LinkId, Writer>,
-    /// Parcels that writers held when their connections ended. They are reported as unsent a little later.
-    pub(crate) lost: Vec<Parcel<LinkId>>,
+    /// Buffers that writers held when their connections ended. They are reported as unsent a little later.
+    pub(crate) lost: Vec<OutgoingBuffer<LinkId>>,
 }
 
 /// Sends the bytes that a socket did not accept at once.
 #[derive(Debug, Default)]
 pub(crate) struct Writer {
-    /// The current parcel, and how many of its bytes were sent.
-    pub(crate) parcel: Option<(Parcel<LinkId>, usize)>,
+    /// The current buffer, and how many of its bytes were sent.
+    pub(crate) buffer: Option<(OutgoingBuffer<LinkId>, usize)>,
 }
 
 impl SimHost {
@@ -312,21 +312,21 @@ impl SimHost {
     /// Removes the writer of a closed connection.
     pub(crate) fn end_writer(&mut self, link: LinkId) {
         let writer = self.writers.remove(&link);
-        self.lost.extend(writer.and_then(|writer| writer.parcel).map(|(parcel, _)| parcel));
+        self.lost.extend(writer.and_then(|writer| writer.buffer).map(|(buffer, _)| buffer));
     }
 
     /// The peer or client at the other end of a writable connection.
     pub(crate) fn other_end(&self, link: LinkId) -> Option<To> {
         match self.dialed.get(&link) {
             Some(dialed) => Some(To::Peer(dialed.sender)),
-            None => self.accepted.get(&link)?.guest.client(),
+            None => self.accepted.get(&link)?.connection.client(),
         }
     }
 }
 
 /// An incoming connection.
 pub(crate) struct InboundLink {
-    pub(crate) guest: Guest<LinkId>,
+    pub(crate) connection: AcceptedConnection<LinkId>,
     pub(crate) received: ReceiveBuffer,
     /// Bytes that came since the server last took any.
     pub(crate) unread: usize,

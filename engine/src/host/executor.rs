@@ -27,7 +27,7 @@ use super::timers::{between_slices, sleep};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
-use crate::server::{HostCommand, Notice, Parcel, ShardServer, To};
+use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, To};
 use crate::shard::changes::GroupChange;
 use crate::shard::life::End;
 
@@ -197,24 +197,24 @@ impl ShardHost {
     /// Starts the sends of this turn: one write for each connection.
     async fn send_all(&self) {
         loop {
-            let next = self.server.borrow_mut().next_parcel();
-            let Some(parcel) = next else { return };
-            let link = parcel.link.clone();
-            match link.stream().write_now(parcel.unsent()).await {
+            let next = self.server.borrow_mut().next_outgoing();
+            let Some(buffer) = next else { return };
+            let link = buffer.link.clone();
+            match link.stream().write_now(buffer.unsent()).await {
                 Ok(count) => {
-                    if !self.server.borrow_mut().sent(parcel, count) {
+                    if !self.server.borrow_mut().sent(buffer, count) {
                         link.0.writable.raise();
                     }
                 }
-                Err(_) => self.not_sent(parcel),
+                Err(_) => self.not_sent(buffer),
             }
             link.0.relieved.raise();
         }
     }
 
-    fn not_sent(&self, parcel: Parcel<ConnectionHandle>) {
-        parcel.link.hang_up();
-        self.server.borrow_mut().not_sent(parcel);
+    fn not_sent(&self, buffer: OutgoingBuffer<ConnectionHandle>) {
+        buffer.link.hang_up();
+        self.server.borrow_mut().not_sent(buffer);
     }
 
     /// Writes the bytes that the socket did not accept immediately. Runs until the connection is closed.
@@ -226,11 +226,11 @@ impl ShardHost {
             }
             loop {
                 let next = self.server.borrow_mut().next_unsent(to);
-                let Some(parcel) = next else { break };
-                let count = parcel.unsent().len();
-                match link.stream().write_all(parcel.unsent()).await {
-                    Ok(()) => _ = self.server.borrow_mut().sent(parcel, count),
-                    Err(_) => self.not_sent(parcel),
+                let Some(buffer) = next else { break };
+                let count = buffer.unsent().len();
+                match link.stream().write_all(buffer.unsent()).await {
+                    Ok(()) => _ = self.server.borrow_mut().sent(buffer, count),
+                    Err(_) => self.not_sent(buffer),
                 }
                 link.0.relieved.raise();
                 self.work.raise(); // send waiting replies, and tell the cores about dropped messages

@@ -109,7 +109,7 @@ const MISSING_AFTER: Duration = Duration::from_secs(3);
 const MISSING_AGAIN: Duration = Duration::from_secs(30);
 
 /// How long a sole founder waits for nodes that know it, counted from the creation of its logs. Longer than the longest
-/// reconnect pause (`PAUSE_MAX` in `node/dialed.rs`).
+/// reconnect pause (`PAUSE_MAX` in `server/dialed.rs`).
 const ALONE_PATIENCE: Duration = Duration::from_millis(1_500);
 
 /// Persists the introductions of other nodes, and the fact that this node is no longer a newcomer.

@@ -25,8 +25,8 @@ use ringraft_net::wire::{Introduction, RefusalCode, Refused, Role as Who};
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
-use super::guests::{HANDSHAKES_MAX, UnfinishedShare};
-use super::parcels::{ClientSender, To};
+use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
+use super::send_buffers::{ClientSender, To};
 use super::{HostCommand, Notice, ShardServer, known_otherwise};
 use crate::ports::clients::ConnectionId;
 use crate::ports::io::Now;
@@ -41,14 +41,14 @@ const USERS_TICKS: u64 = 50;
 /// A client that sends at least this often will probably have sent something by the next poll.
 const OFTEN_US: u64 = 5_000;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
-const UNGREETED_PER_ADDRESS_MAX: usize = 64;
+const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 
 /// The most unfinished handshakes that are closed at a time to make room.
 const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 
 /// An incoming connection.
 #[derive(Debug)]
-pub struct Guest<L> {
+pub struct AcceptedConnection<L> {
     link: L,
     from: IpAddr,
     /// It comes from this machine.
@@ -56,7 +56,7 @@ pub struct Guest<L> {
     role: RemoteRole,
     speaks_redis: bool,
     proof: Proof,
-    unfinished: UnfinishedShare,
+    partial_frame: PartialFrameId,
     /// Its number among the connections in their handshake, from the first call of `greet` on.
     pending: Option<u64>,
 }
@@ -80,10 +80,10 @@ pub enum Proof {
 enum RemoteRole {
     Unknown,
     Peer { node: NodeId, number: u64, reported: bool },
-    Client { id: ConnectionId, habit: Habit },
+    Client { id: ConnectionId, pattern: ReadPattern },
 }
 
-impl<L> Guest<L> {
+impl<L> AcceptedConnection<L> {
     /// The client at the other end.
     #[must_use]
     pub fn client(&self) -> Option<To> {
@@ -150,14 +150,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// clients, peers and unfinished handshakes.
     pub fn has_place(&mut self) -> bool {
         let places = self.shard.topology().nodes().len() + self.shard.clients().connections_max() + HANDSHAKES_MAX;
-        self.guests.places.taken() < places
+        self.limits.by_address.total() < places
     }
 
     /// Closes some connections that hold a place without finishing their handshake. Call it when there is no place.
     /// Returns whether it has closed any.
     pub fn make_room(&mut self, now_us: u64) -> bool {
         for closed in 0..DISPLACED_MAX {
-            let Some(overdue) = self.guests.pending.take_overdue(now_us) else { return closed > 0 };
+            let Some(overdue) = self.limits.pending.take_overdue(now_us) else { return closed > 0 };
             let max = self.shard.clients().connections_max();
             let reason =
                 format!("it has not finished its handshake, and all places are taken (connections_max = {max})");
@@ -168,58 +168,63 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Registers a new connection from `from` to the local address `to`.
-    pub fn accepted(&mut self, link: L, from: IpAddr, to: IpAddr) -> Guest<L> {
+    pub fn accepted(&mut self, link: L, from: IpAddr, to: IpAddr) -> AcceptedConnection<L> {
         let from = from.to_canonical();
-        self.guests.places.take(from);
-        Guest {
+        self.limits.by_address.add(from);
+        AcceptedConnection {
             link,
             from,
             is_here: to.to_canonical() == from,
             role: RemoteRole::Unknown,
             speaks_redis: false,
             proof: Proof::NotAsked,
-            unfinished: UnfinishedShare::default(),
+            partial_frame: PartialFrameId::default(),
             pending: None,
         }
     }
 
     /// How long a connection must wait before its TLS handshake; `None` means close it. The cluster's own machines do
     /// not wait.
-    pub fn handshake_pause(&mut self, guest: &Guest<L>, now_us: u64) -> Option<Duration> {
-        guest.pending.into_iter().for_each(|number| self.guests.pending.begin(number));
-        if self.is_of_cluster(guest) { Some(Duration::ZERO) } else { self.guests.turns.take(guest.from, now_us) }
+    pub fn handshake_pause(&mut self, connection: &AcceptedConnection<L>, now_us: u64) -> Option<Duration> {
+        connection.pending.into_iter().for_each(|number| self.limits.pending.begin(number));
+        if self.is_of_cluster(connection) {
+            Some(Duration::ZERO)
+        } else {
+            self.limits.handshakes.take(connection.from, now_us)
+        }
     }
 
     /// Processes the first frames of a connection and writes the answer. It is also called before any bytes arrive.
     pub fn greet(
         &mut self,
-        guest: &mut Guest<L>,
+        connection: &mut AcceptedConnection<L>,
         received: &mut ReceiveBuffer,
         board: &mut impl Board,
         now_us: u64,
         answer: &mut Vec<u8>,
     ) -> Greeting {
         answer.clear();
-        let number =
-            *guest.pending.get_or_insert_with(|| self.guests.pending.add(guest.link.clone(), guest.from, now_us));
+        let number = *connection
+            .pending
+            .get_or_insert_with(|| self.limits.pending.add(connection.link.clone(), connection.from, now_us));
         if !received.filled().is_empty() {
-            self.guests.pending.begin(number);
+            self.limits.pending.begin(number);
         }
-        guest.speaks_redis = redis::begins(received.filled());
-        if let Some((code, message)) = self.refusal_of_anybody(guest) {
-            return self.refuse(guest, code, message, answer);
+        connection.speaks_redis = redis::begins(received.filled());
+        if let Some((code, message)) = self.refusal_of_anybody(connection) {
+            return self.refuse(connection, code, message, answer);
         }
-        if guest.speaks_redis {
-            return self.greet_client(guest, answer);
+        if connection.speaks_redis {
+            return self.greet_client(connection, answer);
         }
         if is_text(received.filled()) {
-            guest.speaks_redis = true; // reply in a protocol that the client understands
+            connection.speaks_redis = true; // reply in a protocol that the client understands
             let message =
                 "this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings";
-            return self.refuse(guest, RefusalCode::NotHello, String::from(message), answer);
+            return self.refuse(connection, RefusalCode::NotHello, String::from(message), answer);
         }
         let identity = board.with(|board| self.identity(board));
-        let acceptor = Acceptor::new(&identity).proven(guest.proven());
+        let acceptor = Acceptor::new(&identity).proven(connection.proven());
         let seen = acceptor.receive(received.filled(), || self.shard.client_topology(), answer);
         let accepted = match seen {
             Ok(None) => return Greeting::Read,
@@ -228,7 +233,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
                 if let HandshakeError::WantsOther { .. } = &error {
                     board.with(known_otherwise);
                 }
-                self.tell_refused(guest.from, error.to_string());
+                self.tell_refused(connection.from, error.to_string());
                 return Greeting::Refused;
             }
         };
@@ -238,40 +243,46 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return Greeting::Wait;
         }
         if accepted.hello.role == Who::Client {
-            let greeting = self.greet_client(guest, answer);
+            let greeting = self.greet_client(connection, answer);
             if greeting != Greeting::Stays {
                 return greeting;
             }
         } else {
-            self.open_link(guest, NodeId(accepted.hello.node), now_us);
+            self.open_link(connection, NodeId(accepted.hello.node), now_us);
         }
         received.consume(accepted.consumed);
         Greeting::Stays
     }
 
     /// Admits a client, or writes the refusal.
-    fn greet_client(&mut self, guest: &mut Guest<L>, answer: &mut Vec<u8>) -> Greeting {
-        let opened = match self.refusal_of_client(guest) {
+    fn greet_client(&mut self, connection: &mut AcceptedConnection<L>, answer: &mut Vec<u8>) -> Greeting {
+        let opened = match self.refusal_of_client(connection) {
             Some(message) => Err((RefusalCode::TooManyConnections, message)),
-            None => self.admit(guest.names()),
+            None => self.admit(connection.names()),
         };
         match opened {
             Ok(id) => {
-                self.open_client(guest, id);
+                self.open_client(connection, id);
                 Greeting::Stays
             }
             Err((RefusalCode::Stopping, _)) if self.shard.ticks() <= USERS_TICKS => {
                 answer.clear();
                 Greeting::Wait
             }
-            Err((code, message)) => self.refuse(guest, code, message, answer),
+            Err((code, message)) => self.refuse(connection, code, message, answer),
         }
     }
 
-    fn refuse(&mut self, guest: &Guest<L>, code: RefusalCode, message: String, answer: &mut Vec<u8>) -> Greeting {
+    fn refuse(
+        &mut self,
+        connection: &AcceptedConnection<L>,
+        code: RefusalCode,
+        message: String,
+        answer: &mut Vec<u8>,
+    ) -> Greeting {
         answer.clear();
-        if guest.speaks_redis {
-            let first_word = match (&guest.proof, code) {
+        if connection.speaks_redis {
+            let first_word = match (&connection.proof, code) {
                 (Proof::Wrong(TokenError::Malformed | TokenError::Ended), _) => "WRONGPASS",
                 (_, RefusalCode::Credentials) => "NOAUTH",
                 _ => "ERR",
@@ -280,37 +291,38 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         } else {
             Refused { code, message: message.clone() }.append_frame(answer);
         }
-        if code == RefusalCode::Credentials && self.guests.refused.has_room() {
-            let user = identity(&Caller::nobody(), &guest.names());
+        if code == RefusalCode::Credentials && self.limits.refused.has_room() {
+            let user = identity(&Caller::nobody(), &connection.names());
             let (action, refused) = (String::from("connect"), Some(message.clone()));
-            self.tell(Notice::Audited(AuditEvent { from: Some(guest.from), user, action, refused, more: 0 }));
+            self.tell(Notice::Audited(AuditEvent { from: Some(connection.from), user, action, refused, more: 0 }));
         }
-        self.tell_refused(guest.from, message);
+        self.tell_refused(connection.from, message);
         Greeting::Refused
     }
 
     /// A reason to refuse a connection regardless of whether it is a client or a peer.
-    fn refusal_of_anybody(&self, guest: &Guest<L>) -> Option<(RefusalCode, String)> {
+    fn refusal_of_anybody(&self, connection: &AcceptedConnection<L>) -> Option<(RefusalCode, String)> {
         if self.is_stopping() {
             return Some((RefusalCode::Stopping, String::from("this node is stopping")));
         }
-        if let Proof::Missing = guest.proof {
+        if let Proof::Missing = connection.proof {
             let message =
                 "this node takes TLS connections only: give a client --credentials, a node the setting tls = prefer";
             return Some((RefusalCode::Protocol, String::from(message)));
         }
-        if let Proof::Wrong(error) = &guest.proof {
+        if let Proof::Wrong(error) = &connection.proof {
             return Some((RefusalCode::Credentials, error.to_string()));
         }
         let max = self.local.connections_per_address_max;
-        let are_many = self.guests.places.of(guest.from) > max + UNGREETED_PER_ADDRESS_MAX;
-        (are_many && !self.is_of_cluster(guest)).then(|| (RefusalCode::TooManyConnections, too_many_of_address(max)))
+        let are_many = self.limits.by_address.of(connection.from) > max + HANDSHAKES_PER_ADDRESS_MAX;
+        (are_many && !self.is_of_cluster(connection))
+            .then(|| (RefusalCode::TooManyConnections, too_many_of_address(max)))
     }
 
     /// A reason to refuse a client. The cluster's machines have no per-address limit, because the gateways run there.
-    fn refusal_of_client(&mut self, guest: &Guest<L>) -> Option<String> {
-        let (is_of_cluster, max) = (self.is_of_cluster(guest), self.local.connections_per_address_max);
-        if !is_of_cluster && self.guests.places.of(guest.from) > max {
+    fn refusal_of_client(&mut self, connection: &AcceptedConnection<L>) -> Option<String> {
+        let (is_of_cluster, max) = (self.is_of_cluster(connection), self.local.connections_per_address_max);
+        if !is_of_cluster && self.limits.by_address.of(connection.from) > max {
             return Some(too_many_of_address(max));
         }
         if !self.has_memory_for_client(is_of_cluster) {
@@ -322,8 +334,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Whether a connection comes from this machine, or from that of a node which this one dials.
-    fn is_of_cluster(&self, guest: &Guest<L>) -> bool {
-        guest.is_here || self.senders.iter().any(|sender| sender.is_at(guest.from))
+    fn is_of_cluster(&self, connection: &AcceptedConnection<L>) -> bool {
+        connection.is_here || self.senders.iter().any(|sender| sender.is_at(connection.from))
     }
 
     /// Allocates a connection slot for an authorized client.
@@ -344,24 +356,24 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         opened.ok_or_else(|| (RefusalCode::TooManyConnections, too_many_clients()))
     }
 
-    fn open_client(&mut self, guest: &mut Guest<L>, id: ConnectionId) {
+    fn open_client(&mut self, connection: &mut AcceptedConnection<L>, id: ConnectionId) {
         let place = id.slot as usize;
         if self.clients.len() <= place {
             self.clients.resize_with(place + 1, || None);
         }
-        self.clients[place] = Some(ClientSender::new(id, guest.link.clone(), guest.from));
-        if guest.speaks_redis {
+        self.clients[place] = Some(ClientSender::new(id, connection.link.clone(), connection.from));
+        if connection.speaks_redis {
             self.shard.clients().speak_redis(id);
         }
-        self.shard.clients().came_from(id, guest.from);
-        guest.role = RemoteRole::Client { id, habit: Habit::default() };
-        self.end_handshake(guest);
+        self.shard.clients().came_from(id, connection.from);
+        connection.role = RemoteRole::Client { id, pattern: ReadPattern::default() };
+        self.end_handshake(connection);
     }
 
-    fn open_link(&mut self, guest: &mut Guest<L>, node: NodeId, now_us: u64) {
-        let (number, silent) = self.guests.links.accept(node.0, guest.link.clone(), guest.from, now_us);
-        guest.role = RemoteRole::Peer { node, number, reported: false };
-        self.end_handshake(guest);
+    fn open_link(&mut self, connection: &mut AcceptedConnection<L>, node: NodeId, now_us: u64) {
+        let (number, silent) = self.limits.links.accept(node.0, connection.link.clone(), connection.from, now_us);
+        connection.role = RemoteRole::Peer { node, number, reported: false };
+        self.end_handshake(connection);
         if let Some((link, from)) = silent {
             self.tell_refused(from, String::from("the node that it speaks as has two newer links"));
             self.command(HostCommand::Close(link));
@@ -372,39 +384,42 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     #[inline]
     pub fn received(
         &mut self,
-        guest: &mut Guest<L>,
+        connection: &mut AcceptedConnection<L>,
         received: &mut ReceiveBuffer,
         count: usize,
         now: Now,
     ) -> AfterReceive {
         self.shard.observe_time(now);
-        let taken = match guest.role {
+        let taken = match connection.role {
             RemoteRole::Unknown => return AfterReceive::Over,
-            RemoteRole::Peer { .. } => self.received_of_peer(guest, received, now.clock_us),
+            RemoteRole::Peer { .. } => self.received_of_peer(connection, received, now.clock_us),
             RemoteRole::Client { id, .. } => self.shard.client_bytes(id, received),
         };
         if let Err(reason) = taken {
-            match guest.role {
-                RemoteRole::Peer { node, .. } => self.tell_refused(guest.from, format!("as node {node}: {reason}")),
-                _ => self.tell_closed(guest.from, reason),
+            match connection.role {
+                RemoteRole::Peer { node, .. } => {
+                    self.tell_refused(connection.from, format!("as node {node}: {reason}"))
+                }
+                _ => self.tell_closed(connection.from, reason),
             }
             return AfterReceive::Over;
         }
         let waiting = received.filled().len();
-        let longest = self.guests.unfinished.note(&mut guest.unfinished, waiting, &guest.link, guest.from);
+        let longest =
+            self.limits.partial_frames.note(&mut connection.partial_frame, waiting, &connection.link, connection.from);
         if let Some((link, from)) = longest {
             let reason = "too many bytes wait for the ends of their frames, and its frame was the longest";
             self.tell_refused(from, String::from(reason));
             self.command(HostCommand::Close(link));
         }
-        let RemoteRole::Client { id, habit } = &mut guest.role else { return AfterReceive::Read };
+        let RemoteRole::Client { id, pattern } = &mut connection.role else { return AfterReceive::Read };
         self.note_received(*id, received, count);
         if self.shard.clients().is_full(*id) {
             return AfterReceive::Full;
         }
-        let may_rest = habit.came(count, READ_BYTES_MIN, waiting, now.clock_us);
-        if may_rest && self.shard.next_look_us().is_some() {
-            self.resting.push(guest.link.clone());
+        let may_defer = pattern.note_read(count, READ_BYTES_MIN, waiting, now.clock_us);
+        if may_defer && self.shard.next_look_us().is_some() {
+            self.deferred.push(connection.link.clone());
             return AfterReceive::Rest;
         }
         AfterReceive::Read
@@ -412,15 +427,15 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     fn received_of_peer(
         &mut self,
-        guest: &mut Guest<L>,
+        connection: &mut AcceptedConnection<L>,
         received: &mut ReceiveBuffer,
         now_us: u64,
     ) -> Result<(), String> {
-        let RemoteRole::Peer { node, number, reported } = &mut guest.role else { return Ok(()) };
+        let RemoteRole::Peer { node, number, reported } = &mut connection.role else { return Ok(()) };
         if received.filled().is_empty() {
             return Ok(());
         }
-        if self.guests.links.note_activity(node.0, *number, now_us) {
+        if self.limits.links.note_activity(node.0, *number, now_us) {
             self.shard.peers().note_double(*node, now_us);
             if !std::mem::replace(reported, true) {
                 self.command(HostCommand::Tell(Notice::Double { node: *node }));
@@ -432,36 +447,36 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Logs why a connection failed before its first frame.
-    pub fn refused(&mut self, guest: &Guest<L>, reason: String) {
-        self.tell_refused(guest.from, reason);
+    pub fn refused(&mut self, connection: &AcceptedConnection<L>, reason: String) {
+        self.tell_refused(connection.from, reason);
     }
 
     /// Releases a connection that has ended for any reason.
-    pub fn left(&mut self, mut guest: Guest<L>) {
-        self.guests.unfinished.note(&mut guest.unfinished, 0, &guest.link, guest.from);
-        match guest.role {
-            RemoteRole::Unknown => self.end_handshake(&guest),
-            RemoteRole::Peer { node, number, .. } => self.guests.links.end(node.0, number),
+    pub fn left(&mut self, mut connection: AcceptedConnection<L>) {
+        self.limits.partial_frames.note(&mut connection.partial_frame, 0, &connection.link, connection.from);
+        match connection.role {
+            RemoteRole::Unknown => self.end_handshake(&connection),
+            RemoteRole::Peer { node, number, .. } => self.limits.links.end(node.0, number),
             RemoteRole::Client { id, .. } => {
                 self.shard.clients().close(id);
                 self.clients[id.slot as usize] = None;
             }
         }
-        self.guests.places.leave(guest.from);
+        self.limits.by_address.remove(connection.from);
     }
 
-    fn end_handshake(&mut self, guest: &Guest<L>) {
-        guest.pending.into_iter().for_each(|number| self.guests.pending.remove(number));
+    fn end_handshake(&mut self, connection: &AcceptedConnection<L>) {
+        connection.pending.into_iter().for_each(|number| self.limits.pending.remove(number));
     }
 
     fn tell_refused(&mut self, from: IpAddr, reason: String) {
-        if self.guests.refused.takes() {
+        if self.limits.refused.allows() {
             self.tell(Notice::Refused { from, reason });
         }
     }
 
     pub(super) fn tell_closed(&mut self, from: IpAddr, reason: String) {
-        if self.guests.closed.takes() {
+        if self.limits.closed.allows() {
             self.tell(Notice::Closed { from, reason });
         }
     }
@@ -491,16 +506,16 @@ fn too_many_of_address(max: usize) -> String {
 /// not wait a commit round for each part. Nor are they deferred for a client that rarely sends, because empty polls
 /// cost more than wake-ups.
 #[derive(Clone, Copy, Debug, Default)]
-struct Habit {
+struct ReadPattern {
     /// When bytes last arrived.
-    came_us: u64,
+    last_read_us: u64,
 }
 
-impl Habit {
+impl ReadPattern {
     /// Records a read of `count` out of at most `count_max` bytes, which left `rest` bytes of an incomplete frame.
     /// Returns whether the next read may be deferred.
-    fn came(&mut self, count: usize, count_max: usize, rest: usize, now_us: u64) -> bool {
-        let is_often = now_us < std::mem::replace(&mut self.came_us, now_us) + OFTEN_US;
+    fn note_read(&mut self, count: usize, count_max: usize, rest: usize, now_us: u64) -> bool {
+        let is_often = now_us < std::mem::replace(&mut self.last_read_us, now_us) + OFTEN_US;
         is_often && count < count_max && rest == 0
     }
 }
@@ -510,13 +525,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_sends_often_and_whole_frames_may_rest() {
-        let mut habit = Habit::default();
-        assert!(!habit.came(100, 1_000, 0, 1_000_000), "nothing is known of it");
-        assert!(habit.came(100, 1_000, 0, 1_000_000 + OFTEN_US - 1));
-        assert!(!habit.came(100, 1_000, 7, 1_000_000 + OFTEN_US), "the rest of a frame is on its way");
-        assert!(!habit.came(1_000, 1_000, 0, 1_000_000 + OFTEN_US), "there may be more");
-        assert!(habit.came(999, 1_000, 0, 1_000_000 + OFTEN_US));
-        assert!(!habit.came(100, 1_000, 0, 1_000_000 + 2 * OFTEN_US), "it sends seldom");
+    fn who_sends_often_and_whole_frames_is_read_later() {
+        let mut pattern = ReadPattern::default();
+        assert!(!pattern.note_read(100, 1_000, 0, 1_000_000), "nothing is known of it");
+        assert!(pattern.note_read(100, 1_000, 0, 1_000_000 + OFTEN_US - 1));
+        assert!(!pattern.note_read(100, 1_000, 7, 1_000_000 + OFTEN_US), "the rest of a frame is on its way");
+        assert!(!pattern.note_read(1_000, 1_000, 0, 1_000_000 + OFTEN_US), "there may be more");
+        assert!(pattern.note_read(999, 1_000, 0, 1_000_000 + OFTEN_US));
+        assert!(!pattern.note_read(100, 1_000, 0, 1_000_000 + 2 * OFTEN_US), "it sends seldom");
     }
 }

@@ -23,7 +23,7 @@ use ringraft_net::link::Backoff;
 use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode};
 use ringraft_wal::Disk;
 
-use super::parcels::Unsent;
+use super::send_buffers::Unsent;
 use super::{HostCommand, Notice, SenderId, ShardServer, known_otherwise};
 use crate::shard::board::NodeBoard;
 use crate::shard::control::Contact;

@@ -13,13 +13,13 @@
 //! - Disk completions reach the shard at the start of a turn.
 //! - Commands come out in the order in which they must be executed. The host decides only the timing.
 //!
-//! Incoming connections are in `accepted.rs`, links to peers in `dialed.rs`, and sending in `parcels.rs`.
+//! Incoming connections are in `accepted.rs`, links to peers in `dialed.rs`, and sending in `send_buffers.rs`.
 
 mod accepted;
+mod connection_limits;
 mod dialed;
-mod guests;
 mod memory;
-mod parcels;
+mod send_buffers;
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -31,10 +31,10 @@ use ringraft_net::wire::Introduction;
 use ringraft_raft::NodeId;
 use ringraft_wal::{Disk, DiskCompletion};
 
+use self::connection_limits::ConnectionLimits;
 use self::dialed::Sender;
-use self::guests::Guests;
 use self::memory::ConnectionMemory;
-use self::parcels::ClientSender;
+use self::send_buffers::ClientSender;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
 use crate::shard::Shard;
@@ -43,10 +43,15 @@ use crate::shard::changes::GroupChange;
 use crate::shard::control::Contact;
 use crate::shard::life::End;
 
-pub use self::accepted::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
+pub use self::accepted::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN};
+pub use self::connection_limits::HANDSHAKES_MAX;
 pub use self::dialed::{AfterGreeting, NotLinked, SenderStep};
-pub use self::guests::HANDSHAKES_MAX;
-pub use self::parcels::{Parcel, To};
+pub use self::send_buffers::{OutgoingBuffer, To};
+
+/// Another name of [`AcceptedConnection`].
+pub type Guest<L> = AcceptedConnection<L>;
+/// Another name of [`OutgoingBuffer`].
+pub type Parcel<L> = OutgoingBuffer<L>;
 
 /// Identifies the sender that maintains the link to a peer. It is valid while the peer's address stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,12 +151,12 @@ pub struct Local {
 pub struct ShardServer<D: Disk, L> {
     shard: Shard<D>,
     local: Local,
-    guests: Guests<L>,
+    limits: ConnectionLimits<L>,
     /// Indexed by connection slot.
     clients: Vec<Option<ClientSender<L>>>,
     memory: ConnectionMemory,
     /// Clients whose reads are deferred until the next poll.
-    resting: Vec<L>,
+    deferred: Vec<L>,
     senders: Vec<Sender<L>>,
     senders_made: u64,
     /// The contacts that the senders link to.
@@ -168,10 +173,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Self {
             shard,
             local,
-            guests: Guests::default(),
+            limits: ConnectionLimits::default(),
             clients: Vec::new(),
             memory: ConnectionMemory::default(),
-            resting: Vec::new(),
+            deferred: Vec::new(),
             senders: Vec::new(),
             senders_made: 0,
             followed: Arc::default(),
@@ -219,10 +224,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             }
         }
         self.stopping = self.stopping.map(|ticks| ticks + 1);
-        if let Some(count) = self.guests.refused.end_round(now.clock_us) {
+        if let Some(count) = self.limits.refused.end_round(now.clock_us) {
             self.tell(Notice::MoreRefused(count));
         }
-        if let Some(count) = self.guests.closed.end_round(now.clock_us) {
+        if let Some(count) = self.limits.closed.end_round(now.clock_us) {
             self.tell(Notice::MoreClosed(count));
         }
     }
@@ -287,7 +292,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.watch_connections();
         match self.shard.fatal() {
             Some(fatal) => Err(fatal.clone()),
-            None => Ok(self.shard.alarm_us(!self.resting.is_empty())),
+            None => Ok(self.shard.alarm_us(!self.deferred.is_empty())),
         }
     }
 
@@ -300,7 +305,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// The deferred clients that must be read before the turn at `now_us`.
     pub fn clients_to_read(&mut self, now_us: u64) -> Vec<L> {
         let is_due = self.shard.next_look_us().is_none_or(|look_us| look_us <= now_us);
-        if is_due { std::mem::take(&mut self.resting) } else { Vec::new() }
+        if is_due { std::mem::take(&mut self.deferred) } else { Vec::new() }
     }
 
     /// This shard's identity for handshakes, with the members that it knows now.

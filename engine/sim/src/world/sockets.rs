@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use ringraft_engine::server::{AfterReceive, Greeting, HostCommand, Parcel, To};
+use ringraft_engine::server::{AfterReceive, Greeting, HostCommand, OutgoingBuffer, To};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame;
 use ringraft_net::limits::Limits;
@@ -115,10 +115,10 @@ impl World {
         match part {
             Delivery::Open => {
                 let here = Party::Shard { node, incarnation, shard };
-                let mut guest = host.server.accepted(link, machine(dialer), machine(here));
-                guest.prove(self.plan.proof(dialer));
+                let mut connection = host.server.accepted(link, machine(dialer), machine(here));
+                connection.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
-                host.accepted.insert(link, InboundLink { guest, received, unread: 0, reading });
+                host.accepted.insert(link, InboundLink { connection, received, unread: 0, reading });
                 let due = self.network.accept(link, here, now_us);
                 self.due(due);
                 self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
@@ -142,7 +142,8 @@ impl World {
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
         let mut answer = Vec::new();
-        let greeting = host.server.greet(&mut accepted.guest, &mut accepted.received, board, clock_us, &mut answer);
+        let greeting =
+            host.server.greet(&mut accepted.connection, &mut accepted.received, board, clock_us, &mut answer);
         if greeting == Greeting::Stays {
             accepted.reading = Reading::On;
         }
@@ -177,7 +178,7 @@ impl World {
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         let Some(accepted) = host.accepted.get_mut(&link) else { return Ok(()) };
         let count = std::mem::take(&mut accepted.unread);
-        match host.server.received(&mut accepted.guest, &mut accepted.received, count, now) {
+        match host.server.received(&mut accepted.connection, &mut accepted.received, count, now) {
             AfterReceive::Read => {}
             AfterReceive::Rest => accepted.reading = Reading::Resting,
             AfterReceive::Full => {
@@ -185,7 +186,7 @@ impl World {
                 self.statistics.full_connections += 1;
             }
             AfterReceive::Over => {
-                self.statistics.links_refused += u64::from(accepted.guest.client().is_none());
+                self.statistics.links_refused += u64::from(accepted.connection.client().is_none());
                 self.close_soon(node, shard, link);
             }
         }
@@ -231,7 +232,7 @@ impl World {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return };
         let Some(accepted) = host.accepted.get_mut(&link) else { return };
-        let stays_for = accepted.guest.stays_for();
+        let stays_for = accepted.connection.stays_for();
         if stays_for.is_zero() {
             return self.forget_accepted(node, shard, link);
         }
@@ -244,7 +245,7 @@ impl World {
         let (incarnation, now_us) = (self.nodes[node].incarnation, self.now_us());
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return };
         let Some(accepted) = host.accepted.remove(&link) else { return };
-        host.server.left(accepted.guest);
+        host.server.left(accepted.connection);
         host.end_writer(link);
         let due = self.network.leave(link, Side::Acceptor, now_us);
         self.due(due);
@@ -257,36 +258,42 @@ impl World {
             self.operator_receives(node)?;
         }
         if let Some(host) = self.nodes[node].host(incarnation, shard) {
-            std::mem::take(&mut host.lost).into_iter().for_each(|parcel| host.server.not_sent(parcel));
+            std::mem::take(&mut host.lost).into_iter().for_each(|buffer| host.server.not_sent(buffer));
         }
         loop {
             let host = self.nodes[node].host(incarnation, shard);
-            let Some(parcel) = host.and_then(|host| host.server.next_parcel()) else { return Ok(()) };
-            self.send(node, shard, parcel)?;
+            let Some(buffer) = host.and_then(|host| host.server.next_outgoing()) else { return Ok(()) };
+            self.send(node, shard, buffer)?;
         }
     }
 
     /// Makes one write. A writer takes over the bytes that the socket does not accept.
-    fn send(&mut self, node: usize, shard: usize, parcel: Parcel<LinkId>) -> Checked {
-        let (incarnation, link) = (self.nodes[node].incarnation, parcel.link);
-        let count = self.write(node, shard, &parcel, 0)?;
+    fn send(&mut self, node: usize, shard: usize, buffer: OutgoingBuffer<LinkId>) -> Checked {
+        let (incarnation, link) = (self.nodes[node].incarnation, buffer.link);
+        let count = self.write(node, shard, &buffer, 0)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
-        if !host.server.sent(parcel, count) {
+        if !host.server.sent(buffer, count) {
             host.writers.insert(link, Writer::default());
         }
         self.relieve(node, shard, link)
     }
 
-    /// Writes a parcel from offset `start`. Returns the number of bytes that the socket accepted.
-    fn write(&mut self, node: usize, shard: usize, parcel: &Parcel<LinkId>, start: usize) -> Result<usize, Violation> {
-        let (incarnation, now_us, link) = (self.nodes[node].incarnation, self.now_us(), parcel.link);
+    /// Writes a buffer from offset `start`. Returns the number of bytes that the socket accepted.
+    fn write(
+        &mut self,
+        node: usize,
+        shard: usize,
+        buffer: &OutgoingBuffer<LinkId>,
+        start: usize,
+    ) -> Result<usize, Violation> {
+        let (incarnation, now_us, link) = (self.nodes[node].incarnation, self.now_us(), buffer.link);
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(0) };
-        let (side, peer) = match parcel.to {
+        let (side, peer) = match buffer.to {
             To::Peer(sender) => (Side::Dialer, Some(sender.node.0 as usize - 1)),
             To::Client(_) => (Side::Acceptor, None),
         };
-        let bytes = &parcel.unsent()[start..];
-        if let Some(peer) = peer.filter(|_| parcel.is_whole() && start == 0) {
+        let bytes = &buffer.unsent()[start..];
+        if let Some(peer) = peer.filter(|_| buffer.is_whole() && start == 0) {
             self.checkers.sends(node, peer, bytes, host.server.shard())?;
             if self.trace.prints() {
                 print_messages(&mut self.trace, now_us, node, peer, bytes);
@@ -351,18 +358,18 @@ impl World {
         let Some(to) = host.other_end(link) else { return Ok(()) };
         while let Some(host) = self.nodes[node].host(incarnation, shard) {
             let Some(writer) = host.writers.get_mut(&link) else { return Ok(()) };
-            let next = writer.parcel.take().or_else(|| Some((host.server.next_unsent(to)?, 0)));
-            let Some((parcel, start)) = next else {
+            let next = writer.buffer.take().or_else(|| Some((host.server.next_unsent(to)?, 0)));
+            let Some((buffer, start)) = next else {
                 host.writers.remove(&link);
                 break;
             };
-            let (count, length) = (self.write(node, shard, &parcel, start)?, parcel.unsent().len());
+            let (count, length) = (self.write(node, shard, &buffer, start)?, buffer.unsent().len());
             let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
             if start + count < length {
-                host.writers.insert(link, Writer { parcel: Some((parcel, start + count)) });
+                host.writers.insert(link, Writer { buffer: Some((buffer, start + count)) });
                 return Ok(());
             }
-            host.server.sent(parcel, length);
+            host.server.sent(buffer, length);
             self.relieve(node, shard, link)?;
         }
         self.raise(node, shard); // send waiting replies, and tell the cores about dropped messages

@@ -19,7 +19,7 @@ use tracing::{debug, warn};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
 use crate::host::timers::sleep;
-use crate::server::{AfterReceive, Greeting, Guest, Proof, READ_BYTES_MIN};
+use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN};
 
 /// Polling interval while waiting for an introduction to become durable.
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);
@@ -62,19 +62,19 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
         };
         let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // already closed
         let link = ConnectionHandle::new(stream);
-        let guest = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
-        glommio::spawn_local(welcome(Rc::clone(&host), link, guest)).detach();
+        let connection = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
+        glommio::spawn_local(welcome(Rc::clone(&host), link, connection)).detach();
     }
 }
 
 /// Serves a connection from its first frame to its end.
-async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut guest: Guest<ConnectionHandle>) {
+async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: AcceptedConnection<ConnectionHandle>) {
     let mut received = ReceiveBuffer::new();
-    match in_time(greet(&host, &link, &mut guest, &mut received)).await {
+    match in_time(greet(&host, &link, &mut connection, &mut received)).await {
         Ok(true) => {
             let _plain = (!link.stream().has_tls()).then(|| host.node.tls.count_plain());
-            let time_left = guest.proven().and_then(|proven| proven.time_left(SystemTime::now()));
-            let serving = host.serve(&link, &mut guest, received);
+            let time_left = connection.proven().and_then(|proven| proven.time_left(SystemTime::now()));
+            let serving = host.serve(&link, &mut connection, received);
             match time_left {
                 Some(left) => futures_lite::future::or(serving, sleep(left)).await,
                 None => serving.await,
@@ -83,7 +83,7 @@ async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut guest: Guest<C
         Ok(false) => {} // the server has reported the reason
         Err(reason) => debug!(reason, "a connection ended during its handshake"),
     }
-    host.server.borrow_mut().left(guest);
+    host.server.borrow_mut().left(connection);
     link.hang_up();
 }
 
@@ -100,18 +100,18 @@ pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>
 async fn greet(
     host: &ShardHost,
     link: &ConnectionHandle,
-    guest: &mut Guest<ConnectionHandle>,
+    connection: &mut AcceptedConnection<ConnectionHandle>,
     received: &mut ReceiveBuffer,
 ) -> Result<bool, String> {
     let (mut answer, mut is_begun) = (Vec::new(), false);
     loop {
-        let greeting = host.server.borrow_mut().greet(guest, received, &mut &*host.node, now_us(), &mut answer);
+        let greeting = host.server.borrow_mut().greet(connection, received, &mut &*host.node, now_us(), &mut answer);
         match greeting {
             Greeting::Read => {
                 read_first(link, received).await?;
                 if !std::mem::replace(&mut is_begun, true) {
-                    let proof = prove(host, link, guest, received).await?;
-                    guest.prove(proof);
+                    let proof = prove(host, link, connection, received).await?;
+                    connection.prove(proof);
                 }
             }
             Greeting::Wait => {
@@ -142,14 +142,14 @@ async fn late_words() -> Result<(), String> {
 async fn prove(
     host: &ShardHost,
     link: &ConnectionHandle,
-    guest: &Guest<ConnectionHandle>,
+    connection: &AcceptedConnection<ConnectionHandle>,
     received: &mut ReceiveBuffer,
 ) -> Result<Proof, String> {
     let tls = &host.node.tls;
     if received.filled().first() != Some(&FIRST_BYTE) {
         return Ok(if tls.mode() == Mode::Require { Proof::Missing } else { Proof::NotAsked });
     }
-    let pause = host.server.borrow_mut().handshake_pause(guest, now_us());
+    let pause = host.server.borrow_mut().handshake_pause(connection, now_us());
     match pause {
         Some(pause) if pause.is_zero() => {}
         Some(pause) => sleep(pause).await,
@@ -158,7 +158,7 @@ async fn prove(
     let Some(session) = tls.accepting().map_err(|error| error.to_string())? else { return Ok(Proof::NotAsked) };
     if let Err(error) = link.stream().secure(session, received).await {
         let reason = format!("TLS: {error}");
-        host.server.borrow_mut().refused(guest, reason.clone());
+        host.server.borrow_mut().refused(connection, reason.clone());
         return Err(reason);
     }
     if let Some(proven) = link.stream().proven() {
@@ -197,10 +197,10 @@ impl ShardHost {
     async fn serve(
         self: &Rc<Self>,
         link: &ConnectionHandle,
-        guest: &mut Guest<ConnectionHandle>,
+        connection: &mut AcceptedConnection<ConnectionHandle>,
         mut received: ReceiveBuffer,
     ) {
-        if let Some(client) = guest.client() {
+        if let Some(client) = connection.client() {
             let options = SocketOptions { user_timeout: Some(CLIENT_PATIENCE), ..SocketOptions::default() };
             if link.stream().configure(&options).is_err() {
                 return;
@@ -210,7 +210,7 @@ impl ShardHost {
         let mut count = 0;
         loop {
             let now = now(); // read the clock after the bytes arrive: lease checks use this time
-            let taken = self.server.borrow_mut().received(guest, &mut received, count, now);
+            let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
             self.work.raise();
             let read = match taken {
                 AfterReceive::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
@@ -229,7 +229,7 @@ impl ShardHost {
             }
         }
         drop(received);
-        let stays_for = guest.stays_for();
+        let stays_for = connection.stays_for();
         if !stays_for.is_zero() {
             // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
             futures_lite::future::or(discard(link), sleep(stays_for)).await;

@@ -26,28 +26,26 @@ pub const HANDSHAKES_MAX: usize = 32;
 
 /// A shard's accounting of its incoming connections. `L` is the handle that closes one.
 #[derive(Debug)]
-pub(super) struct Guests<L> {
-    pub(super) places: ConnectionsByAddress,
+pub(super) struct ConnectionLimits<L> {
+    pub(super) by_address: ConnectionsByAddress,
     pub(super) pending: PendingConnections<L>,
-    pub(super) turns: Turns,
+    pub(super) handshakes: HandshakeLimiter,
     pub(super) links: AcceptedLinks<L>,
-    pub(super) unfinished: Unfinished<L>,
-    pub(super) refused: LineLimit,
-    pub(super) closed: LineLimit,
+    pub(super) partial_frames: PartialFrames<L>,
+    pub(super) refused: LogLimiter,
+    pub(super) closed: LogLimiter,
 }
 
-impl<L> Default for Guests<L> {
+impl<L> Default for ConnectionLimits<L> {
     fn default() -> Self {
-        let (refused, closed) = (LineLimit::default(), LineLimit::default());
-        let (places, turns) = (ConnectionsByAddress::default(), Turns::default());
         Self {
-            places,
+            by_address: ConnectionsByAddress::default(),
             pending: PendingConnections::default(),
-            turns,
+            handshakes: HandshakeLimiter::default(),
             links: AcceptedLinks::default(),
-            unfinished: Unfinished::default(),
-            refused,
-            closed,
+            partial_frames: PartialFrames::default(),
+            refused: LogLimiter::default(),
+            closed: LogLimiter::default(),
         }
     }
 }
@@ -56,13 +54,13 @@ impl<L> Default for Guests<L> {
 #[derive(Debug, Default)]
 pub(super) struct ConnectionsByAddress {
     of: BTreeMap<IpAddr, usize>,
-    taken: usize,
+    total: usize,
 }
 
 impl ConnectionsByAddress {
     /// The total number of connections.
-    pub(super) fn taken(&self) -> usize {
-        self.taken
+    pub(super) fn total(&self) -> usize {
+        self.total
     }
 
     /// The number of connections from one address.
@@ -71,16 +69,16 @@ impl ConnectionsByAddress {
     }
 
     /// A connection came from this address.
-    pub(super) fn take(&mut self, from: IpAddr) {
+    pub(super) fn add(&mut self, from: IpAddr) {
         *self.of.entry(source(from)).or_insert(0) += 1;
-        self.taken += 1;
+        self.total += 1;
     }
 
     /// A connection from this address has closed.
-    pub(super) fn leave(&mut self, from: IpAddr) {
+    pub(super) fn remove(&mut self, from: IpAddr) {
         if let Some(count) = self.of.get_mut(&source(from)) {
             *count -= 1;
-            self.taken -= 1;
+            self.total -= 1;
             if *count == 0 {
                 self.of.remove(&source(from));
             }
@@ -95,16 +93,16 @@ const HANDSHAKES_AT_ONCE: u64 = 256;
 /// A connection that would have to wait longer is closed.
 const HANDSHAKE_WAIT_US_MAX: u64 = 1_000_000;
 /// When this many addresses are tracked, those without recent handshakes are forgotten.
-const TURNS_MAX: usize = 1_024;
+const ADDRESSES_MAX: usize = 1_024;
 
 /// Rate limiter for the TLS handshakes of each address.
 #[derive(Debug, Default)]
-pub(super) struct Turns(BTreeMap<IpAddr, u64>);
+pub(super) struct HandshakeLimiter(BTreeMap<IpAddr, u64>);
 
-impl Turns {
+impl HandshakeLimiter {
     /// The delay for the next handshake from this address. `None` if it is too long; that handshake is not counted.
     pub(super) fn take(&mut self, from: IpAddr, now_us: u64) -> Option<Duration> {
-        if self.0.len() >= TURNS_MAX {
+        if self.0.len() >= ADDRESSES_MAX {
             self.0.retain(|_, free_us| *free_us > now_us);
         }
         let free_us = self.0.entry(source(from)).or_insert(0);
@@ -120,9 +118,9 @@ impl Turns {
 /// Links of one member.
 const LINKS_MAX: usize = 2;
 /// Grace period for an older link after a newer one is accepted: data that was in flight may still arrive.
-const UNDER_WAY_US: u64 = 5_000_000;
+const GRACE_US: u64 = 5_000_000;
 /// If the older link keeps sending for this long after the grace period, two processes run as the same node.
-const LASTS_US: u64 = 5_000_000;
+const OVERLAP_US_MAX: u64 = 5_000_000;
 
 /// Accepted links of other nodes.
 ///
@@ -131,12 +129,12 @@ const LASTS_US: u64 = 5_000_000;
 /// node cannot know which one is legitimate, so it only logs the problem.
 #[derive(Debug)]
 pub(super) struct AcceptedLinks<L> {
-    of: BTreeMap<u64, OfNode<L>>,
+    of: BTreeMap<u64, NodeLinks<L>>,
     made: u64,
 }
 
 #[derive(Debug)]
-struct OfNode<L> {
+struct NodeLinks<L> {
     newest: u64,
     /// When the newest link was accepted.
     newest_us: u64,
@@ -151,7 +149,7 @@ struct AcceptedLink<L> {
     /// When data last arrived; 0 if none has arrived since the `Hello`.
     at_us: u64,
     /// When data first arrived after the grace period that a newer link started.
-    beside_us: Option<u64>,
+    overlap_us: Option<u64>,
 }
 
 impl<L> Default for AcceptedLinks<L> {
@@ -166,11 +164,11 @@ impl<L> AcceptedLinks<L> {
     pub(super) fn accept(&mut self, node: u64, link: L, from: IpAddr, now_us: u64) -> (u64, Option<(L, IpAddr)>) {
         self.made += 1;
         let number = self.made;
-        let of_node = self.of.entry(node).or_insert(OfNode { newest: 0, newest_us: 0, links: Vec::new() });
+        let of_node = self.of.entry(node).or_insert(NodeLinks { newest: 0, newest_us: 0, links: Vec::new() });
         (of_node.newest, of_node.newest_us) = (number, now_us);
         let silent = (0..of_node.links.len()).min_by_key(|place| of_node.links[*place].at_us);
         let gone = silent.filter(|_| of_node.links.len() >= LINKS_MAX).map(|place| of_node.links.remove(place));
-        of_node.links.push(AcceptedLink { number, link, from, at_us: 0, beside_us: None });
+        of_node.links.push(AcceptedLink { number, link, from, at_us: 0, overlap_us: None });
         (number, gone.map(|gone| (gone.link, gone.from)))
     }
 
@@ -179,10 +177,10 @@ impl<L> AcceptedLinks<L> {
         let Some(of_node) = self.of.get_mut(&node) else { return false };
         let Some(accepted) = of_node.links.iter_mut().find(|accepted| accepted.number == number) else { return false };
         accepted.at_us = now_us;
-        if of_node.newest == number || now_us < of_node.newest_us + UNDER_WAY_US {
+        if of_node.newest == number || now_us < of_node.newest_us + GRACE_US {
             return false;
         }
-        now_us >= *accepted.beside_us.get_or_insert(now_us) + LASTS_US
+        now_us >= *accepted.overlap_us.get_or_insert(now_us) + OVERLAP_US_MAX
     }
 
     /// Forgets a closed link.
@@ -197,43 +195,43 @@ impl<L> AcceptedLinks<L> {
 }
 
 /// Bound on the bytes of incomplete frames, over all connections of a shard.
-const UNFINISHED_BYTES_MAX: usize = 256 << 20;
+const PARTIAL_BYTES_MAX: usize = 256 << 20;
 
 /// Shorter frames are not counted, because every connection has a buffer of this size anyway.
 const SHORT_BYTES: usize = 32 << 10;
 
 /// Long frames that are partly received, by connection. `L` is the handle that closes one.
 #[derive(Debug)]
-pub(super) struct Unfinished<L> {
-    frames: BTreeMap<u64, UnfinishedFrame<L>>,
+pub(super) struct PartialFrames<L> {
+    frames: BTreeMap<u64, PartialFrame<L>>,
     bytes: usize,
     noted: u64,
 }
 
 #[derive(Debug)]
-struct UnfinishedFrame<L> {
+struct PartialFrame<L> {
     bytes: usize,
     link: L,
     from: IpAddr,
 }
 
-impl<L> Default for Unfinished<L> {
+impl<L> Default for PartialFrames<L> {
     fn default() -> Self {
         Self { frames: BTreeMap::new(), bytes: 0, noted: 0 }
     }
 }
 
-/// One connection's entry in [`Unfinished`].
+/// One connection's entry in [`PartialFrames`].
 #[derive(Debug, Default)]
-pub(super) struct UnfinishedShare(Option<u64>);
+pub(super) struct PartialFrameId(Option<u64>);
 
-impl<L: Clone> Unfinished<L> {
+impl<L: Clone> PartialFrames<L> {
     /// Records that a connection holds `bytes` of an incomplete frame. If the total exceeds the bound, returns the
     /// connection to close and its address.
     #[inline]
     pub(super) fn note(
         &mut self,
-        part: &mut UnfinishedShare,
+        part: &mut PartialFrameId,
         bytes: usize,
         link: &L,
         from: IpAddr,
@@ -241,7 +239,7 @@ impl<L: Clone> Unfinished<L> {
         if bytes <= SHORT_BYTES && part.0.is_none() { None } else { self.change(part, bytes, link, from) }
     }
 
-    fn change(&mut self, part: &mut UnfinishedShare, bytes: usize, link: &L, from: IpAddr) -> Option<(L, IpAddr)> {
+    fn change(&mut self, part: &mut PartialFrameId, bytes: usize, link: &L, from: IpAddr) -> Option<(L, IpAddr)> {
         if let Some(before) = part.0.take().and_then(|number| self.frames.remove(&number)) {
             self.bytes -= before.bytes;
         }
@@ -250,9 +248,9 @@ impl<L: Clone> Unfinished<L> {
         }
         self.noted += 1;
         part.0 = Some(self.noted);
-        self.frames.insert(self.noted, UnfinishedFrame { bytes, link: link.clone(), from });
+        self.frames.insert(self.noted, PartialFrame { bytes, link: link.clone(), from });
         self.bytes += bytes;
-        if self.bytes <= UNFINISHED_BYTES_MAX {
+        if self.bytes <= PARTIAL_BYTES_MAX {
             return None;
         }
         let longest = self.frames.iter().max_by_key(|(_, frame)| frame.bytes).map(|(number, _)| *number)?;
@@ -268,19 +266,19 @@ const ROUND_US: u64 = 10_000_000;
 
 /// Rate limit that keeps a client that reconnects repeatedly from flooding the log.
 #[derive(Debug, Default)]
-pub(super) struct LineLimit {
+pub(super) struct LogLimiter {
     begun_us: u64,
     count: u32,
 }
 
-impl LineLimit {
+impl LogLimiter {
     /// Whether the next line would be written.
     pub(super) fn has_room(&self) -> bool {
         self.count < LINES_MAX
     }
 
     /// Counts a line and returns whether to write it.
-    pub(super) fn takes(&mut self) -> bool {
+    pub(super) fn allows(&mut self) -> bool {
         self.count = self.count.saturating_add(1);
         self.count <= LINES_MAX
     }
@@ -304,28 +302,28 @@ mod tests {
 
     #[test]
     fn handshakes_of_one_address_wait_for_one_another() {
-        let (mut turns, other) = (Turns::default(), IpAddr::from([10, 0, 0, 1]));
-        let mut wait = |from, now_us| turns.take(from, now_us).map(|wait| wait.as_micros() as u64);
+        let (mut handshakes, other) = (HandshakeLimiter::default(), IpAddr::from([10, 0, 0, 1]));
+        let mut wait = |from, now_us| handshakes.take(from, now_us).map(|wait| wait.as_micros() as u64);
         let waits: Vec<_> = (0..3_000).map(|_| wait(HERE, SECOND_US)).collect();
         assert!(waits[..256].iter().all(|wait| *wait == Some(0)) && waits[256] == Some(1_000));
         assert!(waits[1_255] == Some(SECOND_US) && waits[1_256..].iter().all(Option::is_none));
         assert_eq!(wait(other, SECOND_US), Some(0), "others do not");
         assert_eq!(wait(HERE, 4 * SECOND_US), Some(0), "however many came before");
         for number in 0..2_000_u32 {
-            turns.take(IpAddr::from(number.to_be_bytes()), (20 + u64::from(number)) * SECOND_US);
+            handshakes.take(IpAddr::from(number.to_be_bytes()), (20 + u64::from(number)) * SECOND_US);
         }
-        assert!(turns.0.len() <= TURNS_MAX);
+        assert!(handshakes.0.len() <= ADDRESSES_MAX);
     }
 
     #[test]
     fn connections_are_counted_by_address() {
-        let mut places = ConnectionsByAddress::default();
+        let mut by_address = ConnectionsByAddress::default();
         let addresses = ["10.0.0.1", "::ffff:10.0.0.1", "2001:db8::1", "10.0.0.1", "2001:db8::2:3", "2001:db8:1::1"]
             .map(|address| address.parse().unwrap());
-        addresses.iter().for_each(|address| places.take(*address));
-        assert_eq!((places.of(addresses[0]), places.of(addresses[2]), places.taken()), (3, 2, 6));
-        addresses.iter().for_each(|address| places.leave(*address));
-        assert!(places.of.is_empty() && places.taken() == 0);
+        addresses.iter().for_each(|address| by_address.add(*address));
+        assert_eq!((by_address.of(addresses[0]), by_address.of(addresses[2]), by_address.total()), (3, 2, 6));
+        addresses.iter().for_each(|address| by_address.remove(*address));
+        assert!(by_address.of.is_empty() && by_address.total() == 0);
     }
 
     #[test]
@@ -376,17 +374,17 @@ mod tests {
 
     #[test]
     fn the_longest_unfinished_frame_goes_when_all_are_too_many() {
-        let mut unfinished = Unfinished::default();
-        let mut note = |part: &mut UnfinishedShare, bytes, link: i32| {
-            let longest = unfinished.note(part, bytes, &link, HERE).map(|(link, _)| link);
-            (longest, unfinished.bytes, unfinished.frames.len())
+        let mut partial_frames = PartialFrames::default();
+        let mut note = |part: &mut PartialFrameId, bytes, link: i32| {
+            let longest = partial_frames.note(part, bytes, &link, HERE).map(|(link, _)| link);
+            (longest, partial_frames.bytes, partial_frames.frames.len())
         };
-        let mut parts: Vec<UnfinishedShare> = (0..64).map(|_| UnfinishedShare::default()).collect();
+        let mut parts: Vec<PartialFrameId> = (0..64).map(|_| PartialFrameId::default()).collect();
         for (number, part) in parts.iter_mut().enumerate() {
             assert_eq!(note(part, 100, number as i32).0, None);
             assert_eq!(note(part, 4 << 20, number as i32), (None, (number + 1) * (4 << 20), number + 1));
         }
-        let (mut own, mut long) = (UnfinishedShare::default(), UnfinishedShare::default());
+        let (mut own, mut long) = (PartialFrameId::default(), PartialFrameId::default());
         assert_eq!(note(&mut long, 5 << 20, 77).0, Some(77));
         assert_eq!(note(&mut own, 64 << 10, 88).0, Some(63), "whoever has few bytes stays");
         let mut last = (None, 0, 0);
@@ -398,11 +396,11 @@ mod tests {
 
     #[test]
     fn refusals_do_not_fill_the_log() {
-        let mut refusals = LineLimit::default();
+        let mut refusals = LogLimiter::default();
         assert_eq!(refusals.end_round(ROUND_US), None);
-        assert_eq!((0..1_000).filter(|_| refusals.takes()).count(), LINES_MAX as usize);
+        assert_eq!((0..1_000).filter(|_| refusals.allows()).count(), LINES_MAX as usize);
         assert_eq!((refusals.end_round(ROUND_US + 1), refusals.end_round(2 * ROUND_US)), (None, Some(990)));
-        assert!(refusals.takes());
+        assert!(refusals.allows());
         assert_eq!(refusals.end_round(3 * ROUND_US), None);
     }
 }

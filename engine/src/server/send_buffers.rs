@@ -3,7 +3,7 @@
 //! Data path 6b/9 and 9/9.
 //!
 //! ```text
-//!   a turn ──> next_parcel ──> one write ──> sent      all of it: done
+//!   a turn ─> next_outgoing ─> one write ──> sent      all of it: done
 //!                                             │        some: the rest is kept, and the connection has a writer now
 //!                          next_unsent <──────┘        the writer goes on until nothing is left
 //! ```
@@ -29,7 +29,7 @@ pub enum To {
 
 /// Bytes for one connection.
 #[derive(Debug)]
-pub struct Parcel<L> {
+pub struct OutgoingBuffer<L> {
     /// The connection.
     pub link: L,
     /// The recipient.
@@ -37,7 +37,7 @@ pub struct Parcel<L> {
     rest: Rest,
 }
 
-impl<L> Parcel<L> {
+impl<L> OutgoingBuffer<L> {
     /// The bytes that remain to be sent.
     #[must_use]
     pub fn unsent(&self) -> &[u8] {
@@ -104,52 +104,57 @@ impl<L> ClientSender<L> {
 impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// The next output of the turn. Write as much as the socket accepts without blocking, then report the count to
     /// [`ShardServer::sent`].
-    pub fn next_parcel(&mut self) -> Option<Parcel<L>> {
+    pub fn next_outgoing(&mut self) -> Option<OutgoingBuffer<L>> {
         if self.shard.fatal().is_some() {
             return None;
         }
         while let Some(node) = self.shard.peers().next_dirty() {
             let sender = self.senders.iter().find(|sender| sender.id.node == node && !sender.unsent.has_writer);
-            if let Some(parcel) = sender.map(|sender| sender.id).and_then(|id| self.queued_for_peer(id)) {
-                return Some(parcel);
+            if let Some(buffer) = sender.map(|sender| sender.id).and_then(|id| self.queued_for_peer(id)) {
+                return Some(buffer);
             }
         }
         while let Some(id) = self.shard.clients().next_dirty() {
             let has_writer = self.client(id).is_none_or(|client| client.unsent.has_writer);
-            if !has_writer && let Some(parcel) = self.queued_for_client(id) {
-                return Some(parcel);
+            if !has_writer && let Some(buffer) = self.queued_for_client(id) {
+                return Some(buffer);
             }
         }
         None
     }
 
-    /// Records that `count` bytes of a parcel were sent. Returns `false` if the connection's writer must send the rest,
+    /// Another name of [`ShardServer::next_outgoing`].
+    pub fn next_parcel(&mut self) -> Option<OutgoingBuffer<L>> {
+        self.next_outgoing()
+    }
+
+    /// Records that `count` bytes of a buffer were sent. Returns `false` if the connection's writer must send the rest,
     /// which it gets from [`ShardServer::next_unsent`].
-    pub fn sent(&mut self, mut parcel: Parcel<L>, count: usize) -> bool {
-        parcel.rest.start += count;
-        if parcel.rest.start >= parcel.rest.bytes.len() {
-            self.take_back(parcel);
+    pub fn sent(&mut self, mut buffer: OutgoingBuffer<L>, count: usize) -> bool {
+        buffer.rest.start += count;
+        if buffer.rest.start >= buffer.rest.bytes.len() {
+            self.take_back(buffer);
             return true;
         }
-        let unsent = match parcel.to {
+        let unsent = match buffer.to {
             To::Peer(id) => self.sender(id).map(|sender| &mut sender.unsent),
             To::Client(id) => self.client(id).map(|client| &mut client.unsent),
         };
         match unsent {
-            Some(unsent) => *unsent = Unsent { rest: Some(parcel.rest), has_writer: true },
-            None => self.take_back(parcel), // the connection is closed
+            Some(unsent) => *unsent = Unsent { rest: Some(buffer.rest), has_writer: true },
+            None => self.take_back(buffer), // the connection is closed
         }
         false
     }
 
-    /// The connection of a parcel is broken.
-    pub fn not_sent(&mut self, parcel: Parcel<L>) {
-        self.take_back(parcel);
+    /// The connection of a buffer is broken.
+    pub fn not_sent(&mut self, buffer: OutgoingBuffer<L>) {
+        self.take_back(buffer);
     }
 
     /// The next bytes for a connection's writer: first the remainder, then the bytes queued meanwhile. After `None`,
     /// turns send on the connection again.
-    pub fn next_unsent(&mut self, to: To) -> Option<Parcel<L>> {
+    pub fn next_unsent(&mut self, to: To) -> Option<OutgoingBuffer<L>> {
         if self.shard.fatal().is_some() {
             return None; // the reply could be wrong
         }
@@ -157,7 +162,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             To::Peer(id) => {
                 let sender = self.sender(id)?;
                 if let Some(rest) = sender.unsent.rest.take() {
-                    return Some(Parcel { link: sender.link()?, to, rest });
+                    return Some(OutgoingBuffer { link: sender.link()?, to, rest });
                 }
                 let next = self.queued_for_peer(id);
                 self.sender(id)?.unsent.has_writer = next.is_some();
@@ -166,7 +171,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             To::Client(id) => {
                 let client = self.client(id)?;
                 if let Some(rest) = client.unsent.rest.take() {
-                    return Some(Parcel { link: client.link.clone(), to, rest });
+                    return Some(OutgoingBuffer { link: client.link.clone(), to, rest });
                 }
                 let next = self.queued_for_client(id);
                 self.client(id)?.unsent.has_writer = next.is_some();
@@ -179,13 +184,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.clients.get_mut(id.slot as usize)?.as_mut().filter(|client| client.id == id)
     }
 
-    fn queued_for_peer(&mut self, id: SenderId) -> Option<Parcel<L>> {
+    fn queued_for_peer(&mut self, id: SenderId) -> Option<OutgoingBuffer<L>> {
         let link = self.sender(id)?.link()?;
         let bytes = self.shard.peers().take_outgoing(id.node)?;
-        Some(Parcel { link, to: To::Peer(id), rest: Rest::all(bytes) })
+        Some(OutgoingBuffer { link, to: To::Peer(id), rest: Rest::all(bytes) })
     }
 
-    fn queued_for_client(&mut self, id: ConnectionId) -> Option<Parcel<L>> {
+    fn queued_for_client(&mut self, id: ConnectionId) -> Option<OutgoingBuffer<L>> {
         let client = self.client(id)?;
         let (link, from, mut bytes) = (client.link.clone(), client.from, std::mem::take(&mut client.spare));
         if !self.shard.clients().take_outgoing(id, &mut bytes) {
@@ -198,13 +203,13 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return None;
         }
         self.client(id)?.lent_bytes = bytes.capacity();
-        Some(Parcel { link, to: To::Client(id), rest: Rest::all(bytes) })
+        Some(OutgoingBuffer { link, to: To::Client(id), rest: Rest::all(bytes) })
     }
 
-    /// Recycles a parcel's buffer.
-    fn take_back(&mut self, parcel: Parcel<L>) {
-        let mut bytes = parcel.rest.bytes;
-        match parcel.to {
+    /// Recycles a buffer.
+    fn take_back(&mut self, buffer: OutgoingBuffer<L>) {
+        let mut bytes = buffer.rest.bytes;
+        match buffer.to {
             To::Peer(id) => self.shard.peers().give_back(id.node, bytes),
             To::Client(id) => {
                 bytes.clear();

@@ -12,10 +12,11 @@
 //!                                                                        '---> reply(position, outcome) borrowing both
 //! ```
 
-mod ahead;
 mod commands;
 mod digest;
+mod dry_run;
 mod growth;
+mod prefetch;
 mod recent;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
@@ -23,19 +24,19 @@ mod session;
 mod store;
 mod stream;
 mod transaction;
-mod trial;
 
 use ringraft_net::limits::Limits as WireLimits;
 use ringraft_net::wire::items::ItemRef;
 use ringraft_net::wire::{self, ArchivedRequest, OperationRef, OperationResultRef, OutcomeRef, Position, RequestClass};
 use ringraft_raft::{EntryId, GroupId, Index, Term};
 
-use self::ahead::Ahead;
 use self::commands::{Keyspace, KeyspaceView};
 pub use self::digest::StateDigest;
+pub use self::dry_run::DryRun;
 pub(crate) use self::growth::Growth;
+use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
-use self::session::{Begun, RequestPosition, Sessions};
+use self::session::{RequestPosition, SessionLookup, Sessions};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::stream::SnapshotHead;
 pub(crate) use self::stream::key_reader::LogOffsets;
@@ -44,7 +45,6 @@ pub use self::stream::load_error::{LoadError, LoadProblem};
 pub use self::stream::loader::StateLoader;
 pub use self::stream::records::RecordError;
 pub use self::stream::writer::SnapshotRuns;
-pub use self::trial::Trial;
 use crate::limits::Limits;
 use crate::opening::session_salt;
 use crate::payload::PayloadError;
@@ -66,6 +66,9 @@ const LASTING_KEYS: [&[u8]; 3] = [TOPOLOGY_KEY, ACCESS_KEY, AHEAD_KEY];
 
 /// The outcome of a request, borrowed from the state machine, ready to be encoded.
 pub type Applied<'a> = OutcomeRef<'a>;
+
+/// Another name of [`DryRun`].
+pub type Trial<'a> = DryRun<'a>;
 
 /// When a client whose session is full should try again.
 const WINDOW_RETRY_AFTER_US: u64 = 1_000;
@@ -225,16 +228,16 @@ impl StateMachine {
             recent.begin(index);
         }
         self.entry_written_bytes = 0;
-        let mut ahead = Ahead::of(payload);
-        while ahead.advance() {
-            if ahead.requests().len() > 1 {
-                self.store.fetch(ahead.requests().filter_map(|(_, request)| request.operations().next()?.key()));
+        let mut window = PrefetchWindow::of(payload);
+        while window.advance() {
+            if window.requests().len() > 1 {
+                self.store.prefetch(window.requests().filter_map(|(_, request)| request.operations().next()?.key()));
             }
-            for (position, request) in ahead.requests() {
+            for (position, request) in window.requests() {
                 self.apply(index, position, request, &mut reply);
             }
         }
-        ahead.end()?;
+        window.end()?;
         self.written_bytes += self.entry_written_bytes;
         self.last_applied = EntryId { term, index };
         Ok(())
@@ -272,19 +275,19 @@ impl StateMachine {
         };
         let (sequence, acknowledged) = (request.sequence.to_native(), request.acknowledged.to_native());
         match self.sessions.begin(client, sequence, acknowledged, place) {
-            Begun::Fresh(handle) => self.execute(place, request, |sessions, outcome| {
+            SessionLookup::Fresh(handle) => self.execute(place, request, |sessions, outcome| {
                 if let OutcomeRef::Done(results) = outcome {
                     sessions.record(handle, sequence, place, results);
                 }
                 reply(at, outcome);
             }),
-            Begun::Repeated(answer) => answer.with(|first, results| {
+            SessionLookup::Repeated(answer) => answer.with(|first, results| {
                 let at = Position { group: self.group, index: first.index(), position: first.position() };
                 reply(at, OutcomeRef::Done(results));
             }),
-            Begun::Unknown => reply(at, OutcomeRef::SessionExpired),
-            Begun::Acknowledged => reply(at, OutcomeRef::TooStale),
-            Begun::WindowFull => reply(at, OutcomeRef::Overloaded { retry_after_us: WINDOW_RETRY_AFTER_US }),
+            SessionLookup::Unknown => reply(at, OutcomeRef::SessionExpired),
+            SessionLookup::Acknowledged => reply(at, OutcomeRef::TooStale),
+            SessionLookup::WindowFull => reply(at, OutcomeRef::Overloaded { retry_after_us: WINDOW_RETRY_AFTER_US }),
         }
     }
 

@@ -216,7 +216,7 @@ impl SessionState {
 
 /// The result of looking up a request in its session.
 #[derive(Debug)]
-pub(super) enum Begun<'a> {
+pub(super) enum SessionLookup<'a> {
     /// Not seen before: execute it and [`Sessions::record`] the results.
     Fresh(Handle),
     /// Seen before: this was the answer.
@@ -343,18 +343,24 @@ impl Sessions {
 
     /// Looks up the request at `place`. Marks its session as used and drops the acknowledged answers.
     #[inline]
-    pub(super) fn begin(&mut self, client: u64, sequence: u64, acknowledged: u64, place: RequestPosition) -> Begun<'_> {
-        let Some(&slot) = self.by_client.get(&client) else { return Begun::Unknown };
+    pub(super) fn begin(
+        &mut self,
+        client: u64,
+        sequence: u64,
+        acknowledged: u64,
+        place: RequestPosition,
+    ) -> SessionLookup<'_> {
+        let Some(&slot) = self.by_client.get(&client) else { return SessionLookup::Unknown };
         self.touch(slot, acknowledged, place);
         let session = &self.slots[slot as usize];
-        let Some(ahead) = sequence.checked_sub(session.acknowledged) else { return Begun::Acknowledged };
+        let Some(ahead) = sequence.checked_sub(session.acknowledged) else { return SessionLookup::Acknowledged };
         match session.answers.get(usize::try_from(ahead).unwrap_or(usize::MAX)) {
             None | Some(CachedAnswer::Missing) => {}
-            Some(answer) => return Begun::Repeated(FirstAnswer(answer)),
+            Some(answer) => return SessionLookup::Repeated(FirstAnswer(answer)),
         }
         // Always accept the lowest sequence: only its acknowledgement can free the window.
         let full = ahead >= self.window_max || session.bytes >= self.bytes_max / 4;
-        if full && ahead > 0 { Begun::WindowFull } else { Begun::Fresh(Handle(slot)) }
+        if full && ahead > 0 { SessionLookup::WindowFull } else { SessionLookup::Fresh(Handle(slot)) }
     }
 
     /// Keeps the results of a request that [`Sessions::begin`] called fresh.

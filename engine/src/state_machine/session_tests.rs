@@ -30,14 +30,14 @@ fn request_with(
     results: &[OperationResultRef<'_>],
 ) -> &'static str {
     let word = match sessions.begin(client, sequence, acknowledged, place) {
-        Begun::Fresh(handle) => {
+        SessionLookup::Fresh(handle) => {
             sessions.record(handle, sequence, place, results);
             "fresh"
         }
-        Begun::Repeated(_) => "repeated",
-        Begun::Unknown => "unknown",
-        Begun::Acknowledged => "acknowledged",
-        Begun::WindowFull => "full",
+        SessionLookup::Repeated(_) => "repeated",
+        SessionLookup::Unknown => "unknown",
+        SessionLookup::Acknowledged => "acknowledged",
+        SessionLookup::WindowFull => "full",
     };
     assert_eq!(sessions.recompute(), (sessions.hash(), sessions.bytes()));
     word
@@ -63,7 +63,7 @@ fn a_repeated_sequence_gets_the_first_answer_until_it_is_acknowledged() {
     assert_eq!(request(&mut sessions, client, 1, 1, at(2)), "fresh");
     assert_eq!(request(&mut sessions, client, 1, 1, at(3)), "repeated");
     match sessions.begin(client, 1, 1, at(4)) {
-        Begun::Repeated(answer) => answer.with(|place, results| assert_eq!((place, results), (at(2), PUT))),
+        SessionLookup::Repeated(answer) => answer.with(|place, results| assert_eq!((place, results), (at(2), PUT))),
         other => panic!("{other:?}"),
     }
     assert_eq!(request(&mut sessions, client, 2, 2, at(5)), "fresh");
@@ -150,7 +150,7 @@ fn every_kind_of_result_is_kept_as_it_was() {
     for (sequence, results) in (1..).zip(&kinds) {
         assert_eq!(request_with(&mut sessions, client, sequence, 1, at(2), results), "fresh");
         match sessions.begin(client, sequence, 1, at(2)) {
-            Begun::Repeated(answer) => answer.with(|_, kept| assert_eq!(kept, &results[..])),
+            SessionLookup::Repeated(answer) => answer.with(|_, kept| assert_eq!(kept, &results[..])),
             other => panic!("{other:?}"),
         }
         hashes.push(CachedAnswer::new(at(2), results).hash(client, 1));

@@ -44,7 +44,7 @@ use super::stream::copy_on_write::Copying;
 use super::{RESERVED, digest};
 
 /// Maximum number of keys that are prefetched together.
-pub(super) const AHEAD: usize = 16;
+pub(super) const PREFETCH_KEYS_MAX: usize = 16;
 /// A processor fetches memory in pieces of this size.
 const CACHE_LINE_BYTES: usize = 64;
 
@@ -278,13 +278,13 @@ impl Store {
         self.table.find(key_hash, |item| item.has_key(key, key_hash))
     }
 
-    /// Prefetches the items of up to [`AHEAD`] keys into the CPU caches. Each lookup waits for memory three times;
+    /// Prefetches the items of up to [`PREFETCH_KEYS_MAX`] keys into the CPU caches. Each lookup waits for memory three times;
     /// independent lookups issued back to back overlap these waits.
     #[inline]
-    pub(super) fn fetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
-        let mut hashes = [0; AHEAD];
+    pub(super) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+        let mut hashes = [0; PREFETCH_KEYS_MAX];
         let count = hashes.iter_mut().zip(keys).map(|(hash, key)| *hash = self.hasher.hash_one(key)).count();
-        let mut found: [&[u8]; AHEAD] = [&[]; AHEAD];
+        let mut found: [&[u8]; PREFETCH_KEYS_MAX] = [&[]; PREFETCH_KEYS_MAX];
         for (bytes, hash) in found.iter_mut().zip(&hashes[..count]) {
             *bytes = self.table.find(*hash, |item| item.key_hash == *hash).map_or(&[], |item| &item.bytes);
         }

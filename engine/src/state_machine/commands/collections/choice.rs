@@ -11,9 +11,9 @@ const REPEATED_MAX: u64 = 16_384;
 const SPREAD: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// A pseudo-random generator (splitmix64, Steele, Lea and Flood 2014).
-pub(super) struct Dice(u64);
+pub(super) struct SplitMix64(u64);
 
-impl Dice {
+impl SplitMix64 {
     /// For a command in the log.
     pub(super) fn of_write(keys: &Keyspace<'_>) -> Self {
         Self(keys.version)
@@ -67,11 +67,13 @@ impl RandomChoice {
     }
 
     /// The indexes to return from a collection of `length` members. They may repeat if the count is negative.
-    pub(super) fn places(&self, dice: &mut Dice, length: usize) -> Vec<usize> {
+    pub(super) fn places(&self, random: &mut SplitMix64, length: usize) -> Vec<usize> {
         match self.count.unwrap_or(1) {
             _ if length == 0 => Vec::new(),
-            count @ ..0 => (0..count.unsigned_abs()).map(|_| dice.below(length)).collect(),
-            count => dice.some(usize::try_from(count).unwrap_or(usize::MAX).min(length), length).into_iter().collect(),
+            count @ ..0 => (0..count.unsigned_abs()).map(|_| random.below(length)).collect(),
+            count => {
+                random.some(usize::try_from(count).unwrap_or(usize::MAX).min(length), length).into_iter().collect()
+            }
         }
     }
 }

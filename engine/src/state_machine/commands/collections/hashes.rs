@@ -7,7 +7,7 @@ use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
-use super::choice::{Dice, RandomChoice};
+use super::choice::{RandomChoice, SplitMix64};
 use super::{scan, word};
 
 type Field<'a> = (&'a [u8], &'a [u8]);
@@ -47,7 +47,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
 /// `HRANDFIELD key [count [WITHVALUES]]`
 fn choose(view: KeyspaceView<'_>, fields: &[Field<'_>], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let choice = RandomChoice::read(words.from(2), "WITHVALUES")?;
-    let places = choice.places(&mut Dice::of_read(view), fields.len());
+    let places = choice.places(&mut SplitMix64::of_read(view), fields.len());
     match (choice.count, choice.has_values) {
         (None, _) => return bulk_or_null(places.first().map(|place| fields[*place].0), view, out),
         (_, true) => reply::pairs(out, places.len()),

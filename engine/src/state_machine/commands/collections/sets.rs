@@ -9,7 +9,7 @@ use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
-use super::choice::{Dice, RandomChoice};
+use super::choice::{RandomChoice, SplitMix64};
 use super::{check_reply, count, counted_keys, is, scan, word};
 
 /// Members to look for. Nothing depends on their order.
@@ -50,7 +50,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         Verb::SScan => scan(members.map(|member| (member, None)), words, <[u8]>::to_vec, out),
         Verb::SRandMember => {
             let (choice, members) = (RandomChoice::read(words.from(2), "")?, members.collect::<Vec<_>>());
-            let places = choice.places(&mut Dice::of_read(view), members.len());
+            let places = choice.places(&mut SplitMix64::of_read(view), members.len());
             if choice.count.is_none() {
                 return bulk_or_null(places.first().map(|place| members[*place]), view, out);
             }
@@ -183,7 +183,7 @@ fn pop(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>
     }
     let count = count(words, 2)?;
     let members: Vec<_> = keys.view().parts(key, Kind::Set)?.collect();
-    let chosen = Dice::of_write(keys).some(count.unwrap_or(1).min(members.len()), members.len());
+    let chosen = SplitMix64::of_write(keys).some(count.unwrap_or(1).min(members.len()), members.len());
     check_reply(keys.reply_bytes_max, chosen.iter().map(|place| members[*place]))?;
     match (count, chosen.first()) {
         (None, None) => reply::null(out, Version::Three),

@@ -12,7 +12,7 @@ use ringraft_net::redis::{Version, Words, reply};
 
 use self::range::Range;
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
-use super::choice::{Dice, RandomChoice};
+use super::choice::{RandomChoice, SplitMix64};
 use super::{check_reply, is, scan, word};
 
 /// A member with its score.
@@ -118,7 +118,7 @@ pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &
         Verb::ZRank | Verb::ZRevRank => rank(&entries, verb, words, out),
         Verb::ZRandMember => {
             let choice = RandomChoice::read(words.from(2), "WITHSCORES")?;
-            let places = choice.places(&mut Dice::of_read(view), entries.len());
+            let places = choice.places(&mut SplitMix64::of_read(view), entries.len());
             if choice.count.is_none() {
                 return bulk_or_null(places.first().map(|place| entries[*place].member), view, out);
             }

@@ -3,8 +3,8 @@
 //! ```text
 //!   command ──▶ its keys are copied ──▶ carried out on the copies ──▶ ... ──▶ check the versions that were copied, set what changed
 //! ```
-//! Several scripts can share a trial. Each sees what those before it have kept.
-//! Invariant: a request built from [`Trial::finish`] has the effect of the kept commands, or no effect: it first checks
+//! Several scripts can share a dry run. Each sees what those before it have kept.
+//! Invariant: a request built from [`DryRun::finish`] has the effect of the kept commands, or no effect: it first checks
 //! the version of every key that any command touched.
 
 use std::collections::BTreeMap;
@@ -20,12 +20,12 @@ use super::{AHEAD_KEY, RESERVED, StateMachine};
 
 /// The base version of changed copies. No log position gets this high.
 const CHANGED: u64 = 1 << 63;
-/// No further script joins a trial that writes this many bytes of values.
+/// No further script joins a dry run that writes this many bytes of values.
 const FULL_BYTES: usize = 256 << 10;
 
 /// What a copy was before the present script could change it.
 #[derive(Debug)]
-struct Earlier {
+struct PreImage {
     value: Vec<u8>,
     expires_ms: Option<u64>,
     /// 0 if the key was absent.
@@ -34,13 +34,13 @@ struct Earlier {
 
 /// Commands of one or several scripts.
 #[derive(Debug)]
-pub struct Trial<'a> {
+pub struct DryRun<'a> {
     machine: &'a StateMachine,
     copies: Store,
     /// The keys that were touched, with their versions.
     seen: BTreeMap<Vec<u8>, u64>,
     /// The keys that the present script has touched, and what those were that it may have changed.
-    earlier: BTreeMap<Vec<u8>, Option<Earlier>>,
+    pre_images: BTreeMap<Vec<u8>, Option<PreImage>>,
     /// The changes of the scripts before it.
     writes: Vec<Operation>,
     /// The bytes of the values in `writes`.
@@ -51,20 +51,26 @@ pub struct Trial<'a> {
 }
 
 impl StateMachine {
-    /// Starts a trial run of commands on the keys of one slot. `now_ms` is the wall-clock time.
+    /// Starts a dry run of commands on the keys of one slot. `now_ms` is the wall-clock time.
     #[must_use]
-    pub fn try_out(&self, slot: u16, now_ms: u64) -> Trial<'_> {
+    pub fn dry_run(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
         let mut copies = Store::new();
         copies.tell_time(now_ms.max(self.store.now_ms()));
         if let Some(ahead) = self.store.get(AHEAD_KEY) {
             copies.put(AHEAD_KEY, ahead, 0);
         }
-        let (seen, earlier, writes) = Default::default();
-        Trial { machine: self, copies, seen, earlier, writes, value_bytes: 0, slot, changes: 0, written_bytes: 0 }
+        let (seen, pre_images, writes) = Default::default();
+        DryRun { machine: self, copies, seen, pre_images, writes, value_bytes: 0, slot, changes: 0, written_bytes: 0 }
+    }
+
+    /// Another name of [`StateMachine::dry_run`].
+    #[must_use]
+    pub fn try_out(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
+        self.dry_run(slot, now_ms)
     }
 }
 
-impl Trial<'_> {
+impl DryRun<'_> {
     /// Carries out a command, and appends its reply as RESP2.
     pub fn call(&mut self, text: &[u8], out: &mut Vec<u8>) {
         let start = out.len();
@@ -96,11 +102,11 @@ impl Trial<'_> {
                 // A key that is due has no version: the log gets the time before it gets this request.
                 self.seen.insert(key.to_vec(), self.copies.version(key));
             }
-            let earlier = self.earlier.entry(key.to_vec()).or_default();
-            if !command.reads() && earlier.is_none() {
+            let pre_image = self.pre_images.entry(key.to_vec()).or_default();
+            if !command.reads() && pre_image.is_none() {
                 let content = self.copies.item(key).map_or(Content::lasting(&[]), |item| item.content());
                 let (value, version) = (content.value.to_vec(), self.copies.version(key));
-                *earlier = Some(Earlier { value, expires_ms: content.expires_ms, version });
+                *pre_image = Some(PreImage { value, expires_ms: content.expires_ms, version });
             }
         }
         self.changes += 1;
@@ -121,24 +127,24 @@ impl Trial<'_> {
 
     /// The keys that the present script has changed.
     fn changed(&self) -> impl Iterator<Item = &Vec<u8>> {
-        let earlier = self.earlier.iter().filter_map(|(key, earlier)| Some((key, earlier.as_ref()?.version)));
-        earlier.filter(|(key, version)| self.copies.version(key) != *version).map(|(key, _)| key)
+        let versions = self.pre_images.iter().filter_map(|(key, image)| Some((key, image.as_ref()?.version)));
+        versions.filter(|(key, version)| self.copies.version(key) != *version).map(|(key, _)| key)
     }
 
     /// The operations that the present script would need in a request of its own, and their bytes.
     pub(crate) fn cost(&self) -> (usize, usize) {
-        let checks = self.earlier.keys().map(Vec::len);
+        let checks = self.pre_images.keys().map(Vec::len);
         let writes = self.changed().map(|key| key.len() + self.copies.get(key).map_or(0, <[u8]>::len));
         checks.chain(writes).fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes))
     }
 
     /// Takes back the changes of the present script.
     pub(crate) fn undo(&mut self) {
-        for (key, earlier) in &mut self.earlier {
-            _ = match earlier.take() {
+        for (key, pre_image) in &mut self.pre_images {
+            _ = match pre_image.take() {
                 None => false,
-                Some(Earlier { version: 0, .. }) => self.copies.delete(key),
-                Some(Earlier { value, expires_ms, version }) => {
+                Some(PreImage { version: 0, .. }) => self.copies.delete(key),
+                Some(PreImage { value, expires_ms, version }) => {
                     self.copies.set(key, Content { value: &value, expires_ms }, version)
                 }
             };
@@ -160,7 +166,7 @@ impl Trial<'_> {
             });
         }
         (self.writes, self.value_bytes) = (writes, value_bytes);
-        self.earlier.clear();
+        self.pre_images.clear();
     }
 
     /// Whether the request is so large that the next script should get another one.
@@ -192,10 +198,10 @@ mod tests {
     use super::*;
     use crate::limits::Limits;
 
-    fn call(trial: &mut Trial<'_>, line: &str) -> String {
+    fn call(run: &mut DryRun<'_>, line: &str) -> String {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
         let mut out = Vec::new();
-        trial.call(&reply::command(&words), &mut out);
+        run.call(&reply::command(&words), &mut out);
         String::from_utf8(out).unwrap()
     }
 
@@ -204,16 +210,16 @@ mod tests {
         let mut machine = StateMachine::new(GroupId(0), Limits::default());
         machine.store.put(b"a", b"1", 7);
         machine.store.put(b"{a}gone", b"1", 8);
-        let mut trial = machine.try_out(slots::slot(b"a"), 5_000);
-        assert_eq!(call(&mut trial, "INCR a"), ":2\r\n");
-        assert_eq!(call(&mut trial, "GET a"), "$1\r\n2\r\n");
-        assert_eq!(call(&mut trial, "GET {a}none"), "$-1\r\n");
-        assert_eq!(call(&mut trial, "DEL {a}gone"), ":1\r\n");
-        assert_eq!(call(&mut trial, "SET {a}new x PX 1000"), "+OK\r\n");
+        let mut run = machine.dry_run(slots::slot(b"a"), 5_000);
+        assert_eq!(call(&mut run, "INCR a"), ":2\r\n");
+        assert_eq!(call(&mut run, "GET a"), "$1\r\n2\r\n");
+        assert_eq!(call(&mut run, "GET {a}none"), "$-1\r\n");
+        assert_eq!(call(&mut run, "DEL {a}gone"), ":1\r\n");
+        assert_eq!(call(&mut run, "SET {a}new x PX 1000"), "+OK\r\n");
         for refused in ["GET b", "FLUSHALL", "FLUSHKEYS", "EVAL x 0", "GET", "HGET a f"] {
-            assert!(call(&mut trial, refused).starts_with('-'), "{refused}");
+            assert!(call(&mut run, refused).starts_with('-'), "{refused}");
         }
-        let operations = trial.finish().unwrap();
+        let operations = run.finish().unwrap();
         let lines: Vec<String> = operations
             .iter()
             .map(|operation| match operation.as_operation_ref() {
@@ -229,6 +235,6 @@ mod tests {
             ["a 7", "{a}gone 8", "{a}new 0", "{a}none 0", "SET a 2", "DEL {a}gone", "SET {a}new x PXAT 6000"];
         assert_eq!(lines, expected);
         assert_eq!(machine.get(b"a"), Some(&b"1"[..]));
-        assert!(machine.try_out(0, 0).finish().unwrap().is_empty());
+        assert!(machine.dry_run(0, 0).finish().unwrap().is_empty());
     }
 }

@@ -3,31 +3,31 @@
 use ringraft_net::wire::{self, ArchivedRequest};
 
 use super::ApplyError;
-use super::store::AHEAD;
+use super::store::PREFETCH_KEYS_MAX;
 use crate::payload::{self, Requests};
 
 /// Decodes the requests of an entry a few at a time, so that their keys can be prefetched together. It yields each
 /// request once, in order, and stops at the first malformed one.
-pub(super) struct Ahead<'a> {
+pub(super) struct PrefetchWindow<'a> {
     rest: Requests<'a>,
-    views: [Option<&'a ArchivedRequest>; AHEAD],
+    views: [Option<&'a ArchivedRequest>; PREFETCH_KEYS_MAX],
     /// Position of the first of `views` in the entry.
     first: u32,
     count: u32,
     failed: Option<ApplyError>,
 }
 
-impl<'a> Ahead<'a> {
+impl<'a> PrefetchWindow<'a> {
     pub(super) fn of(payload: &'a [u8]) -> Self {
-        Self { rest: payload::requests(payload), views: [None; AHEAD], first: 0, count: 0, failed: None }
+        Self { rest: payload::requests(payload), views: [None; PREFETCH_KEYS_MAX], first: 0, count: 0, failed: None }
     }
 
-    /// Views the next requests. `false`: there are none, and [`Ahead::end`] says why.
+    /// Views the next requests. `false`: there are none, and [`PrefetchWindow::end`] says why.
     #[inline]
     pub(super) fn advance(&mut self) -> bool {
         self.first += self.count;
         self.count = 0;
-        while (self.count as usize) < AHEAD && self.failed.is_none() {
+        while (self.count as usize) < PREFETCH_KEYS_MAX && self.failed.is_none() {
             let Some(archive) = self.rest.next() else { break };
             let position = self.first + self.count;
             match archive.map(wire::view_request) {

@@ -191,7 +191,7 @@ macro_rules! settings {
             pub settings: GivenSettings,
             /// Flags of other programs that stand for several settings.
             #[command(flatten)]
-            pub documents: DocumentFlags,
+            pub documents: ForeignFlags,
         }
 
         /// The settings of a node, typed, not yet checked; see [`NodeConfig::validate`].

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::file;
 use super::resolved::{Environment, Resolved};
-use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, documents, groups, values};
+use super::{NodeArgs, NodeConfig, NodeConfigError, SETTINGS, ValidNodeConfig, foreign, groups, values};
 
 impl Resolved {
     /// Applies every key of a configuration file. `path` selects the format and appears in messages.
@@ -23,7 +23,7 @@ impl Resolved {
         let (own, foreign): (Map<String, Value>, Map<String, Value>) = table
             .into_iter()
             .map(|(key, value)| (key.trim().to_owned(), value))
-            .partition(|(key, _)| !documents::is_foreign(key));
+            .partition(|(key, _)| !foreign::is_foreign(key));
         for (key, value) in &own {
             let Some(info) = SETTINGS.iter().find(|info| info.key == key) else {
                 return Err(NodeConfigError::UnknownKey { path: path.into(), key: key.clone(), hint: hint(key) });
@@ -31,7 +31,7 @@ impl Resolved {
             self.set(info.key, &file::plain_text(value), &origin)?;
         }
         let id = id.or(Some(self.config.id).filter(|id| *id != 0));
-        documents::take_file(self, path, &foreign, id)
+        foreign::take_file(self, path, &foreign, id)
     }
 }
 
@@ -56,7 +56,7 @@ impl NodeArgs {
     pub(super) fn resolve_in(&self, environment: Environment<'_>) -> Result<Resolved, NodeConfigError> {
         let mut resolved = Resolved::default();
         resolved.config.init = self.init;
-        let id = self.settings.get("id").map(str::to_owned).or_else(|| environment(documents::NODE_ID));
+        let id = self.settings.get("id").map(str::to_owned).or_else(|| environment(foreign::NODE_ID));
         let id = id.as_deref().and_then(values::node_number);
         if let Some(path) = &self.config {
             let (text, guessed) = text::read_with_guess(path, text::FILE_BYTES_MAX)
@@ -70,7 +70,7 @@ impl NodeArgs {
             resolved.take_file(path, &text, id)?;
         }
         let id = id.or(Some(resolved.config.id).filter(|id| *id != 0));
-        documents::take_environment(&mut resolved, environment, id)?;
+        foreign::take_environment(&mut resolved, environment, id)?;
         for info in SETTINGS {
             let Some(value) = self.settings.get(info.key) else { continue };
             let origin = match environment(info.environment) {
@@ -81,7 +81,7 @@ impl NodeArgs {
         }
         self.documents.take(&mut resolved)?;
         if resolved.has_foreign_peers() || self.settings.get("peers").is_some() {
-            documents::derive_cluster_id(&mut resolved)?;
+            foreign::derive_cluster_id(&mut resolved)?;
         }
         resolved.complete_hosts()?;
         groups::complete(&mut resolved)?;

@@ -10,8 +10,8 @@
 
 mod declare;
 mod descriptors;
-mod documents;
 mod file;
+mod foreign;
 mod groups;
 mod load;
 mod memory;
@@ -24,8 +24,8 @@ use std::path::PathBuf;
 
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
-pub use documents::DocumentFlags;
 pub use file::{Format, complete_file, default_file};
+pub use foreign::{ForeignFlags, ForeignFlags as DocumentFlags};
 pub(crate) use groups::IDENTITY_FILE;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;

@@ -311,7 +311,7 @@ fn milliseconds(text: &str) -> Result<u64, String> {
 
 /// Flags of other programs that stand for several settings.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub struct DocumentFlags {
+pub struct ForeignFlags {
     /// As `--init`.
     #[arg(long, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     bootstrap: Option<bool>,
@@ -326,7 +326,7 @@ pub struct DocumentFlags {
     join_addr: Option<String>,
 }
 
-impl DocumentFlags {
+impl ForeignFlags {
     /// Applies the foreign flags. The native flags were applied before, and take precedence.
     pub(super) fn take(&self, resolved: &mut Resolved) -> Result<(), NodeConfigError> {
         if let Some(seed) = &self.join_addr {

@@ -76,7 +76,7 @@ const FOUR: [(&str, &str); 4] = [
 ];
 
 #[test]
-fn the_environment_of_a_document_makes_a_node() {
+fn a_foreign_environment_makes_a_node() {
     let (config, warnings) = valid("", &FOUR);
     assert_eq!((config.id, value(&config, "data_dir")), (2, "./var/node-2".to_owned()));
     assert_eq!(value(&config, "peers"), "1=127.0.0.1:8081,2=127.0.0.1:8082,3=127.0.0.1:8083");
@@ -96,7 +96,7 @@ fn the_environment_of_a_document_makes_a_node() {
 }
 
 #[test]
-fn each_variable_of_the_documents_comes_to_its_setting_or_says_why_not() {
+fn each_foreign_variable_comes_to_its_setting_or_says_why_not() {
     let table: [(&str, &str, &str, &str); 12] = [
         ("APP_LOG_LEVEL", "debug", "log_level", "debug"),
         ("APP_SNAPSHOT_EVERY", "1000", "snapshot_log_entries", "1000"),
@@ -228,7 +228,7 @@ fn a_node_that_founds_a_cluster_alone() {
 }
 
 #[test]
-fn raft_yaml_as_its_document_has_it() {
+fn raft_yaml_as_its_program_documents_it() {
     let (_folder, config) = file("raft.yaml", RAFT_YAML);
     let (config, warnings) = valid(&format!("{config} --node-id node2"), &[]);
     assert_eq!(value(&config, "peers"), "1=localhost:8081,2=localhost:8082,3=localhost:8083");
@@ -243,7 +243,7 @@ fn raft_yaml_as_its_document_has_it() {
 }
 
 #[test]
-fn cluster_json_as_its_document_has_it() {
+fn cluster_json_as_its_program_documents_it() {
     let (_folder, config) = file("cluster.json", CLUSTER_JSON);
     let resolved = resolve(&format!("{config} --node-id 2 --data-dir=state"), &[]).unwrap();
     assert_eq!(value(&resolved.config, "peers"), "1=localhost:9001,2=localhost:9002,3=localhost:9003");
@@ -277,7 +277,7 @@ fn what_a_foreign_file_says_and_cannot_mean_is_refused_by_name() {
 }
 
 #[test]
-fn the_timers_of_all_documents_can_be_set() {
+fn all_foreign_timers_can_be_set() {
     for (election, heartbeat, expected) in [
         ("150ms", "50ms", (25, 2, 6, 12)),
         ("350ms", "120ms", (10, 12, 35, 70)),

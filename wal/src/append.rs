@@ -19,7 +19,7 @@ use crate::wal::{Appended, QueuedBatch, Wal};
 
 /// The space that an append needs.
 #[derive(Clone, Copy)]
-pub(crate) struct Wanted {
+pub(crate) struct SpaceNeeded {
     pub(crate) bytes: usize,
     pub(crate) hard_states: usize,
     pub(crate) purpose: Purpose,
@@ -118,7 +118,7 @@ impl<D: Disk> Wal<D> {
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let state = HardState { current_term, voted_for };
-        self.make_room(Wanted { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
+        self.make_room(SpaceNeeded { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
         let open = self.open.as_mut().expect("room was made");
         open.push_hard_state(group, state);
         let sequence = open.place.sequence;
@@ -136,7 +136,7 @@ impl<D: Disk> Wal<D> {
     pub fn append_mark(&mut self, disk: &mut D) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = record::HEADER_BYTES;
-        self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
+        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::HardState }, disk)?;
         let open = self.open.as_mut().expect("room was made");
         open.push_mark();
         Ok(Appended { sequence: open.place.sequence, length: record::HEADER_BYTES as u32 })
@@ -207,38 +207,38 @@ impl<D: Disk> Wal<D> {
         if self.backlog_bytes() + bytes > self.config.backlog_bytes_max + self.config.batch_bytes_max {
             return Err(WalError::Backlog { bytes_max: self.config.backlog_bytes_max });
         }
-        self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
+        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::Entry }, disk)
     }
 
     /// Ensures that the open batch has room for `wanted` and can still be closed.
-    pub(crate) fn make_room(&mut self, wanted: Wanted, disk: &mut D) -> Result<(), WalError> {
+    pub(crate) fn make_room(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
-            let bytes = open.closing_bytes(wanted.bytes, wanted.hard_states);
-            let blocks_max = open.place.blocks_max_for(wanted.purpose);
+            let bytes = open.closing_bytes(space.bytes, space.hard_states);
+            let blocks_max = open.place.blocks_max_for(space.purpose);
             if self.config.blocks(bytes) <= blocks_max && bytes <= self.config.batch_bytes_max {
                 open.ensure_capacity(bytes, &mut self.buffers, disk);
                 return Ok(());
             }
             self.close_open();
         }
-        self.open_batch(wanted, false, disk)
+        self.open_batch(space, false, disk)
     }
 
     /// Seals the active segment early, and begins the next with a mark.
     pub(crate) fn leave_segment(&mut self, disk: &mut D) -> Result<Appended, WalError> {
-        self.open_batch(Wanted { bytes: HEADER_BYTES, hard_states: 0, purpose: Purpose::HardState }, true, disk)?;
+        self.open_batch(SpaceNeeded { bytes: HEADER_BYTES, hard_states: 0, purpose: Purpose::HardState }, true, disk)?;
         self.append_mark(disk)
     }
 
     /// Opens the next batch. If the active segment has no room, or it `rolls`, seals it and starts a new one.
-    fn open_batch(&mut self, wanted: Wanted, rolls: bool, disk: &mut D) -> Result<(), WalError> {
+    fn open_batch(&mut self, space: SpaceNeeded, rolls: bool, disk: &mut D) -> Result<(), WalError> {
         let block = self.config.block_bytes;
         let needed = |states: usize, others_bytes: usize| {
-            let states = hard_state_bytes(states + wanted.hard_states, states + wanted.hard_states, block);
-            self.config.blocks(HEADER_BYTES + wanted.bytes + states + others_bytes)
+            let states = hard_state_bytes(states + space.hard_states, states + space.hard_states, block);
+            self.config.blocks(HEADER_BYTES + space.bytes + states + others_bytes)
         };
         let mut blocks = needed(0, 0);
-        if rolls || blocks + self.kept_blocks(wanted.purpose) > self.segments.blocks_left() {
+        if rolls || blocks + self.kept_blocks(space.purpose) > self.segments.blocks_left() {
             let (states, others_bytes) = self.carried();
             blocks = needed(states, others_bytes);
             if blocks + 1 > self.config.segment_blocks() {

@@ -72,7 +72,7 @@ impl BatchPlacement {
 
 /// The entry record that is being built at the end of the batch.
 #[derive(Clone, Copy, Debug)]
-struct Building {
+struct OpenEntry {
     start: usize,
     payload_bytes: usize,
     header: RecordHeader,
@@ -89,7 +89,7 @@ pub(crate) struct OpenBatch<D: Disk> {
     /// Group and offset of each hard state.
     hard_states: Vec<(u32, usize)>,
     pub(crate) durables: Vec<Durable>,
-    building: Option<Building>,
+    open_entry: Option<OpenEntry>,
 }
 
 /// Where the bytes of a closed batch are.
@@ -130,7 +130,7 @@ impl<D: Disk> OpenBatch<D> {
             record_count: 0,
             hard_states: Vec::new(),
             durables,
-            building: None,
+            open_entry: None,
         }
     }
 
@@ -169,7 +169,7 @@ impl<D: Disk> OpenBatch<D> {
     /// Moves the end of the batch behind a record of `bytes` that was just written there.
     #[inline]
     fn advance(&mut self, bytes: usize) {
-        assert!(self.building.is_none(), "a record was appended inside an unfinished entry");
+        assert!(self.open_entry.is_none(), "a record was appended inside an unfinished entry");
         self.used += bytes;
         self.record_count += 1;
         assert!(self.used.is_multiple_of(record::ALIGNMENT), "the next record would not be aligned");
@@ -183,18 +183,18 @@ impl<D: Disk> OpenBatch<D> {
     }
 
     pub(crate) fn begin_entry(&mut self, payload_bytes: usize, header: RecordHeader) {
-        assert!(self.building.is_none(), "the entry before was not finished");
+        assert!(self.open_entry.is_none(), "the entry before was not finished");
         let start = self.used;
-        self.building = Some(Building { start, payload_bytes, header });
+        self.open_entry = Some(OpenEntry { start, payload_bytes, header });
         self.used += record::HEADER_BYTES;
     }
 
     #[inline]
     pub(crate) fn put(&mut self, bytes: &[u8]) {
         let end = self.used + bytes.len();
-        let building = self.building.as_ref().expect("no entry was begun");
+        let open_entry = self.open_entry.as_ref().expect("no entry was begun");
         assert!(
-            end - building.start <= record::HEADER_BYTES + building.payload_bytes,
+            end - open_entry.start <= record::HEADER_BYTES + open_entry.payload_bytes,
             "more payload than announced to begin_entry"
         );
         let start = std::mem::replace(&mut self.used, end);
@@ -203,9 +203,9 @@ impl<D: Disk> OpenBatch<D> {
 
     /// Completes the entry; returns its header and where it is.
     pub(crate) fn finish_entry(&mut self, count: u16) -> (RecordHeader, Location) {
-        let building = self.building.take().expect("no entry was begun");
-        let (start, length) = (building.start, self.used - building.start);
-        let header = RecordHeader { count, ..building.header };
+        let open_entry = self.open_entry.take().expect("no entry was begun");
+        let (start, length) = (open_entry.start, self.used - open_entry.start);
+        let header = RecordHeader { count, ..open_entry.header };
         record::finish(&mut self.bytes_mut()[start..], length, header);
         self.used = start + length.next_multiple_of(record::ALIGNMENT);
         self.record_count += 1;
@@ -293,7 +293,7 @@ impl<D: Disk> OpenBatch<D> {
     /// Closes the batch. The fields that depend on the time of submission are filled in by
     /// [`ClosedBatch::seal_header`].
     pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch<D> {
-        assert!(self.building.is_none(), "an entry was not finished");
+        assert!(self.open_entry.is_none(), "an entry was not finished");
         assert!(live_segment <= self.place.segment_id, "a batch declares its own segment dead");
         self.push_copies();
         let used = self.used;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   leader: node 3 holds 1..10, committed is 9          node 3: its log ends with 7 since it was restarted
-//!     AppendEntries after 10     ---------------------->  refuses             a late answer looks the same: doubt
+//!     AppendEntries after 10     ---------------------->  refuses             a late answer looks the same: a suspected loss
 //!     Heartbeat, leader_commit 9 ---------------------->  9 > 7: no vote for a log below entry 9; durable, then it answers
 //!     AppendEntries after 10     ---------------------->  refuses             match_index = 0: resend the entries
 //! ```

@@ -45,7 +45,7 @@ pub(crate) struct Progress {
     /// The tick of the member's last response.
     pub(crate) contact_tick: u64,
     /// Set if the member rejected the entry after `match_index`. Either it lost entries or the response is stale.
-    doubt: Option<Doubt>,
+    suspected_loss: Option<SuspectedLoss>,
     /// The member has confirmed `match_index` since its link last broke. It may have restarted with a shorter log.
     confirmed: bool,
     /// Probe: a message is in flight, so no other is sent.
@@ -62,7 +62,7 @@ pub(crate) struct Progress {
 
 /// A suspected loss. The leader first tells the member what it had acknowledged, and only then accepts the loss.
 #[derive(Clone, Copy, Debug)]
-struct Doubt {
+struct SuspectedLoss {
     /// The first heartbeat round that notifies the member.
     round: u64,
     /// These heartbeats report at least this index as acknowledged.
@@ -75,7 +75,7 @@ pub(crate) enum RefusalMeaning {
     /// The rejection shows where the logs may match, or is stale.
     Expected,
     /// The member may have lost entries: a round of heartbeats has to tell it what it acknowledged.
-    Doubted,
+    LossSuspected,
     /// The member was notified and still rejects. It lost entries up to this index, and the leader resends them.
     Lost(Index),
 }
@@ -111,7 +111,7 @@ impl Progress {
             read_sequence: 0,
             ack: HeartbeatAck::default(),
             contact_tick: now,
-            doubt: None,
+            suspected_loss: None,
             confirmed: true,
             waiting: false,
             retry_tick: now,
@@ -241,7 +241,7 @@ impl Progress {
 
     /// Records that the member holds everything up to `match_index`. Returns whether this is new information.
     pub(crate) fn accepted(&mut self, match_index: Index, log: &LogTerms, now: u64) -> bool {
-        self.doubt.take_if(|_| match_index >= self.match_index);
+        self.suspected_loss.take_if(|_| match_index >= self.match_index);
         let confirms = match_index >= self.match_index && !self.confirmed;
         self.confirmed |= confirms;
         if match_index == self.match_index && self.state == ProgressState::Probe && match_index >= log.base().index {
@@ -288,19 +288,19 @@ impl Progress {
         let mut refused = RefusalMeaning::Expected;
         if prev_index == self.match_index {
             let announced = leader_commit.min(self.match_index);
-            let knows = |doubt: Doubt| self.read_sequence >= doubt.round;
-            match self.doubt {
-                Some(doubt) if !knows(doubt) => return refused, // retried when it answers heartbeats
-                Some(doubt) if doubt.announced == announced => {}
+            let knows = |loss: SuspectedLoss| self.read_sequence >= loss.round;
+            match self.suspected_loss {
+                Some(loss) if !knows(loss) => return refused, // retried when it answers heartbeats
+                Some(loss) if loss.announced == announced => {}
                 _ => {
                     self.probe_from(prev_index + 1, now);
                     self.waiting = true; // for its answer to that round
-                    self.doubt = Some(Doubt { round: next_round, announced });
-                    return RefusalMeaning::Doubted;
+                    self.suspected_loss = Some(SuspectedLoss { round: next_round, announced });
+                    return RefusalMeaning::LossSuspected;
                 }
             }
             refused = RefusalMeaning::Lost(self.match_index);
-            (self.match_index, self.doubt) = (0, None);
+            (self.match_index, self.suspected_loss) = (0, None);
         }
         let lowest = self.match_index + 1;
         // The logs match at most up to `bound`. They do match where both have an entry of `conflict_term`.

@@ -33,13 +33,13 @@ pub struct Quiesced {
 
 #[derive(Clone, Copy, Debug)]
 enum QuiescedRole {
-    Follower(Following),
-    Leader(Leading),
+    Follower(QuiescedFollower),
+    Leader(QuiescedLeader),
 }
 
 /// A quiesced follower. Ticks count from the moment it quiesced.
 #[derive(Clone, Copy, Debug)]
-struct Following {
+struct QuiescedFollower {
     leader: NodeId,
     /// The highest `leader_commit` received.
     acknowledged: Index,
@@ -52,7 +52,7 @@ struct Following {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Leading {
+struct QuiescedLeader {
     closed_sequence: u64,
     observed_us: u64,
     /// The tick of the next heartbeats.
@@ -94,7 +94,7 @@ impl RaftCore {
         let role = match &self.role {
             _ if !self.term_is_durable() || !self.outbox.is_empty() => return None,
             RoleState::Follower(_) if self.asked_for_vote => return None, // the leader's next message settles that
-            RoleState::Follower(follower) => QuiescedRole::Follower(Following {
+            RoleState::Follower(follower) => QuiescedRole::Follower(QuiescedFollower {
                 leader: follower.leader?,
                 acknowledged: follower.acknowledged,
                 shield_us: self.shield_us(),
@@ -109,7 +109,7 @@ impl RaftCore {
     }
 
     /// A leader quiesces when every member has the whole log and has acknowledged the last read round.
-    fn leading(&self, leader: &Leader) -> Option<Leading> {
+    fn leading(&self, leader: &Leader) -> Option<QuiescedLeader> {
         let Leader { peers, heartbeat_elapsed, reads, .. } = leader;
         if !rules::leader_is_idle(self, leader)
             || *heartbeat_elapsed != self.heartbeat_phase()
@@ -123,7 +123,7 @@ impl RaftCore {
             let silent = u32::try_from(self.now - peer.contact_tick).ok()?;
             *place = Peer { id: peer.id, ack: peer.ack, silent, answered: None };
         }
-        Some(Leading {
+        Some(QuiescedLeader {
             closed_sequence: reads.closed_sequence,
             observed_us: self.observed_us,
             due: u64::from(self.config.heartbeat_ticks - *heartbeat_elapsed),
@@ -243,7 +243,7 @@ impl Quiesced {
     }
 }
 
-impl Leading {
+impl QuiescedLeader {
     /// The first tick at which some peer has been silent for too long.
     fn silence(&self) -> u64 {
         let patience = u64::from(self.patience);

@@ -434,17 +434,17 @@ fn end_on_panic() {
         let backtrace = Backtrace::capture();
         let frames = if backtrace.status() == BacktraceStatus::Captured { "stack backtrace:\n" } else { "" };
         let panic = format!("thread '{thread}' {panic}\n{frames}");
-        standard_error::end(101, LastWords { panic, backtrace });
+        standard_error::end(101, PanicReport { panic, backtrace });
     }));
 }
 
 /// The final message of a panic. Formatting it resolves the backtrace's symbols, which is slow.
-struct LastWords {
+struct PanicReport {
     panic: String,
     backtrace: Backtrace,
 }
 
-impl fmt::Display for LastWords {
+impl fmt::Display for PanicReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.panic)?;
         if self.backtrace.status() == BacktraceStatus::Captured {

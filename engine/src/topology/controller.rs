@@ -22,7 +22,7 @@
 
 use ringraft_raft::{GroupId, Membership, NodeId};
 
-use super::leaders::{Leaders, Led, Move};
+use super::leaders::{Leaders, LedGroup, Move};
 use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 
 /// A leader's report on its group.
@@ -251,7 +251,11 @@ impl<'a> ControllerView<'a> {
         // Do not rebalance group 0: its leader runs the controller.
         for report in others.into_iter().filter(|report| report.group != CONTROL_GROUP && self.is_settled(report.group))
         {
-            leaders.offer(Led { group: report.group.0, leader: report.leader, candidates: self.candidates(report) });
+            leaders.offer(LedGroup {
+                group: report.group.0,
+                leader: report.leader,
+                candidates: self.candidates(report),
+            });
         }
         let moves = leaders.even_out(transfers_max - transfers.len());
         transfers.extend(moves.into_iter().filter_map(|Move { group, to }| {

@@ -25,7 +25,7 @@ struct Head {
 
 /// The only part of the topology that groups other than group 0 store: `{"epoch":7}`.
 #[derive(Deserialize)]
-struct Mention {
+struct EpochOnly {
     epoch: u64,
 }
 
@@ -70,7 +70,7 @@ impl Topology {
     /// newer than any epoch.
     #[must_use]
     pub(crate) fn mentioned(text: &[u8]) -> u64 {
-        serde_json::from_slice(text).map_or(u64::MAX, |Mention { epoch }| epoch)
+        serde_json::from_slice(text).map_or(u64::MAX, |EpochOnly { epoch }| epoch)
     }
 
     /// Encodes the topology.

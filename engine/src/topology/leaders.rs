@@ -21,7 +21,7 @@ use ringraft_raft::NodeId;
 pub(super) struct Leaders {
     /// The nodes being balanced, each with the number of groups that it leads.
     loads: BTreeMap<NodeId, usize>,
-    groups: Vec<Led>,
+    groups: Vec<LedGroup>,
     /// The number of groups with an unknown leader. Any node may lead up to this many more.
     unknown: usize,
 }
@@ -33,7 +33,7 @@ type TransferGraph = BTreeMap<NodeId, BTreeMap<NodeId, usize>>;
 type Reached = BTreeMap<NodeId, Option<(NodeId, usize)>>;
 
 /// A group whose leader may move.
-pub(super) struct Led {
+pub(super) struct LedGroup {
     /// The caller's id for the group.
     pub(super) group: u32,
     pub(super) leader: NodeId,
@@ -73,7 +73,7 @@ impl Leaders {
     }
 
     /// Makes a group movable if its leader is among the nodes being balanced. The group must already be counted.
-    pub(super) fn offer(&mut self, mut led: Led) {
+    pub(super) fn offer(&mut self, mut led: LedGroup) {
         led.candidates.retain(|node| self.loads.contains_key(node) && *node != led.leader);
         if self.loads.contains_key(&led.leader) && !led.candidates.is_empty() {
             self.groups.push(led);
@@ -178,7 +178,7 @@ pub(super) fn preferred(placements: &[Vec<NodeId>]) -> Vec<NodeId> {
         for (group, replicas) in (0..).zip(placements) {
             let leader = leaders[group as usize];
             even.count(leader);
-            even.offer(Led { group, leader, candidates: replicas.clone() });
+            even.offer(LedGroup { group, leader, candidates: replicas.clone() });
         }
         let moves = even.even_out(placements.len());
         if moves.is_empty() {

@@ -13,7 +13,7 @@ const NEVER: u64 = 253_402_300_799;
 
 /// What [`examine`] found. Times are in Unix seconds.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Examined {
+pub(super) struct ChainValidity {
     /// When the own certificate ends.
     pub(super) own_ends: u64,
     /// When the certificate ends, or an intermediate one if that is earlier.
@@ -31,7 +31,7 @@ pub(super) fn examine(
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
     algorithms: &[&dyn SignatureVerificationAlgorithm],
-) -> Result<Examined, String> {
+) -> Result<ChainValidity, String> {
     examine_in_order(chain, authorities, algorithms).map_err(|problem| {
         let is_own =
             |at: &usize| examine_in_order(&[&chain[*at..], &chain[..*at]].concat(), authorities, algorithms).is_ok();
@@ -45,7 +45,7 @@ fn examine_in_order(
     chain: &[CertificateDer<'_>],
     authorities: &[CertificateDer<'_>],
     algorithms: &[&dyn SignatureVerificationAlgorithm],
-) -> Result<Examined, String> {
+) -> Result<ChainValidity, String> {
     let own = EndEntityCert::try_from(&chain[0]).map_err(|error| problem(&error))?;
     let anchors: Vec<TrustAnchor<'_>> = authorities.iter().flat_map(anchor_from_trusted_cert).collect();
     // A file may hold an intermediate that is not needed, so the chain ends at the latest time at which it verifies.
@@ -67,7 +67,7 @@ fn examine_in_order(
     };
     let is_behind = |authority: &&CertificateDer<'_>| anchor_from_trusted_cert(authority).is_ok_and(|it| it == anchor);
     let authority_ends = authorities.iter().filter(is_behind).map(ends).max().unwrap_or(NEVER);
-    Ok(Examined { own_ends, chain_ends, authority_ends, may_serve, may_dial })
+    Ok(ChainValidity { own_ends, chain_ends, authority_ends, may_serve, may_dial })
 }
 
 /// When one certificate ends. webpki tells this only in the error for a later time, which is its first check.

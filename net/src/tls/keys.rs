@@ -32,7 +32,7 @@ use rustls::{
 };
 
 use super::{
-    chain::{Examined, examine},
+    chain::{ChainValidity, examine},
     names::{Proven, name_of},
     pem,
     token::Token,
@@ -134,7 +134,7 @@ pub struct Keys {
     own: CertificateDer<'static>,
     /// All certificates that were read.
     read: Vec<CertificateDer<'static>>,
-    examined: Examined,
+    examined: ChainValidity,
 }
 
 impl fmt::Debug for Keys {
@@ -288,7 +288,8 @@ type Own<'a> = (&'a [CertificateDer<'static>], &'a PrivateKeyDer<'static>);
 fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<'_>>) -> Result<ClientConfig, String> {
     let text = |error: &dyn fmt::Display| error.to_string();
     let nodes = WebPkiServerVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
-    let nodes = Graced { cluster, strict: nodes.map_err(|error| text(&error))?, takes_tokens: Arc::default() };
+    let nodes =
+        GracePeriodVerifier { cluster, strict: nodes.map_err(|error| text(&error))?, takes_tokens: Arc::default() };
     let client = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13]);
     let client = client.map_err(|error| text(&error))?.dangerous().with_custom_certificate_verifier(Arc::new(nodes));
     let mut client = match own {
@@ -317,7 +318,7 @@ fn accepting(
     let text = |error: &dyn fmt::Display| error.to_string();
     let clients = WebPkiClientVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
     let takes_tokens = Arc::clone(takes_tokens);
-    let clients = Graced { cluster, strict: clients.map_err(|error| text(&error))?, takes_tokens };
+    let clients = GracePeriodVerifier { cluster, strict: clients.map_err(|error| text(&error))?, takes_tokens };
     let server = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13]);
     let server = server.map_err(|error| text(&error))?.with_client_cert_verifier(Arc::new(clients));
     let mut server = server.with_single_cert(chain.to_vec(), key.clone_key()).map_err(|error| text(&error))?;
@@ -328,7 +329,7 @@ fn accepting(
 
 /// A verifier that checks a recently expired certificate again as of its expiry time.
 #[derive(Debug)]
-struct Graced<V: ?Sized> {
+struct GracePeriodVerifier<V: ?Sized> {
     cluster: [u8; 16],
     strict: Arc<V>,
     /// Whether clients may present a token instead of a certificate. Unused when verifying a server.
@@ -356,7 +357,7 @@ fn check_length(between: &[CertificateDer<'_>]) -> Result<(), Error> {
 }
 
 /// The server is always a node, because its name is verified.
-impl ServerCertVerifier for Graced<WebPkiServerVerifier> {
+impl ServerCertVerifier for GracePeriodVerifier<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -392,7 +393,7 @@ impl ServerCertVerifier for Graced<WebPkiServerVerifier> {
     }
 }
 
-impl ClientCertVerifier for Graced<dyn ClientCertVerifier> {
+impl ClientCertVerifier for GracePeriodVerifier<dyn ClientCertVerifier> {
     fn client_auth_mandatory(&self) -> bool {
         !self.takes_tokens.load(Ordering::Relaxed)
     }

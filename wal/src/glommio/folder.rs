@@ -15,7 +15,7 @@ use ::glommio::io::{Directory, DmaFile, OpenOptions};
 
 use super::files::{Buffer, create_anew, disk_error, glommio_error, lock_when_written, short};
 use super::snapshots::SnapshotFolder;
-use super::zeros::{Filling, zeros_of};
+use super::zeros::{Zeroing, zeros_of};
 use crate::config::ValidConfig;
 use crate::disk::{DiskError, Done, FileNumber};
 use crate::folder::{OpenError, io_error};
@@ -97,11 +97,11 @@ impl Folder {
     pub(crate) async fn create_segment(
         &self,
         file: FileNumber,
-        filling: Filling,
+        zeroing: Zeroing,
         on_progress: OnProgress<'_>,
     ) -> Result<(), DiskError> {
         let path = self.segment_path(file);
-        let filled = filling.fill(file, &path, &self.logged, on_progress).await;
+        let filled = zeroing.fill(file, &path, &self.logged, on_progress).await;
         if filled.is_err() {
             // Gives back the space of a half-made file; it is not counted yet, so nothing is lost.
             File::options().write(true).open(&path).and_then(|made| made.set_len(0)).ok();
@@ -134,8 +134,8 @@ impl Folder {
     }
 
     /// Starts the pacing for a new segment. Without that segment the log has room for `room` bytes.
-    pub(crate) fn filling(&self, room: u64) -> Filling {
-        Filling::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get())
+    pub(crate) fn zeroing(&self, room: u64) -> Zeroing {
+        Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get())
     }
 
     /// Reads a segment file in pieces. So other flushes on this disk wait for one piece at most, and other threads on

@@ -186,7 +186,7 @@ impl Disk for GlommioDisk {
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
         let (folder, completions) = (Rc::clone(&self.folder), self.completions());
         // Pacing counts the log's writes from now on, not from when the task starts.
-        let filling = folder.filling(if let DiskOperation::CreateSegment { room, .. } = operation { room } else { 0 });
+        let zeroing = folder.zeroing(if let DiskOperation::CreateSegment { room, .. } = operation { room } else { 0 });
         ::glommio::spawn_local(async move {
             let ticket = operation.ticket();
             let result = match operation {
@@ -198,7 +198,7 @@ impl Disk for GlommioDisk {
                     folder.remove_segment(file).await.map(|()| Done::Removed)
                 }
                 DiskOperation::CreateSegment { file, .. } => {
-                    folder.create_segment(file, filling, &|_| {}).await.map(|()| Done::Created)
+                    folder.create_segment(file, zeroing, &|_| {}).await.map(|()| Done::Created)
                 }
                 DiskOperation::WriteSnapshot { snapshot, offset, buffer, .. } => {
                     folder.snapshots.write(snapshot, offset, buffer).await.map(|()| Done::Written)

@@ -117,7 +117,7 @@ impl Folder {
         let have = self.files.borrow().len() as u32;
         for number in have..wanted {
             let file = FileNumber(number);
-            self.create_segment(file, self.filling(0), on_progress).await.map_err(|error| match error {
+            self.create_segment(file, self.zeroing(0), on_progress).await.map_err(|error| match error {
                 DiskError::NoSpace => OpenError::NoSpace {
                     directory: self.path.clone(),
                     needed: u64::from(wanted - number) * self.config.segment_bytes,

@@ -24,14 +24,14 @@ const URGENT_PIECE_BYTES: u64 = 1 << 20;
 const STEP: Duration = Duration::from_millis(10);
 
 /// A requested segment that is to be filled with zeros.
-pub(crate) struct Filling {
+pub(crate) struct Zeroing {
     pace: ZeroingPace,
     began: Instant,
     /// Bytes that the log had written when the segment was requested.
     logged: u64,
 }
 
-impl Filling {
+impl Zeroing {
     /// Starts the pacing now. The log has written `logged` bytes since it was opened.
     pub(crate) fn begin(pace: ZeroingPace, logged: u64) -> Self {
         Self { pace, began: Instant::now(), logged }

@@ -7,7 +7,7 @@
 //! This module does not access snapshot files.
 
 use super::note_mark;
-use crate::append::Wanted;
+use crate::append::SpaceNeeded;
 use crate::disk::Disk;
 use crate::error::WalError;
 use crate::open_batch::Purpose;
@@ -26,7 +26,7 @@ impl<D: Disk> Wal<D> {
         self.check_poison()?;
         self.check_mark(group, &mark)?;
         let bytes = SNAPSHOT_MARK_BYTES;
-        self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
+        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
         let open = self.open.as_mut().expect("room was made");
         open.push_snapshot_mark(group, &mark, false);
         let sequence = open.place.sequence;
@@ -83,7 +83,7 @@ impl<D: Disk> Wal<D> {
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = BEGINNING_BYTES;
-        self.make_room(Wanted { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
+        self.make_room(SpaceNeeded { bytes, hard_states: 0, purpose: Purpose::SnapshotMark }, disk)?;
         let open = self.open.as_mut().expect("room was made");
         open.push_beginning(group, &beginning, carried);
         let sequence = open.place.sequence;

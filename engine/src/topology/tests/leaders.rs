@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::ids;
-use crate::topology::leaders::{Leaders, Led, Move, preferred};
+use crate::topology::leaders::{Leaders, LedGroup, Move, preferred};
 use ringraft_raft::NodeId;
 
 fn of(nodes: u64, groups: &[(u64, Vec<u64>)]) -> Leaders {
     let mut leaders = Leaders::new((1..=nodes).map(NodeId));
     for (group, (leader, voters)) in (0..).zip(groups) {
         leaders.count(NodeId(*leader));
-        leaders.offer(Led { group, leader: NodeId(*leader), candidates: ids(voters) });
+        leaders.offer(LedGroup { group, leader: NodeId(*leader), candidates: ids(voters) });
     }
     leaders
 }

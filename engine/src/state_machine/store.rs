@@ -15,7 +15,6 @@
 //! sorted in `order`. While a snapshot runs (`copy`), an item it has not copied yet is kept aside before it changes.
 
 mod clear;
-mod content;
 mod copy;
 mod expiry;
 mod memory;
@@ -31,8 +30,6 @@ use std::hash::BuildHasher;
 use foldhash::fast::FixedState;
 
 use self::clear::Leftovers;
-pub(super) use self::content::Content;
-use self::content::TIME_BYTES;
 use self::expiry::Due;
 pub(super) use self::expiry::{REMOVED_BYTES_MAX, REMOVED_MAX};
 use self::order::KeyOrder;
@@ -56,6 +53,29 @@ const SLACK_BYTES: usize = 256;
 
 /// Set in `key_bytes` if an expiry time is stored between key and value.
 const EXPIRES: u32 = 1 << 31;
+
+/// The size of a stored expiry time.
+const TIME_BYTES: usize = size_of::<u64>();
+
+/// A value, and when its key expires, in milliseconds since 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Content<'a> {
+    pub(super) value: &'a [u8],
+    pub(super) expires_ms: Option<u64>,
+}
+
+impl<'a> Content<'a> {
+    #[inline]
+    fn bytes(&self) -> usize {
+        self.value.len() + if self.expires_ms.is_some() { TIME_BYTES } else { 0 }
+    }
+
+    /// A value that never expires.
+    #[inline]
+    pub(super) fn lasting(value: &'a [u8]) -> Self {
+        Self { value, expires_ms: None }
+    }
+}
 
 /// One key.
 #[derive(Debug)]

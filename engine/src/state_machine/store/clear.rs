@@ -132,8 +132,10 @@ mod tests {
             (records::RecordBounds::new(&crate::limits::Limits::default()), 0, &stream[..]);
         while !rest.is_empty() {
             let (record, behind) = rest.split_at(records::wanted(rest, &bounds).unwrap());
-            let Record::Key { content, version: 1, .. } = records::decode(record) else { panic!("{record:?}") };
-            assert_eq!(content, Content::lasting(b"old"));
+            let Record::Key { value, expires_ms: None, version: 1, .. } = records::decode(record) else {
+                panic!("{record:?}")
+            };
+            assert_eq!(value, b"old");
             (count, rest) = (count + 1, behind);
         }
         assert_eq!((count, store.len()), (3_000, 1));

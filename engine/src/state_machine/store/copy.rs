@@ -78,7 +78,7 @@ impl Store {
             {
                 item.copied_in = copying.epoch;
                 copying.left -= 1;
-                records::append_key(out, item.key(), item.content(), item.version);
+                records::append_key(out, item.key(), item.value(), item.expires_ms(), item.version);
             }
             copying.cursor = next;
         }
@@ -118,8 +118,8 @@ mod tests {
         while !stream.is_empty() {
             let (record, rest) = stream.split_at(records::wanted(stream, &bounds).unwrap());
             match records::decode(record) {
-                records::Record::Key { key, content, version } => {
-                    assert!(keys.insert(key.to_vec(), (content.value.to_vec(), version)).is_none(), "a key twice");
+                records::Record::Key { key, value, version, .. } => {
+                    assert!(keys.insert(key.to_vec(), (value.to_vec(), version)).is_none(), "a key twice");
                 }
                 other => panic!("{other:?}"),
             }

@@ -7,7 +7,7 @@ use crate::state_machine::stream::records;
 /// A key that changes while a snapshot is taken goes into the snapshot as it was before (thesis 5.1.1).
 #[inline]
 pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
-    records::append_key(&mut copying.pending, item.key(), item.content(), item.version);
+    records::append_key(&mut copying.pending, item.key(), item.value(), item.expires_ms(), item.version);
 }
 
 /// A snapshot holds the time of the log, if the log has one. Without it, expired keys would come back.

@@ -41,7 +41,7 @@ impl KeyReader {
     /// The bytes are not valid records. The reader is unusable afterwards.
     pub fn push(&mut self, bytes: &[u8], mut each: impl FnMut(KeyRecord<'_>)) -> Result<(), RecordError> {
         self.splitter.push(bytes, &self.bounds, |record| {
-            if let Record::Key { key, content: Content { value, expires_ms }, version } = records::decode(record) {
+            if let Record::Key { key, value, expires_ms, version } = records::decode(record) {
                 each(KeyRecord { record, key, value, expires_ms, version });
             }
             Ok(())
@@ -90,7 +90,7 @@ impl LogOffsets {
         let Some((due_ms, ahead_ms)) = key.expires_ms.zip(self.ahead_ms.get(&group)) else { return key };
         let expires_ms = Some(due_ms.saturating_sub(*ahead_ms).max(1));
         self.record.clear();
-        records::append_key(&mut self.record, key.key, Content { value: key.value, expires_ms }, key.version);
+        records::append_key(&mut self.record, key.key, key.value, expires_ms, key.version);
         KeyRecord { record: &self.record, expires_ms, ..key }
     }
 }

@@ -74,7 +74,7 @@ impl StateLoader {
             return Err(LoadProblem::MissingAnswers { left });
         }
         match record {
-            Record::Key { key, content, version } => self.key(key, content, version),
+            Record::Key { key, value, expires_ms, version } => self.key(key, Content { value, expires_ms }, version),
             Record::Clock { unix_ms } => {
                 self.store.tell_time(unix_ms);
                 Ok(())

@@ -24,7 +24,6 @@
 use ringraft_net::wire::OperationResultRef;
 
 use crate::limits::Limits;
-use crate::state_machine::store::Content;
 
 const KEY: u8 = 1;
 const SESSION: u8 = 2;
@@ -88,7 +87,7 @@ pub enum RecordError {
 /// One record, borrowed from the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Record<'a> {
-    Key { key: &'a [u8], content: Content<'a>, version: u64 },
+    Key { key: &'a [u8], value: &'a [u8], expires_ms: Option<u64>, version: u64 },
     Clock { unix_ms: u64 },
     Session { client: u64, acknowledged: u64, last_used: u64, answers: u32 },
     Answer { ahead: u32, place: u64, body: &'a [u8] },
@@ -109,7 +108,8 @@ pub(in super::super) fn append_clock(out: &mut impl Out, unix_ms: u64) {
 pub(in super::super) fn append_key(
     out: &mut impl Out,
     key: &[u8],
-    Content { value, expires_ms }: Content<'_>,
+    value: &[u8],
+    expires_ms: Option<u64>,
     version: u64,
 ) {
     let mut header = [0; KEY_HEADER_BYTES];
@@ -279,11 +279,11 @@ pub(in super::super) fn decode(record: &[u8]) -> Record<'_> {
     match record[0] {
         kind @ (KEY | EXPIRING_KEY) => {
             let (key, rest) = record[KEY_HEADER_BYTES..].split_at(read_u32(record, 1) as usize);
-            let content = match kind {
-                KEY => Content::lasting(rest),
-                _ => Content { value: &rest[TIME_BYTES..], expires_ms: Some(read_u64(rest, 0)) },
+            let (value, expires_ms) = match kind {
+                KEY => (rest, None),
+                _ => (&rest[TIME_BYTES..], Some(read_u64(rest, 0))),
             };
-            Record::Key { key, content, version: read_u64(record, 9) }
+            Record::Key { key, value, expires_ms, version: read_u64(record, 9) }
         }
         CLOCK => Record::Clock { unix_ms: read_u64(record, 1) },
         SESSION => Record::Session {
@@ -366,7 +366,7 @@ mod tests {
     #[test]
     fn golden_bytes() {
         let mut out = Vec::new();
-        append_key(&mut out, b"key", Content::lasting(b"value"), 0x0102_0304_0506_0708);
+        append_key(&mut out, b"key", b"value", None, 0x0102_0304_0506_0708);
         append_session(&mut out, 9, 5, 0x1_0000, 2);
         append_answer(&mut out, 3, 0x1_0001, &[OperationResultRef::Put { replaced: true }]);
         let expected: [&[u8]; 3] = [
@@ -377,7 +377,7 @@ mod tests {
         assert_eq!(out, expected.concat());
         out.clear();
         append_clock(&mut out, 7);
-        append_key(&mut out, b"k", Content { value: b"v", expires_ms: Some(9) }, 2);
+        append_key(&mut out, b"k", b"v", Some(9), 2);
         let expected: [&[u8]; 2] = [
             &[5, 7, 0, 0, 0, 0, 0, 0, 0],
             &[4, 1, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, b'k', 9, 0, 0, 0, 0, 0, 0, 0, b'v'],
@@ -386,8 +386,7 @@ mod tests {
         let bounds = RecordBounds::new(&Limits::default());
         assert_eq!((wanted(&out, &bounds), wanted(expected[1], &bounds)), (Ok(9), Ok(expected[1].len())));
         assert_eq!(decode(expected[0]), Record::Clock { unix_ms: 7 });
-        let content = Content { value: b"v", expires_ms: Some(9) };
-        assert_eq!(decode(expected[1]), Record::Key { key: b"k", content, version: 2 });
+        assert_eq!(decode(expected[1]), Record::Key { key: b"k", value: b"v", expires_ms: Some(9), version: 2 });
     }
 
     #[test]
@@ -425,7 +424,7 @@ mod tests {
         let bounds = RecordBounds::new(&Limits { key_bytes_max: 4, value_bytes_max: 9, ..Limits::default() });
         let key = |key: usize, value: usize| {
             let mut out = Vec::new();
-            append_key(&mut out, &vec![1; key], Content::lasting(&vec![2; value]), 3);
+            append_key(&mut out, &vec![1; key], &vec![2; value], None, 3);
             wanted(&out[..KEY_HEADER_BYTES], &bounds)
         };
         assert_eq!((key(1, 0), key(4, 9)), (Ok(18), Ok(30)));

@@ -1,6 +1,5 @@
 //! Tests of snapshots: taken in slices among any requests, loaded from bytes cut anywhere, damaged in any place.
 
-use super::super::store::Content;
 use super::super::stream::records;
 use super::*;
 
@@ -274,11 +273,11 @@ fn a_stream_that_is_not_what_its_head_says_is_refused_with_the_reason() {
     let twice = [&stream[..], &stream[..]].concat();
     assert!(matches!(refused(head, &twice, default), LoadProblem::SessionTwice { .. }));
     let mut keys = Vec::new();
-    records::append_key(&mut keys, b"a", Content::lasting(b"1"), 3 << 16);
+    records::append_key(&mut keys, b"a", b"1", None, 3 << 16);
     let one = SnapshotHead { key_count: 5, ..head };
     assert_eq!(refused(one, &[&keys[..], &keys[..]].concat(), default), LoadProblem::KeyTwice);
     let mut late = Vec::new();
-    records::append_key(&mut late, b"z", Content::lasting(b"1"), 4 << 16);
+    records::append_key(&mut late, b"z", b"1", None, 4 << 16);
     assert_eq!(refused(one, &late, default), LoadProblem::Version { index: 4 });
     assert_eq!(refused(head, &[3; 1], default), LoadProblem::Unfinished { bytes: 1 });
     assert_eq!(refused(head, &[6; 1], default), LoadProblem::Record(RecordError::Kind(6)));
@@ -314,7 +313,7 @@ fn sessions_that_cannot_be_are_refused() {
     assert_eq!(refused(&|out| session(out, 5, 1)), LoadProblem::MissingAnswers { left: 1 });
     let key_instead = |out: &mut Vec<u8>| {
         session(out, 5, 1);
-        records::append_key(out, b"k", Content::lasting(b"v"), 1);
+        records::append_key(out, b"k", b"v", None, 1);
     };
     assert_eq!(refused(&key_instead), LoadProblem::MissingAnswers { left: 1 });
     for (first, second) in [(1, 1), (1, 0), (1, 4), (0, u32::MAX)] {

@@ -36,6 +36,17 @@ impl fmt::Display for FileNumber {
     }
 }
 
+/// One thing that a disk does before the first segment is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpenStep {
+    /// Lock this file, which waits until no earlier process has a write in flight to it.
+    Lock(FileNumber),
+    /// Flush this file.
+    Flush(FileNumber),
+    /// Flush the folder: names, sizes and `wal.meta` as they were found.
+    FlushFolder,
+}
+
 /// A file in a WAL's folder that an operation can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FileName {

@@ -7,9 +7,7 @@
 //!
 //! The production disk and the simulated one both take these steps, in this order.
 
-mod step;
-
-pub use self::step::OpenStep;
+pub use crate::disk::OpenStep;
 use crate::rules;
 
 /// The steps for a log of `file_count` segment files.

@@ -6,8 +6,7 @@ mod sound;
 use ringraft_mutants::{Mutant, is_active};
 
 use crate::batch::BatchHeader;
-use crate::disk::{DiskError, Done};
-use crate::opening::OpenStep;
+use crate::disk::{DiskError, Done, OpenStep};
 use crate::record::SnapshotMark;
 use crate::recovery::scanned_record::ScannedRecord;
 

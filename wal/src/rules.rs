@@ -1,8 +1,7 @@
 //! The safety rules of the log, one function each. `planted.rs` breaks them for the simulator.
 
 use crate::batch::BatchHeader;
-use crate::disk::{DiskError, Done, FileNumber};
-use crate::opening::OpenStep;
+use crate::disk::{DiskError, Done, FileNumber, OpenStep};
 use crate::record::SnapshotMark;
 use crate::recovery::scanned_record::ScannedRecord;
 

@@ -40,7 +40,6 @@ mod peer;
 mod reply;
 mod report;
 mod request;
-mod room;
 mod session;
 mod watch;
 
@@ -61,8 +60,9 @@ pub use peer::{
     view_snapshot_answer, view_snapshot_piece,
 };
 pub use reply::{
-    ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, OperationResult,
-    OperationResultRef, Outcome, OutcomeRef, Position, Reply, ReplyRef, append_done, view_reply,
+    ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, OUT_OF_MEMORY,
+    OperationResult, OperationResultRef, Outcome, OutcomeRef, Position, Reply, ReplyRef, append_done, is_out_of_room,
+    view_reply,
 };
 pub use report::{
     REPORT_GROUPS_MAX, Report, ReportedGroup, TRANSFER_WISH_BYTES, TransferWish, view_report, view_transfer_wish,
@@ -71,7 +71,6 @@ pub use request::{
     ArchivedConsistency, ArchivedOperation, ArchivedRequest, Consistency, Operation, OperationRef, Request, RequestRef,
     UnknownConsistency, set_session, view_request,
 };
-pub use room::{OUT_OF_MEMORY, is_out_of_room};
 pub use session::{
     CLIENT_PROTOCOL_VERSION, Hello, Introduction, NodeInfo, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode,
     Refused, Role, Topology, Welcome, append_goodbye, append_status, append_status_reply, view_hello,

@@ -132,6 +132,16 @@ pub enum OutcomeRef<'a> {
 pub const DISK_FULL: &str =
     "the disk of the leader is full, or it may open no more files: writes resume by themselves when there is room";
 
+/// The start of the message of `Outcome::Unavailable` when a node has used up its memory budget.
+pub const OUT_OF_MEMORY: &str = "out of memory: ";
+
+/// Whether the message of an `Outcome::Unavailable` says that a disk is full, or that a node is out of memory. The write
+/// then had no effect. Only the start of the message counts; the rest is for people.
+#[must_use]
+pub fn is_out_of_room(message: &str) -> bool {
+    message.starts_with(DISK_FULL) || message.starts_with(OUT_OF_MEMORY)
+}
+
 /// One reply, borrowed: the form that is encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Archive, Serialize)]
 #[rkyv(as = ArchivedReply, serialize_bounds(__S: Writer + Allocator, __S::Error: Source))]
@@ -385,5 +395,19 @@ impl ArchivedReply {
             ArchivedOutcome::TooStale => Outcome::TooStale,
         };
         Reply { position: self.position.to_native(), outcome, term: self.term.to_native() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_start_of_the_message_counts() {
+        assert!(is_out_of_room(DISK_FULL));
+        assert!(is_out_of_room(&format!("{DISK_FULL} (node 2)")));
+        assert!(is_out_of_room("out of memory: node 2 uses 390 of 400 MiB"));
+        assert!(!is_out_of_room("the node stops"));
+        assert!(!is_out_of_room("the script said: out of memory: x"));
     }
 }

@@ -26,6 +26,7 @@ use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
+use super::refusal::ConnectionRefusal;
 use super::send_buffers::{ClientSender, To};
 use super::{HostCommand, Notice, ShardServer, known_otherwise};
 use crate::ports::clients::ConnectionId;
@@ -211,17 +212,15 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.limits.pending.begin(number);
         }
         connection.speaks_redis = redis::begins(received.filled());
-        if let Some((code, message)) = self.refusal_of_anybody(connection) {
-            return self.refuse(connection, code, message, answer);
+        if let Err(refusal) = self.check_any_connection(connection) {
+            return self.refuse(connection, &refusal, answer);
         }
         if connection.speaks_redis {
             return self.greet_client(connection, answer);
         }
         if is_text(received.filled()) {
             connection.speaks_redis = true; // reply in a protocol that the client understands
-            let message =
-                "this port takes the protocols of ringraft and of Redis, which sends commands as arrays of strings";
-            return self.refuse(connection, RefusalCode::NotHello, String::from(message), answer);
+            return self.refuse(connection, &ConnectionRefusal::UnknownProtocol, answer);
         }
         let identity = board.with(|board| self.identity(board));
         let acceptor = Acceptor::new(&identity).proven(connection.proven());
@@ -256,30 +255,26 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// Admits a client, or writes the refusal.
     fn greet_client(&mut self, connection: &mut AcceptedConnection<L>, answer: &mut Vec<u8>) -> Greeting {
-        let opened = match self.refusal_of_client(connection) {
-            Some(message) => Err((RefusalCode::TooManyConnections, message)),
-            None => self.admit(connection.names()),
-        };
-        match opened {
+        match self.admit(connection) {
             Ok(id) => {
                 self.open_client(connection, id);
                 Greeting::Stays
             }
-            Err((RefusalCode::Stopping, _)) if self.shard.ticks() <= USERS_TICKS => {
+            Err(ConnectionRefusal::Access(Refusal::NotKnown(_))) if self.shard.ticks() <= USERS_TICKS => {
                 answer.clear();
                 Greeting::Wait
             }
-            Err((code, message)) => self.refuse(connection, code, message, answer),
+            Err(refusal) => self.refuse(connection, &refusal, answer),
         }
     }
 
     fn refuse(
         &mut self,
         connection: &AcceptedConnection<L>,
-        code: RefusalCode,
-        message: String,
+        refusal: &ConnectionRefusal,
         answer: &mut Vec<u8>,
     ) -> Greeting {
+        let (code, message) = (refusal.code(), refusal.to_string());
         answer.clear();
         if connection.speaks_redis {
             let first_word = match (&connection.proof, code) {
@@ -300,37 +295,22 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Greeting::Refused
     }
 
-    /// A reason to refuse a connection regardless of whether it is a client or a peer.
-    fn refusal_of_anybody(&self, connection: &AcceptedConnection<L>) -> Option<(RefusalCode, String)> {
+    /// The checks that hold for clients and peers alike.
+    fn check_any_connection(&self, connection: &AcceptedConnection<L>) -> Result<(), ConnectionRefusal> {
         if self.is_stopping() {
-            return Some((RefusalCode::Stopping, String::from("this node is stopping")));
+            return Err(ConnectionRefusal::Stopping);
         }
-        if let Proof::Missing = connection.proof {
-            let message =
-                "this node takes TLS connections only: give a client --credentials, a node the setting tls = prefer";
-            return Some((RefusalCode::Protocol, String::from(message)));
-        }
-        if let Proof::Wrong(error) = &connection.proof {
-            return Some((RefusalCode::Credentials, error.to_string()));
+        match &connection.proof {
+            Proof::Missing => return Err(ConnectionRefusal::TlsRequired),
+            Proof::Wrong(error) => return Err(ConnectionRefusal::Token(*error)),
+            Proof::NotAsked | Proof::Given(_) => {}
         }
         let max = self.local.connections_per_address_max;
         let are_many = self.limits.by_address.of(connection.from) > max + HANDSHAKES_PER_ADDRESS_MAX;
-        (are_many && !self.is_of_cluster(connection))
-            .then(|| (RefusalCode::TooManyConnections, too_many_of_address(max)))
-    }
-
-    /// A reason to refuse a client. The cluster's machines have no per-address limit, because the gateways run there.
-    fn refusal_of_client(&mut self, connection: &AcceptedConnection<L>) -> Option<String> {
-        let (is_of_cluster, max) = (self.is_of_cluster(connection), self.local.connections_per_address_max);
-        if !is_of_cluster && self.limits.by_address.of(connection.from) > max {
-            return Some(too_many_of_address(max));
+        if are_many && !self.is_of_cluster(connection) {
+            return Err(ConnectionRefusal::TooManyOfAddress { max });
         }
-        if !self.has_memory_for_client(is_of_cluster) {
-            return Some(String::from(
-                "this node has no memory for more connections: close some, or raise memory_bytes_max",
-            ));
-        }
-        (!self.shard.clients().has_room(is_of_cluster)).then(too_many_clients)
+        Ok(())
     }
 
     /// Whether a connection comes from this machine, or from that of a node which this one dials.
@@ -338,22 +318,26 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         connection.is_here || self.senders.iter().any(|sender| sender.is_at(connection.from))
     }
 
-    /// Allocates a connection slot for an authorized client.
-    fn admit(&mut self, names: Arc<[String]>) -> Result<ConnectionId, (RefusalCode, String)> {
-        // Use the shard's copy of the rights: when that copy changes, the shard rechecks all admitted clients.
-        let caller = self.shard.access().caller(&names).map_err(|refusal| {
-            let is_known = !matches!(refusal, Refusal::NotKnown(_));
-            let code = if is_known { RefusalCode::Credentials } else { RefusalCode::Stopping };
-            (code, refusal.to_string())
-        })?;
-        if let Some(count) = self.shard.clients().too_many_of(&caller) {
-            let user = caller.name().unwrap_or_default();
-            let message =
-                format!("user {user} has {count} connections to this shard, and more are not allowed: close some");
-            return Err((RefusalCode::TooManyConnections, message));
+    /// Allocates a connection slot for an authorized client. The cluster's machines have no per-address limit, because
+    /// the gateways run there.
+    fn admit(&mut self, connection: &AcceptedConnection<L>) -> Result<ConnectionId, ConnectionRefusal> {
+        let (is_of_cluster, max) = (self.is_of_cluster(connection), self.local.connections_per_address_max);
+        if !is_of_cluster && self.limits.by_address.of(connection.from) > max {
+            return Err(ConnectionRefusal::TooManyOfAddress { max });
         }
-        let opened = self.shard.clients().open_for(names, caller);
-        opened.ok_or_else(|| (RefusalCode::TooManyConnections, too_many_clients()))
+        if !self.has_memory_for_client(is_of_cluster) {
+            return Err(ConnectionRefusal::NoMemory);
+        }
+        if !self.shard.clients().has_room(is_of_cluster) {
+            return Err(ConnectionRefusal::TooManyClients);
+        }
+        // Use the shard's copy of the rights: when that copy changes, the shard rechecks all admitted clients.
+        let names = connection.names();
+        let caller = self.shard.access().caller(&names)?;
+        if let Some(count) = self.shard.clients().too_many_of(&caller) {
+            return Err(ConnectionRefusal::TooManyOfUser { user: caller.name().unwrap_or_default().to_owned(), count });
+        }
+        self.shard.clients().open_for(names, caller).ok_or(ConnectionRefusal::TooManyClients)
     }
 
     fn open_client(&mut self, connection: &mut AcceptedConnection<L>, id: ConnectionId) {
@@ -488,17 +472,6 @@ fn may_answer(board: &mut NodeBoard, node: u64, said: Introduction) -> bool {
         return true; // it may be a member that this node does not know yet
     }
     board.introductions_mut().meet(node, said)
-}
-
-fn too_many_clients() -> String {
-    String::from("this shard has as many clients as connections_max allows: close some, or raise it")
-}
-
-fn too_many_of_address(max: usize) -> String {
-    format!(
-        "this address (with IPv6: its /64 network) has {max} connections to this shard, and more are not allowed: close some, or raise \
-         connections_per_address_max"
-    )
 }
 
 /// A client's sending pattern. It decides whether reads may be deferred until the next poll (`Shard::next_look_us`).

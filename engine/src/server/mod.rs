@@ -19,6 +19,7 @@ mod accepted;
 mod connection_limits;
 mod dialed;
 mod memory;
+mod refusal;
 mod send_buffers;
 
 use std::collections::VecDeque;

@@ -61,9 +61,7 @@ impl RaftCore {
         for entry in new_entries {
             self.log.push(*entry);
         }
-        for (index, membership) in changes.iter().filter(|(index, _)| (first_new..=last_index).contains(index)) {
-            rules::adopt_membership(&mut self.memberships, *index, membership);
-        }
+        rules::adopt_memberships(&mut self.memberships, changes, first_new..=last_index);
         self.accept(from, last_index, leader_commit);
         AppendOutcome::Accepted { skip, truncate_from }
     }

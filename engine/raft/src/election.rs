@@ -209,16 +209,10 @@ impl RaftCore {
     }
 
     pub(crate) fn step_vote_response(&mut self, from: NodeId, term: Term, granted: bool) {
-        let current_term = self.hard_state.current_term;
-        if term > current_term {
+        if term > self.hard_state.current_term {
             return self.become_follower(term, None); // adopt the term without voting (openraft #1220)
         }
-        if let RoleState::Candidate(tally) = &mut self.role
-            && term == current_term
-        {
-            rules::count_vote(tally, from, granted);
-            self.count_votes();
-        }
+        rules::count_vote(self, from, term, granted);
     }
 
     /// Checks whether the election is decided. A candidate wins only once its own vote is durable.

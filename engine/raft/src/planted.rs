@@ -7,13 +7,14 @@ use ringraft_mutants::{Mutant, is_active};
 
 use crate::{
     core::{Outbox, RaftCore},
-    ids::{EntryId, Index, NodeId},
+    ids::{EntryId, Index, NodeId, Term},
     log::LogTerms,
     membership::{Membership, Memberships},
     message::{EntryMeta, Message, VoteRequest},
-    role::{Leader, RoleState, Tally},
+    role::{Leader, RoleState},
 };
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 // Elections
 
@@ -45,8 +46,8 @@ pub(crate) fn answer_vote_after_flush(core: &mut RaftCore, request: VoteRequest,
     }
 }
 
-pub(crate) fn count_vote(tally: &mut Tally, voter: NodeId, granted: bool) {
-    sound::count_vote(tally, voter, granted || is_active(Mutant::SeenVoteCounted));
+pub(crate) fn count_vote(core: &mut RaftCore, voter: NodeId, term: Term, granted: bool) {
+    sound::count_vote(core, voter, term, granted || is_active(Mutant::SeenVoteCounted));
 }
 
 pub(crate) fn own_vote_counts(core: &RaftCore) -> bool {
@@ -117,8 +118,12 @@ pub(crate) fn deferred_entries_are_due(deferred_tick: u64, now: u64) -> bool {
     !is_active(Mutant::LeftOutForEver) && sound::deferred_entries_are_due(deferred_tick, now)
 }
 
-pub(crate) fn own_match_index(core: &RaftCore) -> Index {
-    if is_active(Mutant::OwnEntryBeforeFlush) { core.log.last().index } else { sound::own_match_index(core) }
+pub(crate) fn counted_index(core: &RaftCore, leader: &Leader, node: NodeId) -> Index {
+    if is_active(Mutant::OwnEntryBeforeFlush) && node == core.config.id {
+        core.log.last().index
+    } else {
+        sound::counted_index(core, leader, node)
+    }
 }
 
 pub(crate) fn quorum_index(core: &RaftCore, match_index: impl Fn(NodeId) -> Index) -> Index {
@@ -168,12 +173,18 @@ pub(crate) fn leader_is_removed(core: &RaftCore) -> bool {
     !is_active(Mutant::RemovedLeaderCounts) && sound::leader_is_removed(core)
 }
 
-pub(crate) fn adopt_membership(memberships: &mut Memberships, index: Index, membership: &Membership) {
-    if is_active(Mutant::TruncatedMembersStay) {
+pub(crate) fn adopt_memberships(
+    memberships: &mut Memberships,
+    changes: &[(Index, Membership)],
+    appended: RangeInclusive<Index>,
+) {
+    if is_active(Mutant::TruncatedMembersStay)
+        && let Some((index, _)) = changes.iter().find(|(index, _)| appended.contains(index))
+    {
         // Otherwise the assertion in `push` would find the bug before a checker can.
-        memberships.truncate(index);
+        memberships.truncate(*index);
     }
-    sound::adopt_membership(memberships, index, membership);
+    sound::adopt_memberships(memberships, changes, appended);
 }
 
 pub(crate) fn truncate_log(log: &mut LogTerms, memberships: &mut Memberships, from: Index) {

@@ -149,14 +149,8 @@ impl RaftCore {
 
     /// Commits what a quorum holds, if it is of the current term (Raft 5.3, 5.4.2).
     pub(crate) fn advance_commit(&mut self) {
-        let (id, own_match_index) = (self.config.id, rules::own_match_index(self));
         let RoleState::Leader(leader) = &self.role else { return };
-        let match_index = |node| match leader.peers.iter().find(|peer| peer.id == node) {
-            Some(peer) => peer.counted(self.commit_index),
-            None if node == id => own_match_index,
-            None => 0,
-        };
-        let index = rules::quorum_index(self, match_index);
+        let index = rules::quorum_index(self, |node| rules::counted_index(self, leader, node));
         if index > self.commit_index && rules::may_commit_by_counting(leader, index) {
             rules::commit_as_leader(self, index);
         }

@@ -2,14 +2,16 @@
 //!
 //! `planted.rs` breaks them one at a time, to test that the simulator notices.
 
+use core::ops::RangeInclusive;
+
 use crate::{
     core::{Outbox, RaftCore},
-    ids::{EntryId, Index, NodeId},
+    ids::{EntryId, Index, NodeId, Term},
     log::LogTerms,
     membership::{Membership, Memberships},
     message::{EntryMeta, Message, VoteRequest},
     progress::Progress,
-    role::{Leader, RoleState, Tally, record_vote},
+    role::{Leader, RoleState, record_vote},
 };
 
 // Elections
@@ -47,10 +49,16 @@ pub(crate) fn answer_vote_after_flush(core: &mut RaftCore, request: VoteRequest,
     core.outbox.after_flush.push((request.candidate, response));
 }
 
-/// An answer counts for the candidate only if it grants the vote. A refusal counts against it (openraft #1220).
+/// An answer counts only for a candidate of its term, and only if it grants the vote. A refusal counts against the
+/// candidate (openraft #1220).
 #[inline]
-pub(crate) fn count_vote(tally: &mut Tally, voter: NodeId, granted: bool) {
-    record_vote(tally, voter, granted);
+pub(crate) fn count_vote(core: &mut RaftCore, voter: NodeId, term: Term, granted: bool) {
+    if let RoleState::Candidate(tally) = &mut core.role
+        && term == core.hard_state.current_term
+    {
+        record_vote(tally, voter, granted);
+        core.count_votes();
+    }
 }
 
 /// A candidate's own vote counts only when it is durable (thesis 3.8).
@@ -133,10 +141,15 @@ pub(crate) fn deferred_entries_are_due(deferred_tick: u64, now: u64) -> bool {
     deferred_tick + 1 < now
 }
 
-/// The leader counts its own copy of an entry only when it is durable (thesis 10.2.1, etcd #14370).
+/// The leader counts the copies that members have acknowledged, and its own copy only when it is durable (thesis 10.2.1,
+/// etcd #14370).
 #[inline]
-pub(crate) fn own_match_index(core: &RaftCore) -> Index {
-    core.durable_index
+pub(crate) fn counted_index(core: &RaftCore, leader: &Leader, node: NodeId) -> Index {
+    match leader.peers.iter().find(|peer| peer.id == node) {
+        Some(peer) => peer.counted(core.commit_index),
+        None if node == core.config.id => core.durable_index,
+        None => 0,
+    }
 }
 
 /// The highest index that a majority of the voters holds; in a joint configuration, a majority of both sets (thesis 4.3).
@@ -179,10 +192,16 @@ pub(crate) fn leader_is_removed(core: &RaftCore) -> bool {
     core.memberships.last_index() <= core.commit_index && !core.membership().is_voter(core.config.id)
 }
 
-/// A follower adopts a configuration when it appends its entry (Raft 6).
+/// A follower adopts a configuration when it appends its entry, and not again when a message repeats it (Raft 6).
 #[inline]
-pub(crate) fn adopt_membership(memberships: &mut Memberships, index: Index, membership: &Membership) {
-    memberships.push(index, membership.clone());
+pub(crate) fn adopt_memberships(
+    memberships: &mut Memberships,
+    changes: &[(Index, Membership)],
+    appended: RangeInclusive<Index>,
+) {
+    for (index, membership) in changes.iter().filter(|(index, _)| appended.contains(index)) {
+        memberships.push(*index, membership.clone());
+    }
 }
 
 /// Truncating the log also drops the configurations of the truncated entries (thesis 4.1, etcd #13466).

@@ -141,10 +141,7 @@ impl<D: Disk> Wal<D> {
         let in_flight =
             self.batches.iter_mut().rev().filter(|batch| batch.ticket == Some(ticket)).find(|batch| !batch.done);
         let Some(batch) = in_flight else { return self.check_poison().map(|()| None) };
-        match rules::flush_result(result) {
-            Ok(()) => batch.done = true,
-            Err(error) => self.poison(error),
-        }
+        rules::finish_flush(result, &mut batch.done, &mut self.poison);
         self.check_poison()?;
         self.advance_durable(out);
         Ok(None)

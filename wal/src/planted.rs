@@ -7,11 +7,14 @@ use ringraft_mutants::{Mutant, is_active};
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, OpenStep};
-use crate::record::SnapshotMark;
-use crate::recovery::scanned_record::ScannedRecord;
+use crate::record::{RecordKind, SnapshotMark};
 
-pub(crate) fn flush_result<B>(write: Result<Done<B>, DiskError>) -> Result<(), DiskError> {
-    if is_active(Mutant::FlushErrorIgnored) { Ok(()) } else { sound::flush_result(write) }
+pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
+    if is_active(Mutant::FlushErrorIgnored) {
+        *flushed = true;
+    } else {
+        sound::finish_flush(write, flushed, poison);
+    }
 }
 
 pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {
@@ -38,14 +41,8 @@ pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) ->
     !is_active(Mutant::CorruptionTakenForTorn) && sound::is_corruption(last_intact_sequence, durable_sequence)
 }
 
-pub(crate) fn replay<E>(
-    records: &[ScannedRecord],
-    apply: impl FnMut(&ScannedRecord) -> Result<(), E>,
-) -> Result<(), E> {
-    if is_active(Mutant::HardStateDropped) {
-        return records.iter().filter(|record| !matches!(record, ScannedRecord::HardState { .. })).try_for_each(apply);
-    }
-    sound::replay(records, apply)
+pub(crate) fn is_replayed(kind: RecordKind) -> bool {
+    !(is_active(Mutant::HardStateDropped) && kind == RecordKind::HardState) && sound::is_replayed(kind)
 }
 
 pub(crate) fn snapshot_is_needed(index: u64, marks: &[SnapshotMark], marks_are_durable: bool) -> bool {

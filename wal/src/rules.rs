@@ -2,14 +2,16 @@
 
 use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, FileNumber, OpenStep};
-use crate::record::SnapshotMark;
-use crate::recovery::scanned_record::ScannedRecord;
+use crate::record::{RecordKind, SnapshotMark};
 
 /// A batch is flushed only if its write succeeded. No error is passed over or retried: after a failed flush nobody knows
 /// what the file holds (Rebello 2020).
 #[inline]
-pub(crate) fn flush_result<B>(write: Result<Done<B>, DiskError>) -> Result<(), DiskError> {
-    write.map(drop)
+pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
+    match write {
+        Ok(_) => *flushed = true,
+        Err(error) => _ = poison.get_or_insert(error),
+    }
 }
 
 /// Batches become durable in sequence order, each by its own flush. `flushed` tells for the pending batches, oldest first,
@@ -49,13 +51,11 @@ pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) ->
     durable_sequence > last_intact_sequence
 }
 
-/// Recovery replays every record in log order. Terms and votes are persistent state just as entries are (Raft figure 2).
+/// Recovery replays every record that holds state of a group. Terms and votes are such state just as entries are (Raft
+/// figure 2). Seals and padding only shape the log.
 #[inline]
-pub(crate) fn replay<E>(
-    records: &[ScannedRecord],
-    apply: impl FnMut(&ScannedRecord) -> Result<(), E>,
-) -> Result<(), E> {
-    records.iter().try_for_each(apply)
+pub(crate) fn is_replayed(kind: RecordKind) -> bool {
+    !matches!(kind, RecordKind::Seal | RecordKind::Pad)
 }
 
 /// A snapshot file stays while a mark names it. Until the newest mark is durable all files stay: a crash could bring back

@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::recovered::{Recovered, RecoveredSegment, WriteCursor};
-use super::scan::{Claim, SegmentScan, StopReason};
-use super::scanned_record::ScannedRecord;
+use super::scan::{Claim, ScannedRecord, SegmentScan, StopReason};
 use super::{LogDamage, LostRange, Note, RecoveryError};
 use crate::batch::VERSION;
 use crate::config::ValidConfig;
@@ -267,7 +266,7 @@ fn assemble(
         let scan = &scans[part.place];
         recovered.segments.push(RecoveredSegment { id: scan.segment_id.unwrap_or(0), file: scan.file });
         recovered.notes.extend(scan.notes.iter().cloned());
-        rules::replay(scan.records_up_to(part.last_sequence), |record| recovered.apply(record))?;
+        scan.records_up_to(part.last_sequence).iter().try_for_each(|record| recovered.apply(record))?;
     }
     let in_log = |file: FileNumber| parts.iter().any(|part| scans[part.place].file == file);
     let mut free: Vec<&SegmentScan> = scans.iter().filter(|scan| !in_log(scan.file)).collect();

@@ -9,7 +9,6 @@
 mod link;
 mod recovered;
 pub(crate) mod scan;
-pub(crate) mod scanned_record;
 
 use std::collections::BTreeMap;
 use std::fmt;

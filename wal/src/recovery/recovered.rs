@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::scanned_record::ScannedRecord;
+use super::scan::ScannedRecord;
 use super::{Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use super::scanned_record::ScannedRecord;
 use super::{Note, RecoveryError};
 use crate::batch::{
     self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION, VERSION,
@@ -14,7 +13,9 @@ use crate::batch::{
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::locations::Location;
-use crate::record::{self, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView};
+use crate::record::{
+    self, Beginning, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView, SnapshotMark,
+};
 use crate::rules;
 
 /// One intact batch.
@@ -22,6 +23,33 @@ use crate::rules;
 pub(crate) struct ScannedBatch {
     pub(crate) header: BatchHeader,
     pub(crate) records_end: usize,
+}
+
+/// One record of a batch, as far as the index needs it.
+#[derive(Clone, Debug)]
+pub(crate) enum ScannedRecord {
+    /// `membership`: the payload of an entry that carries a configuration.
+    Entry {
+        group: u32,
+        term: u64,
+        index: u64,
+        location: Location,
+        membership: Option<Box<[u8]>>,
+    },
+    HardState {
+        group: u32,
+        state: HardState,
+    },
+    SnapshotMark {
+        group: u32,
+        mark: SnapshotMark,
+        carried: bool,
+    },
+    Beginning {
+        group: u32,
+        beginning: Beginning,
+        carried: bool,
+    },
 }
 
 /// The evidence about one segment id in the headers after the last intact batch.
@@ -468,6 +496,7 @@ impl Scanner<'_> {
 /// Keeps the parts of a record that the index needs. Returns `false` if the record is invalid.
 fn note_record(header: &BatchHeader, offset: u64, view: &RecordView<'_>, scan: &mut SegmentScan) -> bool {
     match view.kind {
+        kind if !rules::is_replayed(kind) => {}
         RecordKind::Entry if !record::is_entry_index(view.index) => return false,
         RecordKind::Entry => {
             let length = (record::HEADER_BYTES + view.payload.len()) as u32;
@@ -494,7 +523,7 @@ fn note_record(header: &BatchHeader, offset: u64, view: &RecordView<'_>, scan: &
             }
             Err(_) => return false,
         },
-        RecordKind::Seal | RecordKind::Pad => {}
+        RecordKind::Seal | RecordKind::Pad => unreachable!("they are not replayed"),
     }
     true
 }

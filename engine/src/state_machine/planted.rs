@@ -5,7 +5,6 @@ mod sound;
 
 use ringraft_mutants::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
-use ringraft_raft::EntryId;
 
 use crate::state_machine::commands::{Keyspace, Once};
 use crate::state_machine::session::Sessions;
@@ -20,8 +19,8 @@ pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<
     if is_active(Mutant::NamedDoneAgain) { None } else { sound::answer_of_repeated_write(once, keys) }
 }
 
-pub(super) fn head_of_new_snapshot(machine: &StateMachine) -> SnapshotHead {
-    let mut head = sound::head_of_new_snapshot(machine);
+pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {
+    let mut head = sound::begin_snapshot(machine);
     if is_active(Mutant::SnapshotOneAhead) {
         head.last.index += 1;
     }
@@ -30,23 +29,18 @@ pub(super) fn head_of_new_snapshot(machine: &StateMachine) -> SnapshotHead {
 
 pub(super) fn restore_state(
     empty: StateMachine,
-    last_applied: EntryId,
+    head: &SnapshotHead,
     store: Store,
     sessions: Sessions,
-) -> StateMachine {
+) -> Result<StateMachine, LoadProblem> {
+    // Both bugs skip the comparison with the head, which would find them before a checker can.
     if is_active(Mutant::SessionsNotInSnapshot) {
-        StateMachine { last_applied, store, ..empty }
-    } else {
-        sound::restore_state(empty, last_applied, store, sessions)
+        return Ok(StateMachine { last_applied: head.last, store, ..empty });
     }
-}
-
-pub(super) fn check_loaded_state(machine: &StateMachine, head: &SnapshotHead) -> Result<(), LoadProblem> {
-    // This check would find these two bugs before a checker can.
-    if is_active(Mutant::SessionsNotInSnapshot) || is_active(Mutant::SnapshotWithoutPreImages) {
-        return Ok(());
+    if is_active(Mutant::SnapshotWithoutPreImages) {
+        return Ok(StateMachine { last_applied: head.last, store, sessions, ..empty });
     }
-    sound::check_loaded_state(machine, head)
+    sound::restore_state(empty, head, store, sessions)
 }
 
 impl StateMachine {

@@ -1,7 +1,6 @@
 //! The rules of repeated requests and of snapshots, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_net::wire::ArchivedRequest;
-use ringraft_raft::EntryId;
 
 use crate::state_machine::commands::{Keyspace, Once};
 use crate::state_machine::session::Sessions;
@@ -18,29 +17,27 @@ pub(super) fn session_of(request: &ArchivedRequest) -> Option<u64> {
 /// A named write that comes again gets its first answer and has no effect.
 #[inline]
 pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
-    once?.first_answer(keys)
+    keys.store.get(&once?.key).map(<[u8]>::to_vec)
 }
 
-/// A snapshot claims exactly the entries that were applied when it began (etcd #13766).
+/// A snapshot copies sessions and keys as of one entry, and its head claims exactly that entry (etcd #13766).
 #[inline]
-pub(super) fn head_of_new_snapshot(machine: &StateMachine) -> SnapshotHead {
+pub(super) fn begin_snapshot(machine: &mut StateMachine) -> SnapshotHead {
+    machine.sessions.begin_copy();
+    machine.store.begin_copy();
     machine.snapshot_head()
 }
 
-/// A snapshot restores the sessions as well as the keys (thesis 6.3).
+/// A snapshot restores the sessions as well as the keys (thesis 6.3). The state must then have the counts and the hash
+/// that the head names.
 #[inline]
 pub(super) fn restore_state(
     empty: StateMachine,
-    last_applied: EntryId,
+    head: &SnapshotHead,
     store: Store,
     sessions: Sessions,
-) -> StateMachine {
-    StateMachine { last_applied, store, sessions, ..empty }
-}
-
-/// A loaded state must have the counts and the hash that the head of its snapshot names.
-#[inline]
-pub(super) fn check_loaded_state(machine: &StateMachine, head: &SnapshotHead) -> Result<(), LoadProblem> {
+) -> Result<StateMachine, LoadProblem> {
+    let machine = StateMachine { last_applied: head.last, store, sessions, ..empty };
     let found = machine.snapshot_head();
     let counts = [("keys", found.key_count, head.key_count), ("sessions", found.session_count, head.session_count)];
     if let Some(&(what, found, expected)) = counts.iter().find(|(_, found, expected)| found != expected) {
@@ -49,5 +46,5 @@ pub(super) fn check_loaded_state(machine: &StateMachine, head: &SnapshotHead) ->
     if found.state_hash != head.state_hash {
         return Err(LoadProblem::Hash { found: found.state_hash, expected: head.state_hash });
     }
-    Ok(())
+    Ok(machine)
 }

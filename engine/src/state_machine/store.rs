@@ -327,7 +327,7 @@ impl Store {
         let key_hash = self.hasher.hash_one(key);
         if let Some(item) = self.table.find_mut(key_hash, |item| item.has_key(key, key_hash)) {
             if let Some(copying) = &mut self.copying {
-                copy::keep(copying, item);
+                rules::keep_pre_image(copying, item);
             }
             let had_value = !item.is_due(self.now_ms);
             self.due.replace(key, item.expires_ms(), content.expires_ms);
@@ -349,7 +349,7 @@ impl Store {
         let key_hash = self.hasher.hash_one(key);
         let Some(item) = self.table.find_mut(key_hash, |item| item.has_key(key, key_hash)) else { return };
         if let Some(copying) = &mut self.copying {
-            copy::keep(copying, item);
+            rules::keep_pre_image(copying, item);
         }
         self.due.replace(key, item.expires_ms(), expires_ms);
         self.hash ^= item.item_hash;
@@ -377,7 +377,7 @@ impl Store {
         let key_hash = self.hasher.hash_one(key);
         let mut item = self.table.remove(key_hash, |item| item.has_key(key, key_hash))?;
         if let Some(copying) = &mut self.copying {
-            copy::keep(copying, &mut item);
+            rules::keep_pre_image(copying, &mut item);
         }
         if let Some(order) = &mut self.order {
             order.remove(key);

@@ -26,7 +26,8 @@ pub(super) const FOLDER: &[u8] = b"\0ringraft/once/";
 
 /// A parsed `ONCE` command.
 pub(in super::super) struct Once<'a> {
-    key: Vec<u8>,
+    /// Where the first answer is stored.
+    pub(in super::super) key: Vec<u8>,
     mark: &'a [u8],
     wait_ms: u64,
 }
@@ -46,11 +47,6 @@ impl<'a> Once<'a> {
         let (name, mark, wait_ms) = (words.next()?, words.next()?, words.next()?);
         let wait_ms = numbers::integer(wait_ms).ok().filter(|wait_ms| *wait_ms > 0)?.unsigned_abs();
         Some(Self { key: [FOLDER, name].concat(), mark, wait_ms })
-    }
-
-    /// The stored answer, if the request was executed before.
-    pub(in super::super) fn first_answer(&self, keys: &Keyspace<'_>) -> Option<Vec<u8>> {
-        keys.store.get(&self.key).map(<[u8]>::to_vec)
     }
 
     /// Keeps the answer.

@@ -6,25 +6,12 @@
 //! buckets that were already visited. So the walk wraps around until nothing is left, and skips marked items. A slice
 //! visits a bounded number of buckets.
 
-use super::{Content, Item, Store, rules};
+use super::{Content, Store, rules};
 use crate::state_machine::stream::copy_on_write::Copying;
 use crate::state_machine::stream::records;
 
 /// Buckets that one slice visits at most, so that a sparse table does not hold up the shard.
 const BUCKETS_MAX: usize = 8_192;
-
-/// Saves an item's pre-image before it changes or is removed, unless the snapshot has it already.
-#[cold]
-pub(super) fn keep(copying: &mut Copying, item: &mut Item) {
-    if item.copied_in != copying.epoch {
-        item.copied_in = copying.epoch;
-        copying.left -= 1;
-        copying.has_overflowed |= copying.pending.len() > copying.pending_bytes_max;
-        if !copying.has_overflowed {
-            rules::keep_pre_image(copying, item);
-        }
-    }
-}
 
 impl Store {
     /// Begins a snapshot of the keys as they are now.

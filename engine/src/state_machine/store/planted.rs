@@ -8,9 +8,11 @@ use ringraft_mutants::{Mutant, is_active};
 use crate::state_machine::store::Item;
 use crate::state_machine::stream::copy_on_write::Copying;
 
-pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
-    if !is_active(Mutant::SnapshotWithoutPreImages) {
-        sound::keep_pre_image(copying, item);
+pub(super) fn keep_pre_image(copying: &mut Copying, item: &mut Item) {
+    let pending_bytes = copying.pending.len();
+    sound::keep_pre_image(copying, item);
+    if is_active(Mutant::SnapshotWithoutPreImages) {
+        copying.pending.truncate(pending_bytes);
     }
 }
 

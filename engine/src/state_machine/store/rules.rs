@@ -4,10 +4,18 @@ use crate::state_machine::store::Item;
 use crate::state_machine::stream::copy_on_write::Copying;
 use crate::state_machine::stream::records;
 
-/// A key that changes while a snapshot is taken goes into the snapshot as it was before (thesis 5.1.1).
-#[inline]
-pub(super) fn keep_pre_image(copying: &mut Copying, item: &Item) {
-    records::append_key(&mut copying.pending, item.key(), item.value(), item.expires_ms(), item.version);
+/// A key that changes or is removed while a snapshot is taken goes into the snapshot as it was before, unless the snapshot
+/// has it already (thesis 5.1.1).
+#[cold]
+pub(super) fn keep_pre_image(copying: &mut Copying, item: &mut Item) {
+    if item.copied_in != copying.epoch {
+        item.copied_in = copying.epoch;
+        copying.left -= 1;
+        copying.has_overflowed |= copying.pending.len() > copying.pending_bytes_max;
+        if !copying.has_overflowed {
+            records::append_key(&mut copying.pending, item.key(), item.value(), item.expires_ms(), item.version);
+        }
+    }
 }
 
 /// A snapshot holds the time of the log, if the log has one. Without it, expired keys would come back.

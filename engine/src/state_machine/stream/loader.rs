@@ -122,8 +122,6 @@ impl StateLoader {
             return Err(error(LoadProblem::MissingAnswers { left: sessions.answers_left() }));
         }
         let sessions = sessions.finish().map_err(error)?;
-        let machine = rules::restore_state(StateMachine::new(group, limits), head.last, store, sessions);
-        rules::check_loaded_state(&machine, &head).map_err(error)?;
-        Ok(machine)
+        rules::restore_state(StateMachine::new(group, limits), &head, store, sessions).map_err(error)
     }
 }

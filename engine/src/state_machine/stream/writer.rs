@@ -49,9 +49,7 @@ impl StateMachine {
         if self.snapshot_runs() {
             return Err(SnapshotRuns);
         }
-        self.sessions.begin_copy();
-        self.store.begin_copy();
-        Ok(rules::head_of_new_snapshot(self))
+        Ok(rules::begin_snapshot(self))
     }
 
     /// A snapshot has begun and its last slice was not taken.

@@ -20,6 +20,7 @@
 
 use crate::{
     frame::{self, FrameError, FrameKind},
+    hex,
     limits::Limits,
     tls::Proven,
     wire::{
@@ -401,8 +402,4 @@ impl Dialer {
         }
         Ok(())
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -39,3 +39,8 @@ pub mod socket;
 pub mod text;
 pub mod tls;
 pub mod wire;
+
+/// Two lower-case hexadecimal digits for each byte.
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}

@@ -280,7 +280,7 @@ fn copy(
         }
     }
     let (plan, head) = RestorePlan::read(config, backups, LogOffsets::default(), tell)?;
-    let own: String = config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect();
+    let own = config.cluster_id.to_string();
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
     }

@@ -63,7 +63,7 @@ impl Survivor {
         let founders = founders(&config, &shared).map_err(damaged)?;
         let topology = Topology::read_file(data_directory).map_err(|error| damaged(error.to_string()))?;
         let mut report = FolderReport {
-            cluster_id: config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect(),
+            cluster_id: config.cluster_id.to_string(),
             groups: config.groups,
             node: identity.node(),
             instance: identity.instance().to_string(),

@@ -16,6 +16,7 @@ use aws_lc_rs::{digest, rand};
 use super::names::Proven;
 use crate::{
     frame::{self, FrameKind},
+    hex,
     limits::Limits,
 };
 
@@ -138,10 +139,6 @@ pub fn name_of_token(hash: &str) -> String {
 #[must_use]
 pub fn token_of_name(name: &str) -> Option<&str> {
     name.strip_prefix(NAME_BEGIN)
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

@@ -382,7 +382,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if let Err(reason) = taken {
             match connection.role {
                 RemoteRole::Peer { node, .. } => {
-                    self.tell_refused(connection.from, format!("as node {node}: {reason}"))
+                    self.tell_refused(connection.from, format!("as node {node}: {reason}"));
                 }
                 _ => self.tell_closed(connection.from, reason),
             }

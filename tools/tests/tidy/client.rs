@@ -3,8 +3,7 @@
 //! Tests and the simulator's checkers are exempt: they must be able to inspect a node without the client.
 
 use crate::imports::{Import, imports};
-use crate::rules::SourceFile;
-use crate::scan;
+use crate::source::SourceFile;
 
 /// The one file.
 const PROTOCOL: &str = "net/src/client_library/core/protocol.rs";
@@ -29,16 +28,14 @@ const OF_BOTH_SIDES: [&str; 4] = ["Dialer", "Hello", "FrameKind", "frame::parse"
 /// Finds product code that speaks the client's side of the protocol on its own.
 pub(crate) fn one_client_protocol(files: &[SourceFile]) -> Vec<String> {
     let mut broken = Vec::new();
-    for SourceFile { path, code, .. } in files {
-        let is_test = path.contains("/tests/") || path.ends_with("tests.rs");
-        let is_product = (path.contains("/src/") || path.contains("/examples/")) && !is_test;
+    for file @ SourceFile { path, .. } in files {
+        let is_product = path.contains("/src/") || path.contains("/examples/");
         let is_exempt = EXEMPT.iter().any(|exempt| path.starts_with(exempt)) && !path.starts_with(CLIENT);
         if !is_product || path == PROTOCOL || is_exempt {
             continue;
         }
-        let code = scan::without_tests(code);
         let names = OF_CLIENTS.iter().chain(OF_BOTH_SIDES.iter().filter(|_| !path.starts_with("engine/src/")));
-        let used = names.filter(|name| !scan::word(&code, name).is_empty());
+        let used = names.filter(|name| file.product_paths().any(|path| path.contains(name)));
         broken.extend(used.map(|name| format!("{path}: use ringraft_client; {name} belongs in {PROTOCOL}")));
     }
     broken
@@ -53,7 +50,7 @@ pub(crate) fn the_client_is_on_top(files: &[SourceFile]) -> Vec<String> {
     let inside = inside.map(|Import { from, to }| format!("{from} -> {to}: against the layers"));
     let outside = files.iter().filter(|file| {
         let names_it =
-            file.code.contains("ringraft_net::client") || !scan::word(&file.code, "client_library").is_empty();
+            file.paths.iter().any(|path| path.contains("ringraft_net::client") || path.contains("client_library"));
         names_it && !file.path.starts_with("net/src/") && !file.path.starts_with("net/client/")
     });
     inside.chain(outside.map(|file| format!("{}: use ringraft_client", file.path))).collect()
@@ -86,6 +83,10 @@ fn a_second_client_is_found() {
         ("tools/tests/processes/raw.rs", "view_reply(head)", 0),
         (PROTOCOL, "view_reply(head)", 0),
     ] {
-        assert_eq!(one_client_protocol(&[SourceFile::new(path, code)]).len(), count, "{path}");
+        assert_eq!(
+            one_client_protocol(&[SourceFile::new(path, &format!("fn f() {{ {code} }}"))]).len(),
+            count,
+            "{path}"
+        );
     }
 }

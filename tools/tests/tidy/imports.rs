@@ -1,182 +1,74 @@
 //! Builds the import graph of a crate's files, and checks it for cycles and layer violations.
 //!
-//! Invariants: a name is followed through every `use` to the file that defines it, so re-exports neither hide nor add
-//! imports. Tests are ignored.
+//! Invariants: a name is followed through every `use` to the file that defines it. That file is imported, and so is
+//! each one that re-exports the name on the way. Tests are ignored.
 //! A submodule may use items of its parent module, so that an `impl` can span several files.
 //! Macro expansions, and method calls on a type that is not named, are not detected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::rules::SourceFile;
-use crate::scan;
+use crate::source::SourceFile;
 
 /// An edge of the graph: one file uses an item of another.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Import<'a> {
     pub(crate) from: &'a str,
     pub(crate) to: &'a str,
 }
 
-/// An imported path and its local name.
-struct Used {
-    path: Vec<String>,
-    name: String,
-}
-
-struct Module<'a> {
-    file: &'a str,
-    uses: Vec<Used>,
-    /// Paths outside of `use` items.
-    named: Vec<Vec<String>>,
-}
-
-/// The modules of one crate by their path from its root.
-struct Modules<'a>(BTreeMap<Vec<String>, Module<'a>>);
+/// The files of one crate by the path of their module.
+struct Modules<'a>(BTreeMap<Vec<String>, &'a SourceFile>);
 
 /// All imports between the files of the crate in `folder`, sorted.
 pub(crate) fn imports<'a>(files: &'a [SourceFile], folder: &str) -> Vec<Import<'a>> {
-    let modules = Modules::of(files, folder);
+    let modules = Modules(files.iter().filter_map(|file| Some((module_path(file, folder)?, file))).collect());
     let mut found = BTreeSet::new();
-    for (path, module) in &modules.0 {
-        let paths = module.uses.iter().map(|used| &used.path).chain(&module.named);
-        let targets = paths.filter_map(|named| modules.home_of(path, named, 0));
-        let others = targets.filter(|target| !path.starts_with(target));
-        found.extend(others.map(|target| Import { from: module.file, to: modules.0[&target].file }));
+    for (module, file) in &modules.0 {
+        // A single word is a variable, or a `use` has brought it in.
+        let paths = file.product_paths().filter(|path| path.segments.len() > 1 || path.used_as.is_some());
+        let targets = paths.flat_map(|path| modules.passed(module, &path.segments, 0));
+        let others = targets.filter(|target| !module.starts_with(target));
+        found.extend(others.map(|target| Import { from: &file.path, to: &modules.0[&target].path }));
     }
     found.into_iter().collect()
 }
 
-impl<'a> Modules<'a> {
-    fn of(files: &'a [SourceFile], folder: &str) -> Self {
-        let modules = files.iter().filter_map(|file| {
-            let path = module_path(file.path.strip_prefix(folder)?)?;
-            let code = scan::without_tests(&file.code);
-            let (uses, rest) = uses(&code);
-            Some((path, Module { file: &file.path, uses, named: paths(&rest) }))
-        });
-        Self(modules.collect())
-    }
-
-    /// The module that defines the path `named`, resolved from the module `from`; `None` if it is in another crate.
-    fn home_of(&self, from: &[String], named: &[String], depth: usize) -> Option<Vec<String>> {
+impl Modules<'_> {
+    /// The modules that re-export or define `path`, as the module `from` names it.
+    fn passed(&self, from: &[String], path: &[String], depth: usize) -> Vec<Vec<String>> {
         let mut at = from.to_vec();
-        for (place, name) in named.iter().enumerate() {
+        for (place, name) in path.iter().enumerate() {
             match name.as_str() {
                 "crate" => at.clear(),
                 "self" => {}
                 "super" => _ = at.pop(),
+                _ if self.0.contains_key(&[&at, &path[place..=place]].concat()) => at.push(name.clone()),
                 _ => {
-                    at.push(name.clone());
-                    if self.0.contains_key(&at) {
-                        continue;
-                    }
-                    at.pop();
-                    let used = self.0.get(&at)?.uses.iter().find(|used| used.name == *name);
-                    return match used {
-                        Some(used) if depth < 8 && used.path != named => {
-                            let path: Vec<String> = used.path.iter().chain(&named[place + 1..]).cloned().collect();
-                            self.home_of(&at, &path, depth + 1)
-                        }
-                        _ if place == 0 => None,
-                        _ => Some(at),
-                    };
+                    let Some(file) = self.0.get(&at) else { return Vec::new() };
+                    let used = file.product_paths().find(|used| depth < 8 && used.used_as.as_ref() == Some(name));
+                    let further = used.map(|used| [&used.segments, &path[place + 1..]].concat());
+                    let further = further.map_or(Vec::new(), |path| self.passed(&at, &path, depth + 1));
+                    return [vec![at], further].concat();
                 }
             }
         }
-        self.0.contains_key(&at).then_some(at)
+        vec![at]
     }
 }
 
-/// Maps `shard/mod.rs` to `shard` and `lib.rs` to the root; `None` for test modules and other files.
-fn module_path(file: &str) -> Option<Vec<String>> {
-    let mut path: Vec<String> = file.strip_suffix(".rs")?.split('/').map(String::from).collect();
+/// Maps `shard/mod.rs` to `shard` and `lib.rs` to the root; `None` for test modules and files outside of `folder`.
+fn module_path(file: &SourceFile, folder: &str) -> Option<Vec<String>> {
+    let mut path: Vec<String> =
+        file.path.strip_prefix(folder)?.strip_suffix(".rs")?.split('/').map(String::from).collect();
     path.pop_if(|last| matches!(last.as_str(), "mod" | "lib"));
-    (!path.iter().any(|name| name == "tests" || name.ends_with("_tests"))).then_some(path)
-}
-
-/// The imports of a file's `use` items, and the code without those items.
-fn uses(code: &str) -> (Vec<Used>, String) {
-    let (mut found, mut rest) = (Vec::new(), String::new());
-    for statement in code.split_inclusive(';') {
-        let start = scan::word_starts(statement, "use").find(|at| statement[at + 3..].starts_with(' '));
-        match start.filter(|_| statement.ends_with(';')) {
-            Some(start) => {
-                expand(&statement[start + 4..statement.len() - 1], &[], &mut found);
-                rest.push_str(&statement[..start]);
-            }
-            None => rest.push_str(statement),
-        }
-    }
-    (found, rest)
-}
-
-/// Expands `a::{b, c as d}` into `a::b` named `b` and `a::c` named `d`.
-fn expand(tree: &str, before: &[String], found: &mut Vec<Used>) {
-    let (path, inner) = match tree.split_once('{') {
-        Some((path, inner)) => (path, inner.rsplit_once('}').map(|(inner, _)| inner)),
-        None => (tree, None),
-    };
-    let (path, alias) = path.split_once(" as ").unwrap_or((path, ""));
-    let names = path.split("::").map(str::trim).filter(|name| !name.is_empty()).map(String::from);
-    let mut path: Vec<String> = before.iter().cloned().chain(names).collect();
-    if let Some(inner) = inner {
-        return split(inner).into_iter().for_each(|tree| expand(tree, &path, found));
-    }
-    path.pop_if(|last| last == "self" && !before.is_empty());
-    let name = if alias.is_empty() { path.last().cloned().unwrap_or_default() } else { alias.trim().to_owned() };
-    if !path.is_empty() {
-        found.push(Used { path, name });
-    }
-}
-
-/// Splits at the commas outside of nested braces.
-fn split(list: &str) -> Vec<&str> {
-    let (mut depth, mut start, mut parts) = (0_i32, 0, Vec::new());
-    for (at, byte) in list.bytes().enumerate() {
-        match byte {
-            b'{' => depth += 1,
-            b'}' => depth -= 1,
-            b',' if depth == 0 => {
-                parts.push(&list[start..at]);
-                start = at + 1;
-            }
-            _ => {}
-        }
-    }
-    parts.push(&list[start..]);
-    parts
-}
-
-/// Every `a::b` in code without `use` items, except in visibilities (`pub(in a::b)`).
-fn paths(code: &str) -> Vec<Vec<String>> {
-    let is_path = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':');
-    let words = code.split(|c: char| !is_path(c)).scan("", |before, word| {
-        let after_in = *before == "in";
-        *before = word;
-        Some((after_in, word))
-    });
-    let named = words.filter(|(after_in, word)| !after_in && word.contains("::") && !word.starts_with(':'));
-    named.map(|(_, word)| word.split("::").filter(|name| !name.is_empty()).map(String::from).collect()).collect()
+    (!file.is_test()).then_some(path)
 }
 
 /// Reports the imports in `folder` that are part of a cycle.
 pub(crate) fn circles(files: &[SourceFile], folder: &str) -> Vec<String> {
-    let found = in_circles(&imports(files, folder));
-    found.iter().map(|import| format!("{} -> {}: part of a circle", import.from, import.to)).collect()
-}
-
-/// The imports that lie on a cycle.
-fn in_circles<'a>(imports: &[Import<'a>]) -> Vec<Import<'a>> {
-    let mut left = imports.to_vec();
-    loop {
-        // A file without incoming or without outgoing imports is on no cycle.
-        let (from, to): (BTreeSet<_>, BTreeSet<_>) = left.iter().map(|import| (import.from, import.to)).unzip();
-        let before = left.len();
-        left.retain(|import| to.contains(import.from) && from.contains(import.to));
-        if left.len() == before {
-            return left.iter().filter(|import| reached(&left, import.to).contains(import.from)).cloned().collect();
-        }
-    }
+    let imports = imports(files, folder);
+    let found = imports.iter().filter(|import| reached(&imports, import.to).contains(import.from));
+    found.map(|import| format!("{} -> {}: part of a circle", import.from, import.to)).collect()
 }
 
 /// Every file that `from` imports, directly or indirectly.
@@ -197,7 +89,7 @@ fn reached<'a>(imports: &[Import<'a>], from: &'a str) -> BTreeSet<&'a str> {
 pub(crate) fn imports_against_layers(files: &[SourceFile], folder: &str, layers: &[&[&str]]) -> Vec<String> {
     let layer = |module| layers.iter().position(|modules| modules.contains(&module));
     let mut broken = Vec::new();
-    for file in files.iter().filter(|file| file.path.starts_with(folder) && file.path.ends_with(".rs")) {
+    for file in files.iter().filter(|file| file.path.starts_with(folder) && file.is_rust()) {
         let module = module_of(&file.path, folder);
         if module != "lib" && layer(module).is_none() {
             broken.push(format!("{}: its module is in no layer", file.path));
@@ -244,8 +136,10 @@ mod tests {
 
     #[test]
     fn names_are_followed_to_the_file_that_defines_them() {
-        let cases: [(&str, &[&str]); 14] = [
+        let cases: [(&str, &[&str]); 16] = [
             ("use crate::y::Y;", &["y.rs"]),
+            ("use crate::z::Renamed;", &["z/inner.rs", "z/mod.rs"]),
+            ("fn f() { assert!(a, b: crate::y::Y) }", &["y.rs"]),
             ("use super::y::{self, Y as Other};", &["y.rs"]),
             ("use crate::{y::Y, z::{Own, Renamed}};", &["y.rs", "z/inner.rs", "z/mod.rs"]),
             ("use crate::z;\nfn f() { z::Renamed::new() }", &["z/inner.rs", "z/mod.rs"]),
@@ -275,6 +169,16 @@ mod tests {
         ]);
         assert_eq!(circles(&circle, "a/src/").len(), 3, "a part may import what it is a part of");
         assert_eq!(circles(&circle[..2], "a/src/"), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_circle_through_a_re_export_is_found() {
+        let circle = files(&[
+            ("a/src/x.rs", "use crate::y::Y;"),
+            ("a/src/y.rs", "mod part; pub use self::part::Y; use crate::x::X;"),
+            ("a/src/y/part.rs", "pub struct Y;"),
+        ]);
+        assert_eq!(circles(&circle, "a/src/").len(), 2);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! External links and code blocks are ignored.
 
-use crate::rules::SourceFile;
+use crate::source::SourceFile;
 
 /// Reports the broken relative links of all documents. `exists` tests a path relative to the repository's root.
 pub(crate) fn links_lead_somewhere(files: &[SourceFile], exists: impl Fn(&str) -> bool) -> Vec<String> {
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_page_that_is_gone_is_found() {
-        let text = "// See DOCS/guide.md.\nfail(\"(DOCS/gone.md, Heading)\")".replace("DOCS", "tools/docs");
+        let text = "// See DOCS/guide.md.\nfail!(\"(DOCS/gone.md, Heading)\");".replace("DOCS", "tools/docs");
         let broken = named_pages_exist(&[SourceFile::new("a.rs", &text)], |path| path.ends_with("/guide.md"));
         assert!(matches!(&broken[..], [only] if only.ends_with("/gone.md")), "{broken:?}");
     }

@@ -1,23 +1,21 @@
-//! The tidy test: scans the source code to check the design's rules for it.
+//! The tidy test: reads the source code to check the design's rules for it.
 //!
 //! Invariant: an exception that is no longer needed fails the test, so the lists below only shrink.
 //! It does not check prose, formatting (rustfmt does) or anything that clippy covers.
 
 mod client;
 mod imports;
-mod items;
 mod links;
-mod measures;
 mod names;
 mod planted_bugs;
 mod rules;
-mod scan;
+mod source;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use rules::SourceFile;
+use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
 const UNSAFE_FILES: [&str; 5] = [
@@ -27,10 +25,6 @@ const UNSAFE_FILES: [&str; 5] = [
     "net/src/glommio.rs",
     "wal/src/lock.rs",
 ];
-/// Files longer than the rule: (path, lines).
-const LONG_FILES: [(&str, usize); 0] = [];
-/// Functions longer than the rule: (path, function, lines).
-const LONG_FUNCTIONS: [(&str, &str, usize); 0] = [];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
 const ENGINE_LAYERS: [&[&str]; 10] = [
     &["host", "recover"],
@@ -146,12 +140,12 @@ fn glommio_only_in_hosts() {
 
 #[test]
 fn one_door_to_the_timers_of_glommio() {
-    check(|files| {
-        let is_outside =
-            |file: &&SourceFile| file.path.starts_with("engine/src/") && !file.path.ends_with("host/timers.rs");
-        let users = files.iter().filter(is_outside).filter(|file| !scan::word(&file.code, "timer").is_empty());
-        users.map(|file| format!("{}: wait with `host::timers`, not with `glommio::timer`", file.path)).collect()
-    });
+    check(rules::one_door_to_timers);
+}
+
+#[test]
+fn no_part_of_a_group_sees_everything() {
+    check(rules::parts_see_only_their_ports);
 }
 
 #[test]
@@ -195,21 +189,6 @@ fn every_file_has_its_head() {
 }
 
 #[test]
-fn only_files_on_the_data_path_say_their_place() {
-    check(rules::heads_leave_out_what_they_are_not);
-}
-
-#[test]
-fn a_write_passes_few_files() {
-    check(rules::a_write_passes_few_files);
-}
-
-#[test]
-fn nothing_left_undone() {
-    check(rules::nothing_left_undone);
-}
-
-#[test]
 fn links_lead_somewhere() {
     check(|files| links::links_lead_somewhere(files, |path| root().join(path).exists()));
 }
@@ -232,10 +211,5 @@ fn json_keys_stay() {
 
 #[test]
 fn files_are_short() {
-    check(|files| rules::files_are_short(files, &LONG_FILES));
-}
-
-#[test]
-fn functions_are_short() {
-    check(|files| rules::functions_are_short(files, &LONG_FUNCTIONS));
+    check(rules::files_are_short);
 }

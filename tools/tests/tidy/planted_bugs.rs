@@ -1,7 +1,6 @@
 //! Rules that keep the planted bugs out of production code, and the list of mutants in step with them.
 
-use crate::rules::SourceFile;
-use crate::scan;
+use crate::source::SourceFile;
 
 /// The file that declares the mutants.
 const LIST: &str = "engine/mutants/src/lib.rs";
@@ -15,24 +14,19 @@ fn is_planted(file: &SourceFile) -> bool {
 /// Only `planted.rs` files, the list and the `runners` name a mutant.
 pub(crate) fn only_in_planted_files(files: &[SourceFile], runners: &[&str]) -> Vec<String> {
     let may = |file: &SourceFile| is_planted(file) || file.path == LIST || runners.contains(&file.path.as_str());
-    let mut broken = Vec::new();
-    for file in files.iter().filter(|file| !may(file)) {
-        for name in ["Mutant", "ringraft_mutants"] {
-            let found = scan::word(&file.code, name);
-            broken.extend(found.iter().map(|at| format!("{}:{}: {name} belongs in a planted.rs", file.path, at.line)));
-        }
-    }
-    broken
+    let names_one = |file: &SourceFile| file.words.contains("Mutant") || file.words.contains("ringraft_mutants");
+    let broken = files.iter().filter(|file| names_one(file) && !may(file));
+    broken.map(|file| format!("{}: a mutant belongs in a planted.rs", file.path)).collect()
 }
 
 /// Some `planted.rs` names each mutant of the list.
 pub(crate) fn every_mutant_is_planted(files: &[SourceFile]) -> Vec<String> {
-    let list = files.iter().find(|file| file.path == LIST).and_then(|file| file.code.split_once("\nmutants! {"));
-    let Some((rows, _)) = list.and_then(|(_, rest)| rest.split_once('}')) else {
+    let list = files.iter().find(|file| file.path == LIST).and_then(|file| file.text.split_once("\nmutants! {"));
+    let Some((rows, _)) = list.and_then(|(_, rest)| rest.split_once("\n}")) else {
         return vec![format!("{LIST}: the list of mutants is missing")];
     };
-    let names = rows.split(';').filter_map(|row| Some(row.split_once(',')?.0.trim()));
-    let is_used = |name: &str| files.iter().any(|file| is_planted(file) && !scan::word(&file.code, name).is_empty());
+    let names = rows.split("\";").filter_map(|row| Some(row.split_once(',')?.0.trim()));
+    let is_used = |name: &str| files.iter().any(|file| is_planted(file) && file.words.contains(name));
     names.filter(|name| !is_used(name)).map(|name| format!("{LIST}: no planted.rs names {name}")).collect()
 }
 
@@ -55,7 +49,7 @@ mod tests {
     #[test]
     fn a_mutant_in_production_code_is_found() {
         for (path, expected) in [("a/rules.rs", 1), ("a/planted.rs", 0), ("a/runner.rs", 0)] {
-            let files = [SourceFile::new(path, "is_active(Mutant::A)")];
+            let files = [SourceFile::new(path, "use a::Mutant;")];
             assert_eq!(only_in_planted_files(&files, &["a/runner.rs"]).len(), expected, "{path}");
         }
     }
@@ -64,7 +58,7 @@ mod tests {
     fn a_mutant_without_a_bug_is_found() {
         let files = [
             SourceFile::new(LIST, "\nmutants! {\n A, \"a\", \"x; y, z\";\n B, \"b\", \"x\";\n}"),
-            SourceFile::new("a/planted.rs", "is_active(Mutant::A) // Mutant::B"),
+            SourceFile::new("a/planted.rs", "use Mutant::A; // Mutant::B"),
         ];
         assert_eq!(every_mutant_is_planted(&files), [format!("{LIST}: no planted.rs names B")]);
         assert_eq!(every_mutant_is_planted(&files[1..]).len(), 1, "the list is missing");

@@ -11,7 +11,7 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-net", "net/", &["mutants"], &[]),
     ("ringraft-client", "net/client/", &["net"], &[]),
     ("ringraft-access", "engine/access/", &["net"], &[]),
-    ("ringraft-scripts", "engine/scripts/", &["net"], &[]),
+    ("ringraft-scripts", "engine/lua/", &["net"], &[]),
     ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),

@@ -6,8 +6,9 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
+use super::certificates;
+use crate::credentials;
 use crate::ports::{self, Http};
-use crate::{credentials, local_certificates};
 
 /// The parameters of a new cluster.
 #[derive(Clone, Debug)]
@@ -92,11 +93,8 @@ pub struct NodeEntry {
 }
 
 impl NodeEntry {
-    pub(super) fn for_certificate(&self) -> local_certificates::CertificateSubject<'_> {
-        local_certificates::CertificateSubject {
-            id: self.id,
-            addresses: self.addresses.iter().chain(&self.http).collect(),
-        }
+    pub(super) fn for_certificate(&self) -> certificates::CertificateSubject<'_> {
+        certificates::CertificateSubject { id: self.id, addresses: self.addresses.iter().chain(&self.http).collect() }
     }
 
     /// Id and first address, as `--peers` takes them.
@@ -127,7 +125,7 @@ impl ClusterFile {
     /// Selects the credentials for this cluster: if it is secured, those in its folder.
     pub(super) fn take_credentials(&self, directory: &Path) -> Result<()> {
         if self.secure {
-            return local_certificates::take(directory, self.addresses(), &self.cluster_id);
+            return certificates::take(directory, self.addresses(), &self.cluster_id);
         }
         credentials::take_none_for(self.addresses(), &self.cluster_id);
         Ok(())

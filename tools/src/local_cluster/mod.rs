@@ -11,7 +11,10 @@
 //! D/tls/             the authority and certificates of a secured cluster
 //! ```
 
+mod certificates;
+mod failures;
 mod file;
+mod members;
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -29,7 +32,7 @@ use serde::Serialize;
 pub use self::file::{ClusterFile, NamespaceHost, NodeEntry, Shape};
 pub use crate::ports::Http;
 use crate::status::{self, ClusterStatus};
-use crate::{local_certificates, namespace, process};
+use crate::{namespace, process};
 
 /// How long a start waits for the kernel to release a killed node's resources.
 const FREE_PATIENCE: Duration = Duration::from_secs(10);
@@ -74,7 +77,7 @@ impl LocalCluster {
     pub(crate) fn make(directory: &Path, executable: &Path, lifetime: Lifetime, file: ClusterFile) -> Result<Self> {
         if file.secure {
             let nodes: Vec<_> = file.nodes.iter().map(NodeEntry::for_certificate).collect();
-            local_certificates::create(directory, &file.cluster_id, &nodes)?;
+            certificates::create(directory, &file.cluster_id, &nodes)?;
         }
         file.take_credentials(directory)?;
         file.write(directory)?;
@@ -188,7 +191,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(local_certificates::arguments(&self.folder_for_nodes(), id));
+            arguments.extend(certificates::arguments(&self.folder_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         let own = self.file.nodes.iter().filter(|node| node.id == id).flat_map(|node| &node.arguments);
@@ -253,8 +256,8 @@ impl LocalCluster {
         let mut arguments: Vec<String> = vec!["join".into()];
         let mut flag = |name: &str, value: String| arguments.extend([name.to_owned(), value]);
         if self.file.secure {
-            local_certificates::add_node(&self.directory, &entry.for_certificate())?;
-            flag("--credentials", local_certificates::credentials(&self.folder_for_nodes()).display().to_string());
+            certificates::add_node(&self.directory, &entry.for_certificate())?;
+            flag("--credentials", certificates::credentials(&self.folder_for_nodes()).display().to_string());
         }
         flag("--data-dir", self.data_argument(id));
         flag("--id", id.to_string());
@@ -269,7 +272,7 @@ impl LocalCluster {
             arguments.push("--stop-on-stdin-end".into());
         }
         if self.file.secure {
-            arguments.extend(local_certificates::arguments(&self.folder_for_nodes(), id));
+            arguments.extend(certificates::arguments(&self.folder_for_nodes(), id));
         }
         arguments.extend(self.file.node_arguments.iter().cloned());
         self.spawn(id, &arguments)

@@ -18,13 +18,13 @@ const FOLDER: &str = "tls";
 const DAYS: u32 = 3_650;
 
 /// The subject of a certificate: a node id, and the addresses at which the node serves.
-pub(crate) struct CertificateSubject<'a> {
-    pub(crate) id: u64,
-    pub(crate) addresses: Vec<&'a String>,
+pub(super) struct CertificateSubject<'a> {
+    pub(super) id: u64,
+    pub(super) addresses: Vec<&'a String>,
 }
 
 /// Creates the authority, the certificates of these nodes, and the user `admin` for commands on this machine.
-pub(crate) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>]) -> Result<()> {
+pub(super) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>]) -> Result<()> {
     let (folder, made) = (cluster.join(FOLDER), cluster.join("tls.new"));
     ensure!(
         !folder.exists(),
@@ -41,7 +41,7 @@ pub(crate) fn create(cluster: &Path, id: &str, nodes: &[CertificateSubject<'_>])
 }
 
 /// Makes the certificate of one more node, unless an earlier attempt to add it has left one.
-pub(crate) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<()> {
+pub(super) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<()> {
     let folder = cluster.join(FOLDER);
     if folder.join(format!("node-{}.pem", node.id)).exists() {
         return Ok(());
@@ -60,7 +60,7 @@ fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
 
 /// Lets the commands on this machine operate a cluster whose users come from a backup. If the user `admin` lacks the role
 /// admin there, they act as a user who has it, or else as the first node. Returns that name.
-pub(crate) fn follow_users(cluster: &Path, document: &Document) -> Result<Option<String>> {
+pub(super) fn follow_users(cluster: &Path, document: &Document) -> Result<Option<String>> {
     let admins = || document.users.iter().filter(|(_, user)| user.roles.contains(ADMIN)).map(|(name, _)| name);
     if !document.enforced || admins().any(|name| name == "admin") {
         return Ok(None);
@@ -75,17 +75,17 @@ pub(crate) fn follow_users(cluster: &Path, document: &Document) -> Result<Option
 }
 
 /// The file for `--credentials`.
-pub(crate) fn credentials(cluster: &Path) -> PathBuf {
+pub(super) fn credentials(cluster: &Path) -> PathBuf {
     cluster.join(FOLDER).join("admin.json")
 }
 
 /// Uses the cluster's credentials for these addresses from now on.
-pub(crate) fn take(cluster: &Path, addresses: Vec<String>, id: &str) -> Result<()> {
+pub(super) fn take(cluster: &Path, addresses: Vec<String>, id: &str) -> Result<()> {
     credentials::take_local(addresses, &credentials(cluster), id)
 }
 
 /// The TLS flags of a node.
-pub(crate) fn arguments(cluster: &Path, id: u64) -> [String; 4] {
+pub(super) fn arguments(cluster: &Path, id: u64) -> [String; 4] {
     let path = |name: String| cluster.join(FOLDER).join(name).display().to_string();
     [
         String::from("--tls=require"),

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ringraft_engine::exit;
 
-use crate::local_cluster::LocalCluster;
+use super::LocalCluster;
 use crate::status::ClusterStatus;
 
 /// Longest part of a log shown in an error.
@@ -27,12 +27,12 @@ impl LocalCluster {
     }
 
     /// Describes an unexpected exit of a node, with its last log line.
-    pub(crate) fn last_words(&self, id: u64, status: ExitStatus) -> String {
+    pub(super) fn last_words(&self, id: u64, status: ExitStatus) -> String {
         format!("node {id} ended with {}: {}", describe(status), self.last_line(id))
     }
 
     /// The error message for a node that exited after it was started.
-    pub(crate) fn why_ended(&self, id: u64, status: ExitStatus) -> String {
+    pub(super) fn why_ended(&self, id: u64, status: ExitStatus) -> String {
         let (said, command) = (self.last_words(id, status), self.start_command());
         if status.code() == Some(exit::REMOVED) {
             let forget = format!("`ringraft cluster remove {id} --dir {}`", self.directory.display());
@@ -42,7 +42,7 @@ impl LocalCluster {
     }
 
     /// The error message for a cluster that does not serve after `patience`.
-    pub(crate) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], patience: Duration) -> String {
+    pub(super) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], patience: Duration) -> String {
         let mut lines = vec![format!("the cluster does not serve after {patience:?}:")];
         let mut silent = Vec::new();
         for node in &self.file().nodes {

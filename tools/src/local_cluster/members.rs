@@ -16,9 +16,8 @@ use ringraft_engine::topology::Topology;
 use ringraft_net::wire::AdminRequest;
 use rustix::process::Signal;
 
+use super::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape, certificates};
 use crate::admin::{self, Changed, Goal, TopologyPoller};
-use crate::local_certificates;
-use crate::local_cluster::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape};
 use crate::ports::{self, Http};
 
 /// How long a process may take to end once its node is removed.
@@ -100,8 +99,8 @@ impl LocalCluster {
             return Ok(None);
         }
         let text = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        let owner = local_certificates::follow_users(&self.directory, &Document::decode(&text)?)?;
-        local_certificates::take(&self.directory, self.file().addresses(), &self.file().cluster_id)?;
+        let owner = certificates::follow_users(&self.directory, &Document::decode(&text)?)?;
+        certificates::take(&self.directory, self.file().addresses(), &self.file().cluster_id)?;
         Ok(owner)
     }
 

@@ -23,8 +23,8 @@ use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
 use ringraft_tools::{output, status};
 
 use super::compare::{self, Compare};
-use super::course::{self, Course};
 use super::local_run::{LocalRun, servers};
+use super::scenario::{self, Scenario};
 use super::suite::{self, Suite};
 use super::sweep::{self, Sweep};
 use super::{idle, interrupt, nodes};
@@ -153,11 +153,11 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
     let (bench, more) = (&arguments.bench, &arguments.more);
     more.validate(bench).map_err(Usage::of)?;
     ringraft_bench::check_rights(&arguments.bench)?;
-    let courses = [(arguments.grow, Course::Grow), (arguments.outage, Course::Outage)];
-    if let Some((_, course)) = courses.into_iter().find(|(is_asked, _)| *is_asked) {
-        course::prepare_output(course, &arguments.bench)?;
+    let scenarios = [(arguments.grow, Scenario::Grow), (arguments.outage, Scenario::Outage)];
+    if let Some((_, scenario)) = scenarios.into_iter().find(|(is_asked, _)| *is_asked) {
+        scenario::prepare_output(scenario, &arguments.bench)?;
         let mut local = LocalRun::start(arguments.dir.as_deref(), None, &arguments.shape()?)?;
-        let outcome = course::run(course, bench, more, &mut local.cluster, &stop);
+        let outcome = scenario::run(scenario, bench, more, &mut local.cluster, &stop);
         local.stop()?;
         return outcome;
     }

@@ -1,10 +1,8 @@
 //! Commands that measure or test ringraft itself: benchmarks, profiles, fault injection and the simulator.
 
 pub(super) mod bench;
-mod beside;
 pub(super) mod chaos;
 mod compare;
-mod course;
 mod idle;
 mod interrupt;
 mod local_run;
@@ -13,6 +11,8 @@ mod nodes;
 mod outage;
 pub(super) mod profile;
 mod reports;
+mod scenario;
 pub(super) mod sim;
 mod suite;
 mod sweep;
+mod under_load;

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use ringraft_tools::status::{self, ClusterStatus};
 use rustix::process::Signal;
 
-use super::beside::LoadContext;
+use super::under_load::LoadContext;
 
 /// How a follower goes away.
 #[derive(Clone, Copy, Debug)]
@@ -35,39 +35,39 @@ pub(super) struct Outage {
 
 impl Outage {
     /// Pauses or kills the highest node that does not lead group 0.
-    pub(super) fn begin(meanwhile: &mut LoadContext<'_>, way: OutageKind) -> Result<Self> {
-        let leader = meanwhile.leader()?;
-        let others = meanwhile.cluster.file().nodes.iter().map(|node| node.id).filter(|id| *id != leader);
+    pub(super) fn begin(context: &mut LoadContext<'_>, way: OutageKind) -> Result<Self> {
+        let leader = context.leader()?;
+        let others = context.cluster.file().nodes.iter().map(|node| node.id).filter(|id| *id != leader);
         let node = others.max().context("the cluster has one node")?;
-        let applied = applied(&status::cluster(&meanwhile.cluster.file().addresses()), node)
+        let applied = applied(&status::cluster(&context.cluster.file().addresses()), node)
             .with_context(|| format!("node {node} does not answer"))?;
-        let left_ns = meanwhile.now();
+        let left_ns = context.now();
         match way {
-            OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::STOP)?,
-            OutageKind::Kill => meanwhile.cluster.kill(node)?,
+            OutageKind::Sleep => context.cluster.signal(node, Signal::STOP)?,
+            OutageKind::Kill => context.cluster.kill(node)?,
         }
         Ok(Self { way, node, left_ns, returned_ns: 0, caught_up_ns: 0, behind: 0, lags: Vec::new(), applied })
     }
 
     /// Notes the lag of the follower while it is away.
-    pub(super) fn look(&mut self, meanwhile: &LoadContext<'_>) {
-        let lag = lag(&status::cluster(&meanwhile.addresses_without(self.node)), &self.applied);
-        self.lags.push((meanwhile.now(), lag));
+    pub(super) fn look(&mut self, context: &LoadContext<'_>) {
+        let lag = lag(&status::cluster(&context.addresses_without(self.node)), &self.applied);
+        self.lags.push((context.now(), lag));
     }
 
     /// Brings the follower back, and waits until its lag is at most `lag_max`: some entries are always in flight.
-    pub(super) fn end(mut self, meanwhile: &mut LoadContext<'_>, lag_max: u64) -> Result<Self> {
+    pub(super) fn end(mut self, context: &mut LoadContext<'_>, lag_max: u64) -> Result<Self> {
         let node = self.node;
-        self.returned_ns = meanwhile.now();
+        self.returned_ns = context.now();
         match self.way {
-            OutageKind::Sleep => meanwhile.cluster.signal(node, Signal::CONT)?,
-            OutageKind::Kill => meanwhile.cluster.start_node(node)?,
+            OutageKind::Sleep => context.cluster.signal(node, Signal::CONT)?,
+            OutageKind::Kill => context.cluster.start_node(node)?,
         }
-        let (addresses, mut first) = (meanwhile.cluster.file().addresses(), None);
-        (self.behind, self.caught_up_ns) = meanwhile.wait(&format!("node {node} to catch up"), || {
+        let (addresses, mut first) = (context.cluster.file().addresses(), None);
+        (self.behind, self.caught_up_ns) = context.wait(&format!("node {node} to catch up"), || {
             let status = status::cluster(&addresses);
             let Some(applied) = applied(&status, node) else { return Ok(None) };
-            let (lag, now_ns) = (lag(&status, &applied), meanwhile.now());
+            let (lag, now_ns) = (lag(&status, &applied), context.now());
             self.lags.push((now_ns, lag));
             let first = *first.get_or_insert(lag);
             Ok((lag <= lag_max).then_some((first, now_ns)))

@@ -27,10 +27,10 @@ use tempfile::TempDir;
 
 use self::costs::{Comparison, Costs, Per};
 use super::bench::Bench;
-use super::beside::{LOAD_MAX, beside};
 use super::interrupt;
 use super::local_run::{self, LocalRun};
 use super::reports::{self, ParsedLatency, System};
+use super::under_load::{LOAD_MAX, run_under_load};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
 
 /// The recording itself.
@@ -248,7 +248,7 @@ fn under_load(
         let ended = ringraft_bench::run_with(&endless, &bench.more, &cluster, None, signals)?;
         Ok(serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system)
     };
-    let recorded = beside(load, BEFORE, stop, || record(processes));
+    let recorded = run_under_load(load, BEFORE, stop, || record(processes));
     local.stop()?;
     let (load, recording) = recorded?.context("stopped before anything was recorded")?;
     Ok((recording, load))

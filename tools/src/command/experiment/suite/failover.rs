@@ -48,12 +48,12 @@ struct FailoverRound {
 pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let rounds = testbed.suite.rounds;
     let load = BenchArgs { timeout: Duration::from_secs(30), ..testbed.load()? };
-    let (sampled, kills) = testbed.run_during(&load, |meanwhile| {
+    let (sampled, kills) = testbed.run_during(&load, |context| {
         let mut kills = Vec::new();
         for _ in 0..rounds {
-            kills.push(kill(meanwhile)?);
+            kills.push(kill(context)?);
         }
-        meanwhile.sleep(CALM)?;
+        context.sleep(CALM)?;
         Ok(kills)
     })?;
     let about = format!(
@@ -67,20 +67,19 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     Ok(section)
 }
 
-fn kill(meanwhile: &mut LoadContext<'_>) -> Result<Kill> {
-    meanwhile.sleep(CALM)?;
-    let old = meanwhile.leader()?;
-    let others = meanwhile.addresses_without(old);
-    let killed_ns = meanwhile.now();
-    meanwhile.cluster.kill(old)?;
-    let gone_ns = meanwhile.now();
-    let new =
-        meanwhile.wait("a new leader", || Ok(status::cluster(&others).leaders().get(&0).map(|(node, _)| *node)))?;
-    let elected_ns = meanwhile.now();
-    meanwhile.sleep(CALM)?;
-    let started_ns = meanwhile.now();
-    meanwhile.cluster.start_node(old)?;
-    meanwhile.cluster.wait_until_serving(PATIENCE).with_context(|| format!("node {old} does not come back"))?;
+fn kill(context: &mut LoadContext<'_>) -> Result<Kill> {
+    context.sleep(CALM)?;
+    let old = context.leader()?;
+    let others = context.addresses_without(old);
+    let killed_ns = context.now();
+    context.cluster.kill(old)?;
+    let gone_ns = context.now();
+    let new = context.wait("a new leader", || Ok(status::cluster(&others).leaders().get(&0).map(|(node, _)| *node)))?;
+    let elected_ns = context.now();
+    context.sleep(CALM)?;
+    let started_ns = context.now();
+    context.cluster.start_node(old)?;
+    context.cluster.wait_until_serving(PATIENCE).with_context(|| format!("node {old} does not come back"))?;
     eprintln!("  node {old} was killed, node {new} leads");
     Ok(Kill { old, new, killed_ns, gone_ns, elected_ns, started_ns })
 }

@@ -149,7 +149,7 @@ pub(super) fn load_figures(sampled: &Sampled) -> Value {
     let mut figures = serde_json::to_value(&sampled.report).unwrap_or_default();
     figures["latency_us"]["p95"] = json!(latency_us(sampled, 0.95));
     figures["server_cpu_ns_per_op"] = json!(sampled.report.server_cpu_us_per_op.map(|us| (us * 1e3).round()));
-    figures["over_time"] = json!(course(sampled));
+    figures["over_time"] = json!(intervals(sampled));
     figures
 }
 
@@ -172,16 +172,16 @@ fn interval_ns(sampled: &Sampled) -> u64 {
     (window_ns / 300).max(50_000_000).max(for_operations_ns as u64)
 }
 
-fn course(sampled: &Sampled) -> Vec<Interval> {
+fn intervals(sampled: &Sampled) -> Vec<Interval> {
     samples::intervals(&sampled.samples, sampled.window_start_ns, interval_ns(sampled))
 }
 
 /// Plots latency over time.
 pub(super) fn over_time(title: &str, sampled: &Sampled, moments: Vec<Moments<'_>>) -> Result<Plot> {
-    let course = course(sampled);
+    let intervals = intervals(sampled);
     let line = |name, read: fn(&Interval) -> f64| PlotLine {
         name,
-        points: course.iter().map(|interval| (interval.at_s, read(interval))).collect(),
+        points: intervals.iter().map(|interval| (interval.at_s, read(interval))).collect(),
     };
     let lines = vec![
         line("p50", |interval| interval.p50_ms),

@@ -32,17 +32,17 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let load = testbed.load()?;
     let away = testbed.suite.absence;
     let lag_max = ((load.rate as f64 * LAG_TIME.as_secs_f64()) as u64).max(LAG_MIN);
-    let (sampled, absences) = testbed.run_during(&load, |meanwhile| {
+    let (sampled, absences) = testbed.run_during(&load, |context| {
         let mut absences = Vec::new();
-        meanwhile.sleep(CALM)?;
+        context.sleep(CALM)?;
         for way in [OutageKind::Sleep, OutageKind::Kill] {
-            let mut outage = Outage::begin(meanwhile, way)?;
-            while meanwhile.now() < outage.left_ns + away.as_nanos() as u64 {
-                outage.look(meanwhile);
-                meanwhile.sleep(SLOW_LOOK)?;
+            let mut outage = Outage::begin(context, way)?;
+            while context.now() < outage.left_ns + away.as_nanos() as u64 {
+                outage.look(context);
+                context.sleep(SLOW_LOOK)?;
             }
-            absences.push(outage.end(meanwhile, lag_max)?);
-            meanwhile.sleep(CALM)?;
+            absences.push(outage.end(context, lag_max)?);
+            context.sleep(CALM)?;
         }
         Ok(absences)
     })?;

@@ -53,7 +53,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let mut measured = Vec::new();
     for kind in KINDS {
         let load = BenchArgs { read_consistency: kind, ..load.clone() };
-        let (sampled, staleness) = testbed.run_during(&load, |meanwhile| probe(meanwhile, kind, load.duration))?;
+        let (sampled, staleness) = testbed.run_during(&load, |context| probe(context, kind, load.duration))?;
         eprintln!("  {}: {} of {} reads were stale", kind.name(), staleness.stale, staleness.reads);
         measured.push((kind, sampled, staleness));
     }
@@ -69,9 +69,9 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     Ok(section)
 }
 
-fn probe(meanwhile: &mut LoadContext<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
-    let endpoints = meanwhile.cluster.file().endpoints();
-    let clock = meanwhile.clock;
+fn probe(context: &mut LoadContext<'_>, kind: Consistency, duration: Duration) -> Result<Staleness> {
+    let endpoints = context.cluster.file().endpoints();
+    let clock = context.clock;
     let end_ns = clock.now() + duration.as_nanos() as u64;
     let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
     runtime.block_on(async {

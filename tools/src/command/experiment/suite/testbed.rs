@@ -15,8 +15,8 @@ use ringraft_bench::{BenchArgs, RunSignals, Sampled};
 use ringraft_tools::local_cluster::{Http, Shape};
 
 use super::Suite;
-pub(super) use crate::command::experiment::beside::LoadContext;
 use crate::command::experiment::local_run::{LocalRun, servers};
+pub(super) use crate::command::experiment::under_load::LoadContext;
 
 /// Longest wait for anything the cluster has to do.
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
@@ -106,19 +106,19 @@ impl<'a> Testbed<'a> {
                     RunSignals { begun: &begun, stop: &done },
                 )
             });
-            let mut meanwhile = LoadContext {
+            let mut context = LoadContext {
                 cluster: &mut self.local.cluster,
                 clock,
                 stop: self.stop,
                 patience: PATIENCE,
                 look: LOOK,
             };
-            let worked = meanwhile
+            let worked = context
                 .wait("the window of the load", || {
                     ensure!(!loading.is_finished(), "the load ended by itself");
                     Ok(begun.load(Ordering::Acquire).then_some(()))
                 })
-                .and_then(|()| work(&mut meanwhile));
+                .and_then(|()| work(&mut context));
             done.store(true, Ordering::Relaxed);
             (loading.join().map_err(|_| anyhow!("the load panicked")), worked)
         });

@@ -24,9 +24,9 @@ use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::LocalCluster;
 use serde::Serialize;
 
-use super::beside::{LOAD_MAX, LoadContext, beside};
 use super::nodes;
 use super::outage::{Outage, OutageKind};
+use super::under_load::{LOAD_MAX, LoadContext, run_under_load};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
 
 /// Longest a step may take.
@@ -56,7 +56,7 @@ pub(super) struct Phase {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum CourseStep {
+enum Step {
     Steady,
     Add,
     RemoveOldest,
@@ -67,7 +67,7 @@ enum CourseStep {
     Start,
 }
 
-impl CourseStep {
+impl Step {
     fn word(self) -> &'static str {
         match self {
             Self::Steady => "steady",
@@ -84,13 +84,13 @@ impl CourseStep {
 
 /// The sequence of steps to run.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Course {
+pub(super) enum Scenario {
     Grow,
     Outage,
 }
 
-impl Course {
-    fn steps(self) -> &'static [CourseStep] {
+impl Scenario {
+    fn steps(self) -> &'static [Step] {
         match self {
             Self::Grow => &GROW,
             Self::Outage => &OUTAGES,
@@ -98,44 +98,36 @@ impl Course {
     }
 }
 
-const OUTAGES: [CourseStep; 7] = [
-    CourseStep::Steady,
-    CourseStep::Sleep,
-    CourseStep::Wake,
-    CourseStep::Steady,
-    CourseStep::Kill,
-    CourseStep::Start,
-    CourseStep::Steady,
-];
+const OUTAGES: [Step; 7] = [Step::Steady, Step::Sleep, Step::Wake, Step::Steady, Step::Kill, Step::Start, Step::Steady];
 
-const GROW: [CourseStep; 13] = [
-    CourseStep::Steady,
-    CourseStep::Add,
-    CourseStep::Add,
-    CourseStep::Steady,
-    CourseStep::Add,
-    CourseStep::Add,
-    CourseStep::Steady,
-    CourseStep::RemoveOldest,
-    CourseStep::RemoveOldest,
-    CourseStep::RemoveOldest,
-    CourseStep::RemoveOldest,
-    CourseStep::ReplaceWiped,
-    CourseStep::Steady,
+const GROW: [Step; 13] = [
+    Step::Steady,
+    Step::Add,
+    Step::Add,
+    Step::Steady,
+    Step::Add,
+    Step::Add,
+    Step::Steady,
+    Step::RemoveOldest,
+    Step::RemoveOldest,
+    Step::RemoveOldest,
+    Step::RemoveOldest,
+    Step::ReplaceWiped,
+    Step::Steady,
 ];
 
 /// Where the files of each step go, if files are asked for.
-fn outputs(course: Course, bench: &BenchArgs) -> Vec<Option<PathBuf>> {
-    let numbered = (1..).zip(course.steps());
-    let folder = |(number, step): (u32, &CourseStep)| {
+fn outputs(scenario: Scenario, bench: &BenchArgs) -> Vec<Option<PathBuf>> {
+    let numbered = (1..).zip(scenario.steps());
+    let folder = |(number, step): (u32, &Step)| {
         bench.output.as_ref().map(|output| output.join(format!("{number:02}-{}", step.word())))
     };
     numbered.map(folder).collect()
 }
 
 /// Makes the folders of all steps, before anything runs.
-pub(super) fn prepare_output(course: Course, bench: &BenchArgs) -> Result<()> {
-    for folder in outputs(course, bench).into_iter().flatten() {
+pub(super) fn prepare_output(scenario: Scenario, bench: &BenchArgs) -> Result<()> {
+    for folder in outputs(scenario, bench).into_iter().flatten() {
         ringraft_bench::prepare_output(&folder)?;
     }
     Ok(())
@@ -143,24 +135,24 @@ pub(super) fn prepare_output(course: Course, bench: &BenchArgs) -> Result<()> {
 
 /// Runs all steps. Each is judged as a run of its own.
 pub(super) fn run(
-    course: Course,
+    scenario: Scenario,
     bench: &BenchArgs,
     more: &RunArgs,
     cluster: &mut LocalCluster,
     stop: &AtomicBool,
 ) -> Result<CommandOutcome> {
-    let steps = course.steps();
+    let steps = scenario.steps();
     let tls = credentials::tls_of(&cluster.file().endpoints());
     let load = BenchArgs { duration: LOAD_MAX, warmup: BEFORE, tls, ..bench.clone() };
     // A step that has begun is not interrupted, so that its phase is reported.
     let (clock, never) = (MonotonicClock::start(), AtomicBool::new(false));
-    let mut meanwhile = LoadContext { cluster, clock, stop: &never, patience: STEP_PATIENCE, look: LOOK };
+    let mut context = LoadContext { cluster, clock, stop: &never, patience: STEP_PATIENCE, look: LOOK };
     let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
-    for (&step, output) in steps.iter().zip(outputs(course, bench)) {
+    for (&step, output) in steps.iter().zip(outputs(scenario, bench)) {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let Some((phase, mut ended)) = measured(&load, more, &mut meanwhile, &mut outage, step, stop)? else { break };
+        let Some((phase, mut ended)) = measured(&load, more, &mut context, &mut outage, step, stop)? else { break };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|folder| ended.write(&folder)) {
             eprintln!("ringraft: {error}");
@@ -185,18 +177,18 @@ pub(super) fn run(
 fn measured(
     load: &BenchArgs,
     more: &RunArgs,
-    meanwhile: &mut LoadContext<'_>,
+    context: &mut LoadContext<'_>,
     outage: &mut Option<Outage>,
-    step: CourseStep,
+    step: Step,
     stop: &AtomicBool,
 ) -> Result<Option<(Phase, Ended)>> {
-    let endpoints = meanwhile.cluster.file().endpoints();
+    let endpoints = context.cluster.file().endpoints();
     let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&endpoints, clock, stop, tell);
     let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_with(load, more, &all, Some(watch), signals)?);
-    let taken = beside(run, BEFORE, stop, || {
+    let taken = run_under_load(run, BEFORE, stop, || {
         let start = Instant::now();
-        take(meanwhile, outage, step).map(|name| (name, start.elapsed()))
+        take(context, outage, step).map(|name| (name, start.elapsed()))
     });
     let Some((ended, (name, took))) = taken.with_context(|| format!("step `{}`", step.word()))? else {
         return Ok(None);
@@ -205,7 +197,7 @@ fn measured(
     let latency = &report.system.latency_us;
     let phase = Phase {
         step: name,
-        nodes: meanwhile.cluster.file().nodes.len(),
+        nodes: context.cluster.file().nodes.len(),
         step_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
         operations: report.system.operations,
         errors: report.system.errors,
@@ -217,25 +209,25 @@ fn measured(
 }
 
 /// Executes a step and returns its name. `outage` holds the follower that is away from one step to the next.
-fn take(meanwhile: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: CourseStep) -> Result<String> {
-    let cluster = &mut *meanwhile.cluster;
+fn take(context: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: Step) -> Result<String> {
+    let cluster = &mut *context.cluster;
     let tell = |line: &str| eprintln!("  {line}");
     let oldest = || cluster.file().nodes.iter().map(|node| node.id).min().context("the cluster has no nodes");
     match step {
-        CourseStep::Steady => {
+        Step::Steady => {
             thread::sleep(STEADY);
             Ok(format!("{} nodes, no change", cluster.file().nodes.len()))
         }
-        CourseStep::Add => {
+        Step::Add => {
             let id = cluster.add_node(None, STEP_PATIENCE, tell)?;
             Ok(format!("add node {id}"))
         }
-        CourseStep::RemoveOldest => {
+        Step::RemoveOldest => {
             let id = oldest()?;
             cluster.remove_node(id, STEP_PATIENCE, tell)?;
             Ok(format!("remove node {id}"))
         }
-        CourseStep::ReplaceWiped => {
+        Step::ReplaceWiped => {
             let old = oldest()?;
             cluster.kill(old)?;
             let data = cluster.data_directory(old);
@@ -243,18 +235,18 @@ fn take(meanwhile: &mut LoadContext<'_>, outage: &mut Option<Outage>, step: Cour
             let id = cluster.add_node(Some(old), STEP_PATIENCE, tell)?;
             Ok(format!("wipe node {old}, replace it by {id}"))
         }
-        CourseStep::Sleep | CourseStep::Kill => {
+        Step::Sleep | Step::Kill => {
             let (way, does) = match step {
-                CourseStep::Sleep => (OutageKind::Sleep, "sleeps"),
+                Step::Sleep => (OutageKind::Sleep, "sleeps"),
                 _ => (OutageKind::Kill, "is down"),
             };
-            let id = outage.insert(Outage::begin(meanwhile, way)?).node;
+            let id = outage.insert(Outage::begin(context, way)?).node;
             thread::sleep(OUTAGE);
             Ok(format!("node {id} {does}"))
         }
-        CourseStep::Wake | CourseStep::Start => {
-            let Outage { node, behind, .. } = outage.take().context("no node is away")?.end(meanwhile, LAG_MAX)?;
-            let does = if matches!(step, CourseStep::Wake) { "wakes" } else { "starts" };
+        Step::Wake | Step::Start => {
+            let Outage { node, behind, .. } = outage.take().context("no node is away")?.end(context, LAG_MAX)?;
+            let does = if matches!(step, Step::Wake) { "wakes" } else { "starts" };
             Ok(format!("node {node} {does}, {behind} entries behind"))
         }
     }
@@ -293,8 +285,8 @@ mod tests {
         let mut nodes = vec![3_i32];
         for step in GROW {
             let change = match step {
-                CourseStep::Add => 1,
-                CourseStep::RemoveOldest => -1,
+                Step::Add => 1,
+                Step::RemoveOldest => -1,
                 _ => 0,
             };
             nodes.push(nodes[nodes.len() - 1] + change);
@@ -307,12 +299,12 @@ mod tests {
         let command = <BenchArgs as clap::Args>::augment_args(clap::Command::new("bench")).no_binary_name(true);
         let matches = command.get_matches_from(["--output", "results"]);
         let bench = <BenchArgs as clap::FromArgMatches>::from_arg_matches(&matches).expect("it is understood");
-        for course in [Course::Grow, Course::Outage] {
-            let mut folders = outputs(course, &bench);
+        for scenario in [Scenario::Grow, Scenario::Outage] {
+            let mut folders = outputs(scenario, &bench);
             assert_eq!(folders[0], Some(PathBuf::from("results/01-steady")));
             folders.sort_unstable();
             folders.dedup();
-            assert_eq!(folders.len(), course.steps().len());
+            assert_eq!(folders.len(), scenario.steps().len());
         }
     }
 

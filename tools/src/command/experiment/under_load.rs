@@ -28,7 +28,7 @@ impl Drop for StopOnDrop<'_> {
 
 /// Runs `step` once the load has been measured for `before`, and then ends the load. The load gets two flags: it sets
 /// the first when its measurement starts, and ends when the second is set. Returns `None` if stopped before the step.
-pub(super) fn beside<L: Send, S>(
+pub(super) fn run_under_load<L: Send, S>(
     load: impl FnOnce(RunSignals<'_>) -> Result<L> + Send,
     before: Duration,
     stop: &AtomicBool,
@@ -135,7 +135,7 @@ mod tests {
             Ok("figures")
         };
         let step = || Ok(measuring.load(Ordering::SeqCst));
-        let taken = beside(load, Duration::from_millis(1), &never, step).expect("both went well");
+        let taken = run_under_load(load, Duration::from_millis(1), &never, step).expect("both went well");
         assert_eq!(taken, Some(("figures", true)));
     }
 
@@ -143,7 +143,8 @@ mod tests {
     fn no_step_without_a_load() {
         let never = AtomicBool::new(false);
         let load = |_: RunSignals<'_>| -> Result<()> { bail!("nobody is there") };
-        let error = beside(load, BEGIN_LOOK, &never, || -> Result<()> { panic!("it was taken") }).expect_err("no load");
+        let error =
+            run_under_load(load, BEGIN_LOOK, &never, || -> Result<()> { panic!("it was taken") }).expect_err("no load");
         assert_eq!(error.to_string(), "nobody is there");
         let load = |signals: RunSignals<'_>| {
             while !signals.stop.load(Ordering::Relaxed) {
@@ -151,7 +152,8 @@ mod tests {
             }
             Ok(())
         };
-        let stopped = beside(load, BEGIN_LOOK, &AtomicBool::new(true), || -> Result<()> { panic!("it was taken") });
+        let stopped =
+            run_under_load(load, BEGIN_LOOK, &AtomicBool::new(true), || -> Result<()> { panic!("it was taken") });
         assert!(stopped.is_ok_and(|taken| taken.is_none()));
     }
 }

@@ -3,8 +3,6 @@
 //! Only one system is loaded at a time. With several rounds the systems alternate, because a machine's speed drifts
 //! over minutes and only adjacent rounds are comparable.
 
-mod cluster;
-mod connect;
 mod rounds;
 mod team;
 
@@ -13,21 +11,46 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub use self::cluster::{ClusterUnderLoad, RunSignals};
 use self::rounds::SystemRounds;
 use crate::arguments::{BenchArgs, TargetName};
 use crate::clock::MonotonicClock;
 use crate::driver::LoadSpec;
 pub use crate::ended::{Ended, prepare_output};
 pub use crate::error::BenchError;
-use crate::machine::{self, BareReport};
+use crate::machine::{self, BareReport, CountFlushes};
 use crate::nodes::WatchNodes;
 use crate::recorder::Recorder;
 use crate::report::{self, BenchReport, RunFacts, SystemReport};
 use crate::run_arguments::RunArgs;
 use crate::scratch::Scratch;
+use crate::steps::AskTimes;
 use crate::system::{DeviceNumber, ServerProcess};
 use crate::{host, samples, steal};
+
+/// The caller's description of the ringraft cluster under test.
+#[derive(Clone, Copy, Default)]
+pub struct ClusterUnderLoad<'a> {
+    /// The processes whose CPU, memory and writes are counted. If empty, the local listeners at the endpoints are used,
+    /// provided that they cover all nodes.
+    pub servers: &'a [ServerProcess],
+    /// Its addresses.
+    pub endpoints: &'a [String],
+    /// A writable folder on the cluster's data disk, for the disk probe.
+    pub folder: Option<&'a Path>,
+    /// Asks the nodes how often they flushed their logs.
+    pub count_flushes: Option<&'a CountFlushes<'a>>,
+    /// Fetches the stage timestamps of the latest log entries. The nodes must run on this machine.
+    pub ask_times: Option<&'a AskTimes<'a>>,
+}
+
+/// The flags through which another thread follows and ends a run.
+#[derive(Clone, Copy, Debug)]
+pub struct RunSignals<'a> {
+    /// The run sets this flag when its first measurement window begins.
+    pub begun: &'a AtomicBool,
+    /// The caller sets this flag to end the run early.
+    pub stop: &'a AtomicBool,
+}
 
 /// Checks in advance that the process has the privileges that the flags need.
 pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {

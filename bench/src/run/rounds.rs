@@ -11,10 +11,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ringraft_client::listed;
 use ringraft_sim::linearizability::stream::KeyCall;
 
-use super::cluster::{ClusterUnderLoad, RunSignals};
-use super::connect::connect;
 use super::team::{CommonWindow, TeamLoad, Worker, on_threads};
-use crate::arguments::{BenchArgs, TargetName};
+use super::{ClusterUnderLoad, RunSignals};
+use crate::arguments::{BenchArgs, Protocol, TargetName};
 use crate::clock::{Clock, MonotonicClock};
 use crate::collector::{Collected, Collector, NodeUse};
 use crate::driver::LoadSpec;
@@ -33,7 +32,12 @@ use crate::share::Share;
 use crate::steal::StealThreads;
 use crate::steps::{self, Tracer};
 use crate::system::{Sampler, listening_processes};
-use crate::targets::{TargetError, TargetFacts};
+use crate::targets::etcd::{EtcdApi, EtcdTarget};
+use crate::targets::redis::RedisTarget;
+use crate::targets::ringraft::RingraftTarget;
+use crate::targets::ringraft_grpc::{RingraftApi, RingraftGrpcTarget};
+use crate::targets::ringraft_http::RingraftHttpTarget;
+use crate::targets::{LoadTarget, TargetError, TargetFacts};
 use crate::timeline::{INTERVALS_MAX, Timeline};
 use crate::verification::{Verification, Verifier};
 use crate::workload::{Workload, WorkloadOptions};
@@ -402,6 +406,31 @@ fn check_all_found(found: usize, nodes: usize) -> Result<(), String> {
 fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
     let plain = endpoints.iter().map(|endpoint| endpoint.rsplit_once("://").map_or(endpoint.as_str(), |(_, a)| a));
     plain.filter_map(|address| crate::targets::socket::resolve(address.trim_end_matches('/')).ok()).collect()
+}
+
+/// Connects to a system in the protocol that the flags name.
+fn connect(
+    name: TargetName,
+    args: &BenchArgs,
+    endpoints: &[String],
+    connections: usize,
+    clock: MonotonicClock,
+) -> Result<Box<dyn LoadTarget + Send>, TargetError> {
+    let (consistency, timeout) = (args.read_consistency, args.timeout);
+    Ok(match (name, args.protocol) {
+        (TargetName::Etcd, _) => Box::new(EtcdTarget::connect(EtcdApi, endpoints, connections, timeout, clock)?),
+        (TargetName::Redis | TargetName::Valkey, _) => {
+            Box::new(RedisTarget::connect(&endpoints[0], connections, clock)?)
+        }
+        (_, Protocol::Native) => {
+            Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
+        }
+        (_, Protocol::Http) => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
+        (_, Protocol::Grpc) => {
+            Box::new(RingraftGrpcTarget::connect(RingraftApi { consistency }, endpoints, connections, timeout, clock)?)
+        }
+        (_, Protocol::Redis) => Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?),
+    })
 }
 
 #[cfg(test)]

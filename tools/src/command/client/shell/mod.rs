@@ -3,7 +3,6 @@
 //! Invariants: the whole shell uses one client and one session. Results go to standard output, everything else to
 //! standard error. With a pipe, there are no prompts and no history.
 
-mod clean;
 mod line;
 mod session;
 

@@ -4,7 +4,9 @@ use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
+use ringraft_client::RangeQuery;
 use ringraft_client::tokio::Client;
+use ringraft_engine::state_machine::RESERVED;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::{output, status};
@@ -18,6 +20,7 @@ use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
 use crate::command::shared::outcome::{
     CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS, is_outcome_unknown,
 };
+use crate::command::shared::removal::remove;
 
 /// Longest wait until a change of nodes is complete.
 const CHANGE_PATIENCE: Duration = Duration::from_secs(600);
@@ -112,18 +115,24 @@ impl<'a> ShellSession<'a> {
         ))
     }
 
-    /// The client, for commands that need several requests.
-    pub(super) fn client(&self) -> &Client {
-        &self.client
-    }
-
-    /// Runs a future to completion.
-    pub(super) fn block_on<T>(&self, work: impl Future<Output = T>) -> T {
-        self.runtime.block_on(work)
+    /// Deletes every key. `said` means that the user has already confirmed.
+    /// The cluster's own keys stay, and keys written meanwhile may survive.
+    fn clean(&self, said: bool, mut sure: impl FnMut(&str) -> bool) -> Result<CommandOutcome> {
+        if !said && !sure("This deletes every key of the cluster for good. Are you sure?") {
+            bail!("nothing was deleted: answer yes at a terminal, or use `clean --yes`");
+        }
+        let (removed, failed) =
+            self.runtime.block_on(remove(&self.client, RangeQuery::default(), |key| !key.starts_with(RESERVED)))?;
+        self.print(|| json!({ "removed": removed, "failed": failed }), &format!("{removed} key(s) are removed"));
+        if failed > 0 {
+            eprintln!("ringraft: {failed} key(s) could not be deleted; run clean again");
+            return Ok(FAILURE);
+        }
+        Ok(SUCCESS)
     }
 
     /// Prints a JSON object or a line of text.
-    pub(super) fn print(&self, object: impl FnOnce() -> Value, text: &str) {
+    fn print(&self, object: impl FnOnce() -> Value, text: &str) {
         let line = if self.target.json { object().to_string() } else { text.to_owned() };
         println!("{}", if io::stdout().is_terminal() { escaped(&line) } else { line });
     }

@@ -9,8 +9,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_client::AdminError;
 use ringraft_client::blocking::ShardConnection;
-use ringraft_client::core::LeaderSearch;
+use ringraft_client::tokio::Connector;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
@@ -59,29 +60,19 @@ pub fn ask_leader(
     request: &AdminRequest,
     deadline: Instant,
 ) -> Result<Option<AdminReply>> {
-    let mut search = LeaderSearch::new(topology, group);
-    let mut problem = String::from("no node was asked");
-    loop {
-        let rest = deadline.saturating_duration_since(Instant::now());
-        if rest.is_zero() {
-            bail!("no leader of group {group} was found in time: {problem}");
+    let endpoints: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+    let connector = Connector { cluster: None, tls: credentials::tls_of(&endpoints), timeout: PATIENCE };
+    let ask = || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let answer = runtime.block_on(connector.ask_leader(topology, group, request, deadline.into()));
+        runtime.shutdown_background(); // a lookup of a name may still hang
+        match answer {
+            Err(AdminError::AnswerLost(_)) => Ok(None),
+            answer => Ok(Some(answer?)),
         }
-        let (asked, address) = search.candidate()?;
-        let pause = match connect(&address) {
-            Ok((mut connection, welcome)) => {
-                connection.set_timeout(rest)?;
-                let Ok(reply) = connection.administrate(request) else { return Ok(None) };
-                let AdminReply::NotLeader { leader: known, .. } = reply else { return Ok(Some(reply)) };
-                problem = format!("node {asked} does not lead the group");
-                search.redirected(asked, known, welcome.topology)
-            }
-            Err(error) => {
-                problem = format!("{address}: {error:#}");
-                search.skip()
-            }
-        };
-        thread::sleep(pause.min(rest));
-    }
+    };
+    // The caller's thread may already run a runtime.
+    thread::scope(|scope| scope.spawn(ask).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 fn address_of(node: &NodeInfo, shard: u16) -> Result<&str> {

@@ -43,6 +43,13 @@ impl LatencyPercentiles {
     }
 }
 
+/// The median; of an even number, the mean of the middle two.
+#[must_use]
+pub fn median(mut values: Vec<f64>) -> Option<f64> {
+    values.sort_by(f64::total_cmp);
+    Some(f64::midpoint(values[values.len().checked_sub(1)? / 2], values[values.len() / 2]))
+}
+
 /// Rounds to three decimal places.
 pub(crate) fn rounded(value: f64) -> f64 {
     (value * 1_000.0).round() / 1_000.0

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::arguments::{BenchArgs, TargetName};
 use crate::driver::{LoadSpec, Measurement, Pacing};
-use crate::figures::{LatencyPercentiles, rounded};
+use crate::figures::{LatencyPercentiles, median, rounded};
 use crate::host::HostFacts;
 use crate::machine::{self, BareReport, MachineReport, Watched};
 use crate::recorder::{ErrorKind, Recorder};
@@ -464,7 +464,7 @@ pub fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
     let median_of = |read: &dyn Fn(&RoundReport) -> Option<f64>| {
         let pairs = first.rounds.iter().zip(&rival.rounds);
         let ratios = pairs.filter_map(|(ours, theirs)| Some((read(ours)?, read(theirs)?)));
-        median(ratios.filter(|(_, theirs)| *theirs > 0.0).map(|(ours, theirs)| ours / theirs).collect())
+        median(ratios.filter(|(_, theirs)| *theirs > 0.0).map(|(ours, theirs)| ours / theirs).collect()).map(rounded)
     };
     Ratio {
         rival: rival.target,
@@ -473,18 +473,6 @@ pub fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
         p99: median_of(&|round| Some(round.p99_us)),
         server_cpu: median_of(&|round| round.server_cpu_us_per_op),
     }
-}
-
-/// The median; of an even number, the mean of the middle two.
-fn median(mut values: Vec<f64>) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
-    let middle = values.len() / 2;
-    let value = match values.len() {
-        0 => return None,
-        length if length % 2 == 1 => values[middle],
-        _ => f64::midpoint(values[middle - 1], values[middle]),
-    };
-    Some(rounded(value))
 }
 
 #[cfg(test)]

@@ -100,8 +100,7 @@ impl Credentials {
             );
         };
         ensure!(config.cluster_id.0 != [0; 16], "{} has no cluster_id", path.display());
-        let cluster_id: String = config.cluster_id.0.iter().map(|byte| format!("{byte:02x}")).collect();
-        Ok(Self { cluster_id, certificate, key, token: None, authorities })
+        Ok(Self { cluster_id: config.cluster_id.to_string(), certificate, key, token: None, authorities })
     }
 
     /// Loads the certificates and the key or token.

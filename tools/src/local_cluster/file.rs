@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use ringraft_engine::config::ClusterId;
 use serde::{Deserialize, Serialize};
 
 use super::certificates;
@@ -180,7 +181,7 @@ impl ClusterFile {
             nodes.push(NodeEntry { id, pid: None, addresses, http, namespace, joined: false, arguments: Vec::new() });
         }
         Ok(Self {
-            cluster_id: rand::random::<[u8; 16]>().iter().map(|byte| format!("{byte:02x}")).collect(),
+            cluster_id: ClusterId(rand::random()).to_string(),
             groups: shape.groups,
             shards: shape.shards,
             initialised: false,

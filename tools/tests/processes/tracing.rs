@@ -52,10 +52,6 @@ fn attribute(attributes: &[KeyValue], key: &str) -> String {
     }
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
@@ -90,8 +86,9 @@ impl Collector {
 
     /// Waits for `count` spans of a trace.
     fn wait_for(&self, trace: &str, count: usize) -> Vec<ExportedSpan> {
+        let id = u128::from_str_radix(trace, 16).expect("a trace id").to_be_bytes();
         let found = eventually(START_PATIENCE, || {
-            let exported = self.exported(|exported| hex(&exported.span.trace_id) == trace);
+            let exported = self.exported(|exported| exported.span.trace_id == id);
             (exported.len() >= count).then_some(exported)
         });
         found.unwrap_or_else(|| panic!("{count} spans of {trace}: {:#?}", self.exported(ExportedSpan::is_of_request)))
@@ -193,7 +190,7 @@ fn requests_and_elections_reach_a_collector() {
     let requests = collector.exported(ExportedSpan::is_of_request);
     assert_eq!(requests.len(), 4, "nothing is sent that was not sampled: {requests:#?}");
     for exported in &requests {
-        assert_eq!(hex(&exported.span.parent_span_id), PARENT);
+        assert_eq!(exported.span.parent_span_id, u64::from_str_radix(PARENT, 16).expect("a span id").to_be_bytes());
         assert!(exported.span.end_time_unix_nano > exported.span.start_time_unix_nano);
         assert!(!format!("{exported:?}").contains("secret"), "{exported:#?}");
     }

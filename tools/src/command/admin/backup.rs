@@ -19,6 +19,7 @@ use ringraft_access::rfc3339;
 use ringraft_client::ConnectionError;
 use ringraft_client::blocking::ShardConnection;
 use ringraft_client::tokio::Client;
+use ringraft_engine::config::ClusterId;
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupGroup, BackupHead, BackupReader};
 use ringraft_engine::state_machine::{KeyRecord, RESERVED};
 use ringraft_net::slots;
@@ -174,7 +175,7 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     with_client(target, async |client| {
         let topology = admin::welcome(&target.endpoints()?)?;
         let cluster = client.info().await?.cluster;
-        let cluster_id = cluster.iter().map(|byte| format!("{byte:02x}")).collect();
+        let cluster_id = ClusterId(cluster).to_string();
         let release = env!("CARGO_PKG_VERSION").to_owned();
         out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
         let mut failed = BTreeSet::new();

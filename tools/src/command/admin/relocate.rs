@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use ringraft_engine::config::ClusterId;
 use ringraft_net::wire::AdminRequest;
 use ringraft_raft::NodeId;
 use ringraft_tools::admin::{self, Changed, TopologyPoller};
@@ -91,8 +92,7 @@ pub(crate) fn run(arguments: &Move) -> Result<CommandOutcome> {
 /// Identifies the node at an address: `node 3 of cluster 0001...`.
 fn who_answers(address: &str) -> Result<String> {
     let (_, welcome) = admin::connect(address)?;
-    let cluster: String = welcome.cluster.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(format!("node {} of cluster {cluster}", welcome.node))
+    Ok(format!("node {} of cluster {}", welcome.node, ClusterId(welcome.cluster)))
 }
 
 fn wait(address: &str, wanted: &str, patience: Duration) -> bool {

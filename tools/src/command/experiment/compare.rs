@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use comfy_table::{Table, presets};
+use ringraft_bench::figures::median;
 use serde::Serialize;
 
 use super::reports::{self, System};
@@ -168,7 +169,7 @@ fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
         judge(*figure, &values.collect::<Option<Vec<_>>>()?, arguments.tolerance)
     });
     let steal =
-        |of: fn(&(System, System)) -> Option<f64>| rounds.iter().map(of).collect::<Option<Vec<_>>>().map(median);
+        |of: fn(&(System, System)) -> Option<f64>| rounds.iter().map(of).collect::<Option<Vec<_>>>().and_then(median);
     Comparison {
         before: arguments.before.clone(),
         now: arguments.now.clone(),
@@ -189,7 +190,7 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     ratios.sort_by(f64::total_cmp);
     let outside = outside(ratios.len());
     let (low, high) = (ratios[outside], ratios[ratios.len() - 1 - outside]);
-    let ratio = median(ratios);
+    let ratio = median(ratios)?;
     let is_large = (ratio - 1.0).abs() * 100.0 > tolerance_percent;
     let verdict = match (low > 1.0, high < 1.0) {
         (true, _) if is_large && figure.more_is_better => ComparisonVerdict::Better,
@@ -199,8 +200,8 @@ fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Optio
     };
     Some(Compared {
         figure: figure.name,
-        before: median(rounds.iter().map(|(before, _)| *before).collect()),
-        now: median(rounds.iter().map(|(_, now)| *now).collect()),
+        before: median(rounds.iter().map(|(before, _)| *before).collect())?,
+        now: median(rounds.iter().map(|(_, now)| *now).collect())?,
         ratio,
         ratio_low: low,
         ratio_high: high,
@@ -222,12 +223,6 @@ fn outside(rounds: usize) -> usize {
         outside += 1;
     }
     outside
-}
-
-fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
-    let (low, high) = ((values.len() - 1) / 2, values.len() / 2);
-    f64::midpoint(values[low], values[high])
 }
 
 fn tell(comparison: &Comparison) {

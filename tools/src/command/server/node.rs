@@ -14,6 +14,9 @@ use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, standard_error};
 use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Signal, getpid, kill_process};
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{fmt, reload};
 
 use super::services;
 use crate::command::admin::members::MembersCommand;
@@ -185,12 +188,13 @@ pub(crate) fn exit_code(code: i32) -> ExitCode {
 
 /// Starts logging. Returns a function that changes the log level.
 fn log_to_standard_error(level: &str) -> impl Fn(&str) + Send + use<> {
-    let log = tracing_subscriber::fmt().with_env_filter(level).with_writer(|| standard_error::LineWriter);
-    let log = log.with_ansi(io::stderr().is_terminal()).with_target(false).with_filter_reloading();
-    let handle = log.reload_handle();
-    log.init();
+    let filter_of = |level: &str| level.parse::<LevelFilter>().expect("the setting is checked");
+    let (filter, handle) = reload::Layer::new(filter_of(level));
+    let lines = fmt::layer().with_writer(|| standard_error::LineWriter).log_internal_errors(true);
+    let lines = lines.with_ansi(io::stderr().is_terminal()).with_target(false);
+    tracing_subscriber::registry().with(lines).with(filter).init();
     move |level| {
-        if let Err(error) = handle.reload(level) {
+        if let Err(error) = handle.reload(filter_of(level)) {
             eprintln!("ringraft: the log level stays as it is: {error}");
         }
     }

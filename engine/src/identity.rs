@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 pub use self::error::IdentityError;
 use crate::config::{Switch, ValidNodeConfig, digest_of};
 use crate::durable;
-pub use crate::rules::creation_goes_on;
+pub use crate::rules::creation_steps;
 use crate::shard::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology, file};
 
@@ -194,8 +194,7 @@ impl NodeIdentity {
         let lock = lock(data_directory)?;
         may_start(data_directory)?; // the previous lock holder may have given the data away
         sync_directory(data_directory)?; // the file may have been renamed just before a crash
-        let being_made = creation_goes_on(stored.being_made);
-        Ok(Self { stored: IdentityFile { being_made, ..stored }, _lock: lock })
+        Ok(Self { stored, _lock: lock })
     }
 
     fn create(
@@ -469,5 +468,12 @@ fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
 mod error;
 pub mod instances;
 mod joining;
+
+/// Whether a start with this mark in its data directory may create missing logs.
+#[must_use]
+pub fn creation_goes_on(being_made: bool) -> bool {
+    creation_steps(being_made, 1) > 0
+}
+
 #[cfg(test)]
 mod tests;

@@ -6,8 +6,8 @@ mod sound;
 
 use ringraft_mutants::{Mutant, is_active};
 
-/// Whether an interrupted first start goes on.
+/// The number of steps that a start may take to create missing logs.
 #[must_use]
-pub fn creation_goes_on(being_made: bool) -> bool {
-    !is_active(Mutant::FirstStartOnlyOnce) && sound::creation_goes_on(being_made)
+pub fn creation_steps(being_made: bool, shards: u16) -> u16 {
+    sound::creation_steps(being_made && !is_active(Mutant::FirstStartOnlyOnce), shards)
 }

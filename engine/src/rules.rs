@@ -1,9 +1,10 @@
 //! The rule of a first start. `planted.rs` breaks it for the simulator.
 
-/// A first start that was interrupted goes on with the next start, and creates the missing logs. `being_made` is the mark
-/// that it left in the data directory. Without the mark, a missing log is a lost log.
+/// The number of steps that a start may take to create missing logs: one for each shard, and one to end the creation. Only
+/// a first start has any, also if it goes on after an interruption: `being_made` is its mark in the data directory.
+/// Without the mark, a missing log is a lost log.
 #[inline]
 #[must_use]
-pub fn creation_goes_on(being_made: bool) -> bool {
-    being_made
+pub fn creation_steps(being_made: bool, shards: u16) -> u16 {
+    if being_made { shards + 1 } else { 0 }
 }

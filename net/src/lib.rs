@@ -41,6 +41,7 @@ pub mod tls;
 pub mod wire;
 
 /// Two lower-case hexadecimal digits for each byte.
-fn hex(bytes: &[u8]) -> String {
+#[must_use]
+pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

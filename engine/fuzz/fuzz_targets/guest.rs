@@ -12,7 +12,7 @@ use libfuzzer_sys::arbitrary::{Result, Unstructured};
 use libfuzzer_sys::fuzz_target;
 use ringraft_access::{AccessRole, Document, KeyRight, User};
 use ringraft_engine::ports::io::Now;
-use ringraft_engine::server::{AfterReceive, Greeting, Guest, Local, Proof, ShardServer};
+use ringraft_engine::server::{AcceptedConnection, AfterReceive, Greeting, Local, Proof, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::{SecuritySettings, Shard, ShardSettings};
 use ringraft_engine::topology::Topology;
@@ -86,7 +86,7 @@ fn server() -> ShardServer<MemDisk, usize> {
 
 /// One connection.
 struct Talk {
-    guest: Guest<usize>,
+    guest: AcceptedConnection<usize>,
     received: ReceiveBuffer,
     is_known: bool,
 }
@@ -156,10 +156,10 @@ impl World {
                 done.push(self.server.shard_mut().disk().finish(0));
             }
             self.server.turn(self.now(), done.into_iter()).expect("guests do not end a node");
-            while let Some(parcel) = self.server.next_parcel() {
-                let count = parcel.unsent().len();
+            while let Some(buffer) = self.server.next_outgoing() {
+                let count = buffer.unsent().len();
                 assert!(count <= WAITING_BYTES_MAX, "{count} bytes wait for one guest");
-                self.server.sent(parcel, count);
+                self.server.sent(buffer, count);
             }
             while self.server.next_command().is_some() {}
         }

@@ -375,7 +375,7 @@ impl NodeContext {
         }
         tls.take_tokens(board.access().may_know_tokens());
         Ok(Self {
-            logs_to_make: AtomicU16::new(if identity.is_being_made() { config.shards + 1 } else { 0 }),
+            logs_to_make: AtomicU16::new(crate::identity::creation_steps(identity.is_being_made(), config.shards)),
             shards_to_listen: AtomicU16::new(config.shards),
             data_directory,
             initial,

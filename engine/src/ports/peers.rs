@@ -3,7 +3,7 @@
 //! Data path 6b/9: the frames of all groups to one peer collect in one buffer and leave in one send.
 //! Invariants: unsent bytes are bounded. A frame that does not fit is dropped, and the Raft cores are notified of the
 //! loss. When a link breaks, its queue is discarded.
-//! Reconnecting and backoff are in `node/dialed.rs`.
+//! Reconnecting and backoff are in `server/dialed.rs`.
 
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire::{self, PROTOCOL_VERSION};

@@ -5,7 +5,8 @@ use std::io;
 use crate::wire::{DISK_FULL, Refused};
 
 use crate::client_library::ClientError;
-use crate::client_library::core::{NoCandidate, ProtocolError};
+use crate::client_library::core::admin::NoCandidate;
+use crate::client_library::core::protocol::ProtocolError;
 
 /// Why a connection to one shard gave no answer. A call that was already sent may still take effect.
 #[derive(Debug, thiserror::Error)]

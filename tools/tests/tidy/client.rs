@@ -79,7 +79,7 @@ fn a_second_client_is_found() {
         ("engine/gateway/src/operator.rs", "Hello { role }", 1),
         ("net/src/client_library/tokio/watch.rs", "wire::view_watch_event(head)", 1),
         ("engine/src/host/join.rs", "Dialer::client(cluster)", 1),
-        ("engine/src/node/dialed.rs", "Dialer::peer(identity); frame::parse(bytes)", 0),
+        ("engine/src/server/dialed.rs", "Dialer::peer(identity); frame::parse(bytes)", 0),
         ("tools/tests/processes/raw.rs", "view_reply(head)", 0),
         (PROTOCOL, "view_reply(head)", 0),
     ] {

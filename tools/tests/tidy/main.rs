@@ -30,11 +30,11 @@ const ENGINE_LAYERS: [&[&str]; 10] = [
     &["host", "recover"],
     &["identity"],
     &["config"],
-    &["node"],
+    &["server"],
     &["shard"],
     &["group"],
     &["ports"],
-    &["metrics", "snapshot", "topology"],
+    &["metrics", "rounds", "snapshot", "topology"],
     &["state_machine"],
     &["address", "durable", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];

@@ -114,7 +114,7 @@ impl AdminService for AdminApi {
         let info = self.state.info().await.map_err(|error| Status::from(Problem::from(error)))?;
         Ok(Response::new(JoinResponse {
             id,
-            cluster_id: cluster::hexadecimal(&info.cluster),
+            cluster_id: ringraft_net::hex(&info.cluster),
             epoch: change.topology.epoch,
             shared_settings: change.shared.into_iter().collect::<HashMap<_, _>>(),
             nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),

@@ -23,7 +23,7 @@ use crate::group::Group;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::{ConnectionId, Path, Requester};
 use crate::shard::admission::RequestBatch;
-use crate::state_machine::Trial;
+use crate::state_machine::DryRun;
 
 /// A script fails after this many runs whose keys were changed concurrently.
 const LOSSES_MAX: u32 = 100;
@@ -127,27 +127,27 @@ impl ScriptRunner {
     ) -> (Vec<ScriptCall>, Result<Vec<Operation>, &'static str>) {
         let (now, replica) = (shard.now, replica_of(lane, shard));
         let state = replica.filter(|replica| replica.has_taken_over()).map(|replica| &replica.state);
-        let mut trial = lane.zip(state).map(|(slot, state)| state.machine().try_out(slot, state.clock_ms(now)));
+        let mut dry_run = lane.zip(state).map(|(slot, state)| state.machine().dry_run(slot, state.clock_ms(now)));
         let (lanes, mut calls, mut reply_bytes) = (&mut self.lanes, Vec::new(), 0);
-        if lane.is_some() && trial.is_none() {
+        if lane.is_some() && dry_run.is_none() {
             return (lanes.pop(lane).into_iter().collect(), Err("TRYAGAIN not done: another node leads the keys now"));
         }
         while let Some(mut call) = lanes.pop(lane) {
             let is_alone = call.is_alone;
             if shard.clients.is_open(call.connection) {
-                let mut host = ScriptHost { shard, clock, trial: trial.as_mut() };
+                let mut host = ScriptHost { shard, clock, dry_run: dry_run.as_mut() };
                 self.time.spend(host.run(&mut self.interpreter, &mut call));
                 if host.settle(&call) {
                     reply_bytes += call.reply.len();
                     calls.push(call);
                 }
             }
-            let is_full = reply_bytes >= REPLY_BYTES_MAX || trial.as_ref().is_some_and(Trial::is_full);
+            let is_full = reply_bytes >= REPLY_BYTES_MAX || dry_run.as_ref().is_some_and(DryRun::is_full);
             if is_alone || is_full || !self.time.is_left() {
                 break;
             }
         }
-        (calls, trial.map_or(Ok(Vec::new()), Trial::finish))
+        (calls, dry_run.map_or(Ok(Vec::new()), DryRun::finish))
     }
 
     fn answer(&mut self, shard: &mut RedisPort<'_>) {
@@ -197,7 +197,7 @@ struct ScriptHost<'a, 'b, 'c> {
     shard: &'a mut RedisPort<'c>,
     clock: &'a mut ToldTime,
     /// `None` for a script without keys.
-    trial: Option<&'a mut Trial<'b>>,
+    dry_run: Option<&'a mut DryRun<'b>>,
 }
 
 impl ScriptHost<'_, '_, '_> {
@@ -213,16 +213,16 @@ impl ScriptHost<'_, '_, '_> {
 
     /// Keeps the changes of a script, unless it has failed. Returns `false` if it is refused for its user's limits.
     fn settle(&mut self, call: &ScriptCall) -> bool {
-        let Some(trial) = &mut self.trial else { return true };
+        let Some(dry_run) = &mut self.dry_run else { return true };
         if call.reply.starts_with(b"-") {
-            trial.undo();
+            dry_run.undo();
         }
-        let (operations, bytes) = trial.cost();
+        let (operations, bytes) = dry_run.cost();
         let taken = self.shard.clients.take(call.connection, operations, bytes, self.shard.now.clock_us);
         if taken.is_err() {
-            trial.undo();
+            dry_run.undo();
         }
-        trial.keep();
+        dry_run.keep();
         let Err(retry_after_us) = taken else { return true };
         self.shard.tally.reject(Rejection::Limited);
         self.shard.counters.replies += 1;
@@ -251,7 +251,7 @@ impl ScriptHost<'_, '_, '_> {
     }
 
     fn use_keys(&mut self, call: &ScriptCall, command: &commands::Command, text: &[u8], out: &mut Vec<u8>) {
-        let Some(trial) = &mut self.trial else {
+        let Some(dry_run) = &mut self.dry_run else {
             return reply::error(
                 out,
                 "ERR Script attempted to access a non local key in a cluster node: name its keys",
@@ -261,7 +261,7 @@ impl ScriptHost<'_, '_, '_> {
             return reply::error(out, "ERR Write commands are not allowed from read-only scripts.");
         }
         match self.shard.clients.check(call.connection, [OperationRef::Command { group: None, text }]) {
-            Ok(()) => trial.call(text, out),
+            Ok(()) => dry_run.call(text, out),
             Err(Outcome::BadRequest { message } | Outcome::Unavailable { message }) => {
                 reply::error(out, &format!("NOPERM {message}"));
             }

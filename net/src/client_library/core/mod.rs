@@ -21,14 +21,14 @@
 //! Invariant: in steady state a request allocates nothing. Its frame is written into its slot's buffer and copied once into
 //! the connection's buffer. Its answer is copied into the completion queue.
 
-mod admin;
+pub(super) mod admin;
 mod completion;
 mod connection;
 mod conversation;
 mod dispatch;
 mod incoming;
 mod info;
-mod protocol;
+pub(super) mod protocol;
 mod routing;
 mod session;
 mod slab;

@@ -117,7 +117,7 @@ impl AppliedState {
     /// Whether this replica must ask its leader how far to apply before it serves. An append would tell, but none comes
     /// if a snapshot has brought the whole log.
     pub(super) fn lacks_commit_index(&self, core: &RaftCore) -> bool {
-        self.caught_up_at.is_none() && self.told_commit.is_none_or(|(told_in, _)| told_in < core.term())
+        !self.serving && self.told_commit.is_none_or(|(told_in, _)| told_in < core.term())
     }
 
     /// Notes the commit index of an append, or a read index.

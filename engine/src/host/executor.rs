@@ -29,7 +29,7 @@ use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
 use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, To};
 use crate::shard::changes::GroupChange;
-use crate::shard::life::End;
+use crate::shard::shutdown::End;
 
 /// One connection and the signals between its tasks.
 #[derive(Clone)]

@@ -56,7 +56,7 @@ use crate::identity::{NodeIdentity, instances};
 use crate::ports::fatal::Fatal;
 use crate::shard::board::{Board, NodeBoard};
 use crate::shard::introductions::Introductions;
-use crate::shard::life::End;
+use crate::shard::shutdown::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 

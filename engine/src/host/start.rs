@@ -34,7 +34,7 @@ use crate::exit;
 use crate::identity::finish_creation;
 use crate::server::{Local, ShardServer};
 use crate::shard::Shard;
-use crate::shard::life::End;
+use crate::shard::shutdown::End;
 use crate::snapshot::Loaded;
 
 /// One executor's thread.

@@ -91,6 +91,7 @@ impl Default for LiveSettings {
         }
     }
 }
+
 /// Thresholds that programs written for release 22220e2 may set. They have no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LargeRound {

@@ -42,7 +42,7 @@ use crate::shard::Shard;
 use crate::shard::board::NodeBoard;
 use crate::shard::changes::GroupChange;
 use crate::shard::control::Contact;
-use crate::shard::life::End;
+use crate::shard::shutdown::End;
 
 pub use self::accepted::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN};
 pub use self::connection_limits::HANDSHAKES_MAX;

@@ -6,7 +6,7 @@
 
 use ringraft_engine::ports::fatal::Fatal;
 use ringraft_engine::ports::io::Now;
-use ringraft_engine::shard::life::End;
+use ringraft_engine::shard::shutdown::End;
 
 use super::World;
 use crate::checkers::{Checked, Violation, shortage};

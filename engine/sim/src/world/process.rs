@@ -14,7 +14,7 @@ use ringraft_engine::identity::creation_goes_on;
 use ringraft_engine::ports::settings::LiveSettings;
 use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
-use ringraft_engine::shard::life::End;
+use ringraft_engine::shard::shutdown::End;
 use ringraft_engine::shard::{Shard, ShardSettings};
 use ringraft_engine::snapshot::{FileLoader, load_newest};
 use ringraft_raft::{Config, NodeId};

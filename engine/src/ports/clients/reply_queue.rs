@@ -330,7 +330,7 @@ impl Clients {
         let (Requester { connection, correlation }, mut bytes) = (requester, Vec::new());
         match self.queue(connection) {
             Some(queue) => queue.answer(correlation, &reply.outcome, &mut bytes),
-            None => _ = reply.append_frame(&mut bytes, correlation),
+            None => _ = reply.append_frame(self.late(connection), correlation),
         }
         if !bytes.is_empty() {
             self.late(connection).extend_from_slice(&bytes);

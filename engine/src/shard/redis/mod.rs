@@ -4,11 +4,12 @@
 //!   command ──▶ table ──▶ about keys ──▶ `Connection::ask` ──▶ admission ──▶ its group ──▶ reply queue, in order
 //!                    └──▶ about the server or the cluster ──▶ reply
 //! ```
-//! A `SET` can wait in three places:
+//! Where a `SET` can wait, in this order:
 //!
 //! | where | while |
 //! |---|---|
-//! | in the receive buffer (`connection.rs`) | its connection is full or has a read in flight, or its group has no leader |
+//! | in the socket | the load is a steady stream, and the next commit round is not due (`rounds/mod.rs`) |
+//! | in the receive buffer (`connection.rs`) | its connection is full, or awaits a read, a script or a blocking command; its group has costly commands or no leader |
 //! | in the queue of its group (`group/writes.rs`) | the next commit round has not begun (`rounds/`), then until it is applied |
 //! | in the reply queue (`ports/clients/reply_queue.rs`) | an earlier command of its connection has no reply |
 //!

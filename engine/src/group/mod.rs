@@ -199,7 +199,7 @@ impl Group {
         match message {
             Message::Heartbeat { term, leader_commit, .. } => self.state.note_leader_commit(term, leader_commit, core),
             Message::AppendEntries { term, leader_commit, .. } => {
-                self.state.note_commit_index(term, leader_commit, core)
+                self.state.note_commit_index(term, leader_commit, core);
             }
             _ => {}
         }

@@ -386,10 +386,7 @@ async fn ask(
 }
 
 async fn run(mut routes: impl Routes, request: Request) -> Response {
-    match routes.call(request).await {
-        Ok(response) => response.into_response(),
-        Err(never) => match never {},
-    }
+    routes.call(request).await.into_response()
 }
 
 fn full() -> Failure {

@@ -133,29 +133,18 @@ impl From<ExplainedError> for Failure {
 }
 
 /// Why a client request has no result: the gateway refused it, or it failed in the cluster.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
 pub(crate) enum Unanswered {
     /// The gateway refused the request.
-    Here(Failure),
+    Here(#[from] Failure),
     /// The request was forwarded and failed.
-    Cluster(ExplainedError),
-}
-
-impl From<Failure> for Unanswered {
-    fn from(failure: Failure) -> Self {
-        Self::Here(failure)
-    }
+    Cluster(#[from] ExplainedError),
 }
 
 impl From<ClientError> for Unanswered {
     fn from(error: ClientError) -> Self {
         Self::Cluster(error.into())
-    }
-}
-
-impl From<ExplainedError> for Unanswered {
-    fn from(error: ExplainedError) -> Self {
-        Self::Cluster(error)
     }
 }
 

@@ -2,8 +2,6 @@
 //!
 //! Invariant: a change is answered once committed; a refusal becomes an error with the cluster's own message.
 
-use std::collections::HashMap;
-
 use ringraft_access::ClusterRight;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use tokio::time::timeout;
@@ -102,8 +100,7 @@ impl AdminService for AdminApi {
     async fn add_node(&self, message: Request<AddNodeRequest>) -> Result<Response<ChangeResponse>, Status> {
         let AddNodeRequest { id: node, addresses, instance } = message.get_ref().clone();
         let addresses = self.addresses(&message, addresses).await?;
-        let change = self.change(&message, &AdminRequest::AddNode { node, addresses, instance }).await?;
-        Ok(Response::new(change.into_response()))
+        Ok(self.change(&message, &AdminRequest::AddNode { node, addresses, instance }).await?.into_response())
     }
 
     async fn join(&self, message: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
@@ -116,22 +113,20 @@ impl AdminService for AdminApi {
             id,
             cluster_id: ringraft_net::hex(&info.cluster),
             epoch: change.topology.epoch,
-            shared_settings: change.shared.into_iter().collect::<HashMap<_, _>>(),
+            shared_settings: change.shared.into_iter().collect(),
             nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),
         }))
     }
 
     async fn remove_node(&self, message: Request<RemoveNodeRequest>) -> Result<Response<ChangeResponse>, Status> {
         let node = message.get_ref().id;
-        let change = self.change(&message, &AdminRequest::RemoveNode { node }).await?;
-        Ok(Response::new(change.into_response()))
+        Ok(self.change(&message, &AdminRequest::RemoveNode { node }).await?.into_response())
     }
 
     async fn replace_node(&self, message: Request<ReplaceNodeRequest>) -> Result<Response<ChangeResponse>, Status> {
         let ReplaceNodeRequest { old_id: old, id: node, addresses, instance } = message.get_ref().clone();
         let addresses = self.addresses(&message, addresses).await?;
-        let change = self.change(&message, &AdminRequest::ReplaceNode { old, node, addresses, instance }).await?;
-        Ok(Response::new(change.into_response()))
+        Ok(self.change(&message, &AdminRequest::ReplaceNode { old, node, addresses, instance }).await?.into_response())
     }
 
     async fn transfer_leadership(
@@ -182,9 +177,9 @@ struct ChangedNodes {
 }
 
 impl ChangedNodes {
-    fn into_response(self) -> ChangeResponse {
+    fn into_response(self) -> Response<ChangeResponse> {
         let nodes = self.topology.nodes.into_iter().map(TopologyNode::into_status).collect();
-        ChangeResponse { epoch: self.topology.epoch, nodes }
+        Response::new(ChangeResponse { epoch: self.topology.epoch, nodes })
     }
 }
 

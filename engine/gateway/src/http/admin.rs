@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::extract::Path;
-use axum::http::{Request, Response, StatusCode, Uri};
+use axum::http::{Request, StatusCode, Uri};
 use ringraft_access::ClusterRight;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::answer::{HandlerResult, either, json_ok, json_with};
-use super::body;
+use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
+use super::{body, cluster};
 use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;
@@ -67,41 +67,32 @@ struct NewNode {
 }
 
 /// `POST /admin/nodes`.
-pub(super) async fn add_node(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    let answer = async {
-        Query::of(request.uri(), &[])?;
-        let new: NewNode = read(&state, request).await?;
-        let shards = state.operator(ClusterRight::Nodes)?.topology().await?.shards;
-        let (node, instance) = (new.id.id()?, new.instance.unwrap_or(0));
-        let addresses = addresses(new.address, new.addresses, shards)?;
-        let request = match new.replace {
-            Some(old) => AdminRequest::ReplaceNode { old: old.id()?, node, addresses, instance },
-            None => AdminRequest::AddNode { node, addresses, instance },
-        };
-        change(&state, node, request).await
+pub(super) async fn add_node(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+    Query::of(request.uri(), &[])?;
+    let new: NewNode = read(&state, request).await?;
+    let shards = state.operator(ClusterRight::Nodes)?.topology().await?.shards;
+    let (node, instance) = (new.id.id()?, new.instance.unwrap_or(0));
+    let addresses = addresses(new.address, new.addresses, shards)?;
+    let request = match new.replace {
+        Some(old) => AdminRequest::ReplaceNode { old: old.id()?, node, addresses, instance },
+        None => AdminRequest::AddNode { node, addresses, instance },
     };
-    either(answer.await)
+    change(&state, node, request).await
 }
 
 /// `DELETE /admin/nodes/{id}`.
-pub(super) async fn remove_node(CallerState(state): CallerState, Path(name): Path<String>, uri: Uri) -> Response<Body> {
-    let answer = async {
-        Query::of(&uri, &[])?;
-        let node = NodeName::Name(name).id()?;
-        change(&state, node, AdminRequest::RemoveNode { node }).await
-    };
-    either(answer.await)
+pub(super) async fn remove_node(CallerState(state): CallerState, Path(name): Path<String>, uri: Uri) -> HandlerResult {
+    Query::of(&uri, &[])?;
+    let node = NodeName::Name(name).id()?;
+    change(&state, node, AdminRequest::RemoveNode { node }).await
 }
 
 /// `DELETE /admin/nodes?id=`.
-pub(super) async fn remove_named(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
-    let answer = async {
-        let query = Query::of(&uri, &["id"])?;
-        let name = query.text("id")?.ok_or_else(|| Failure::bad_request("which node? DELETE /admin/nodes/4"))?;
-        let node = NodeName::Name(name.to_owned()).id()?;
-        change(&state, node, AdminRequest::RemoveNode { node }).await
-    };
-    either(answer.await)
+pub(super) async fn remove_named(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
+    let query = Query::of(&uri, &["id"])?;
+    let name = query.text("id")?.ok_or_else(|| Failure::bad_request("which node? DELETE /admin/nodes/4"))?;
+    let node = NodeName::Name(name.to_owned()).id()?;
+    change(&state, node, AdminRequest::RemoveNode { node }).await
 }
 
 async fn change(state: &GatewayState, node: u64, request: AdminRequest) -> HandlerResult {
@@ -144,21 +135,18 @@ struct TransferBody {
 }
 
 /// `POST /admin/transfer`.
-pub(super) async fn transfer(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    let answer = async {
-        Query::of(request.uri(), &[])?;
-        let wanted: TransferBody = read(&state, request).await?;
-        let (group, to) = (wanted.group.unwrap_or(CONTROL_GROUP), wanted.to.map_or(Ok(0), |to| to.id())?);
-        let patience = state.settings().request_timeout;
-        let request = AdminRequest::Transfer { group, to };
-        match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {
-            AdminReply::Transferred { group, leader, term } => {
-                Ok(json_ok(&json!({ "group": group, "leaderId": leader, "term": term })))
-            }
-            other => Err(unexpected(&other)),
+pub(super) async fn transfer(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+    Query::of(request.uri(), &[])?;
+    let wanted: TransferBody = read(&state, request).await?;
+    let (group, to) = (wanted.group.unwrap_or(CONTROL_GROUP), wanted.to.map_or(Ok(0), |to| to.id())?);
+    let patience = state.settings().request_timeout;
+    let request = AdminRequest::Transfer { group, to };
+    match state.operate(ClusterRight::Operate, &request)?.ask_leader(group, &request, patience).await? {
+        AdminReply::Transferred { group, leader, term } => {
+            Ok(json_ok(&json!({ "group": group, "leaderId": leader, "term": term })))
         }
-    };
-    either(answer.await)
+        other => Err(unexpected(&other)),
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -171,34 +159,25 @@ struct Snapshot {
 }
 
 /// `POST /admin/snapshot`.
-pub(super) async fn snapshot(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    let answer = async {
-        Query::of(request.uri(), &[])?;
-        let wanted: Snapshot = read(&state, request).await?;
-        let node = wanted.node.map_or(Ok(state.settings().node), |node| node.id())?;
-        let groups = match wanted.group {
-            Some(group) => vec![group],
-            None if node == state.settings().node => groups_here(&state).await?,
-            None => return Err(Failure::bad_request("which group of that node? {\"node\": 2, \"group\": 0}")),
-        };
-        let mut taken = BTreeMap::new();
-        for group in groups {
-            let request = AdminRequest::Snapshot { group };
-            match state.operate(ClusterRight::Operate, &request)?.ask_node(node, group, &request).await? {
-                AdminReply::SnapshotTaken { group, index } => _ = taken.insert(group, index),
-                other => return Err(unexpected(&other)),
-            }
-        }
-        let rows: Vec<_> = taken.iter().map(|(group, index)| json!({ "group": group, "index": index })).collect();
-        Ok(json_ok(&json!({ "node": node, "snapshots": rows })))
+pub(super) async fn snapshot(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+    Query::of(request.uri(), &[])?;
+    let wanted: Snapshot = read(&state, request).await?;
+    let node = wanted.node.map_or(Ok(state.settings().node), |node| node.id())?;
+    let groups = match wanted.group {
+        Some(group) => vec![group],
+        None if node == state.settings().node => cluster::seen(&state).await?.replicas.keys().copied().collect(),
+        None => return Err(Failure::bad_request("which group of that node? {\"node\": 2, \"group\": 0}")),
     };
-    either(answer.await)
-}
-
-async fn groups_here(state: &GatewayState) -> Result<Vec<u32>, Failure> {
-    let view = state.view_now().await;
-    let view = view.ok_or_else(|| Failure::new(Code::Unavailable, "the shards of this node do not answer"))?;
-    Ok(view.replicas.keys().copied().collect())
+    let mut taken = BTreeMap::new();
+    for group in groups {
+        let request = AdminRequest::Snapshot { group };
+        match state.operate(ClusterRight::Operate, &request)?.ask_node(node, group, &request).await? {
+            AdminReply::SnapshotTaken { group, index } => _ = taken.insert(group, index),
+            other => return Err(unexpected(&other)),
+        }
+    }
+    let rows: Vec<_> = taken.iter().map(|(group, index)| json!({ "group": group, "index": index })).collect();
+    Ok(json_ok(&json!({ "node": node, "snapshots": rows })))
 }
 
 async fn read<T: serde::de::DeserializeOwned>(state: &GatewayState, request: Request<Body>) -> Result<T, Failure> {

@@ -78,14 +78,12 @@ impl Failure {
 
     /// The JSON body of the error response.
     pub(super) fn body(&self) -> Value {
-        let mut body = Map::new();
-        body.insert("code".into(), self.code.name().into());
-        body.insert("message".into(), self.message.as_str().into());
-        body.insert("retryable".into(), self.code.is_retryable().into());
+        let mut body =
+            json!({ "code": self.code.name(), "message": self.message, "retryable": self.code.is_retryable() });
         if let Some(leader) = self.leader {
-            body.insert("leaderId".into(), leader.into());
+            body["leaderId"] = leader.into();
         }
-        Value::Object(body)
+        body
     }
 }
 
@@ -162,11 +160,6 @@ pub(super) fn insert_bytes(body: &mut Map<String, Value>, name: &str, bytes: &[u
         Ok(text) => body.insert(name.to_owned(), text.into()),
         Err(_) => body.insert(format!("{name}Base64"), STANDARD.encode(bytes).into()),
     };
-}
-
-/// Converts a handler's success or failure to a response.
-pub(super) fn either(answer: HandlerResult) -> Response<Body> {
-    answer.unwrap_or_else(Failure::into_response)
 }
 
 /// Unwraps a JSON object. Any other value is put under the key `value`.

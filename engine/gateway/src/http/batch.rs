@@ -9,22 +9,20 @@
 use std::collections::BTreeMap;
 
 use axum::body::Body;
-use axum::http::{Request, Response, StatusCode};
-use ringraft_client::tokio::Answer as Answered;
+use axum::http::{Request, StatusCode};
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tokio::task::JoinSet;
 
-use super::answer::{HandlerResult, Stand, either, insert_bytes, json_with};
+use super::answer::{HandlerResult, Stand, insert_bytes, json_with};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
 use crate::answers::Again;
 use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
-use crate::state::GatewayState;
 
 /// Maximum operations in one batch.
 const OPERATIONS_MAX: usize = 10_000;
@@ -75,11 +73,7 @@ impl BatchItem {
 /// The indexes of a batch's operations, by group.
 type Parts = BTreeMap<u32, Vec<usize>>;
 
-pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    either(batch_or_fail(&state, request).await)
-}
-
-async fn batch_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
+pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
     let query = Query::of(request.uri(), &["consistency", "max_staleness_ms", "timeout_ms"])?;
     let ((consistency, staleness), timeout) = (query.freshness()?, query.timeout()?);
     let (head, body) = request.into_parts();
@@ -116,7 +110,10 @@ async fn batch_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerR
     let mut room = state.settings().body_bytes_max;
     while let Some(answered) = asked.join_next().await {
         let (group, places, answered) = answered.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
-        let reported = group_result(group, answered);
+        let reported: GroupResult = answered.map(|answer| {
+            debug_assert_eq!(answer.position.group, group);
+            (Stand { position: answer.position, term: answer.term }, answer.value)
+        });
         failures.extend(reported.as_ref().err().cloned());
         failures.extend(fill(&mut results, &operations, &places, &reported, &mut room));
     }
@@ -133,13 +130,6 @@ async fn batch_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerR
 }
 
 type GroupResult = Result<(Stand, Vec<OperationResult>), Failure>;
-
-fn group_result(group: u32, answered: Result<Answered<Vec<OperationResult>>, Failure>) -> GroupResult {
-    let answer = answered?;
-    debug_assert_eq!(answer.position.group, group);
-    let stand = Stand { position: answer.position, term: answer.term };
-    Ok((stand, answer.value))
-}
 
 /// Stores one group's results at their indexes in the batch. Returns a failure if their values exceed `room`.
 fn fill(
@@ -263,7 +253,7 @@ mod tests {
             let put = json!({ "op": "put", "key": "k", "value": "v".repeat(36 << 10) });
             let body = json!({ "operations": [put, put] }).to_string();
             let request = Request::post("/batch").body(body.into()).unwrap();
-            let response = batch_or_fail(&state, request).await.unwrap();
+            let response = batch(CallerState(state), request).await.unwrap();
             assert_eq!((response.status(), fake.script().requests), (StatusCode::PAYLOAD_TOO_LARGE, 0));
         });
     }

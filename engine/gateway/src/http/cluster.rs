@@ -15,7 +15,7 @@ use ringraft_net::slots;
 use ringraft_net::wire::Topology;
 use serde_json::{Map, Value, json};
 
-use super::answer::{HandlerResult, either, json_ok, json_with};
+use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
 use crate::callers::CallerState;
 use crate::errors::{Code, Failure};
@@ -64,12 +64,9 @@ fn unready(view: &ClusterView) -> Vec<String> {
     reasons
 }
 
-pub(super) async fn status(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
-    let answer = async {
-        Query::of(&uri, &[])?;
-        Ok(json_ok(&Value::Object(status_of(&state).await?)))
-    };
-    either(answer.await)
+pub(super) async fn status(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
+    Query::of(&uri, &[])?;
+    Ok(json_ok(&Value::Object(status_of(&state).await?)))
 }
 
 /// All documented status fields of a node and a cluster, plus a row for each group.
@@ -101,7 +98,7 @@ pub(super) async fn status_of(state: &GatewayState) -> Result<Map<String, Value>
     Ok(super::answer::object(status))
 }
 
-async fn seen(state: &GatewayState) -> Result<std::sync::Arc<ClusterView>, Failure> {
+pub(super) async fn seen(state: &GatewayState) -> Result<std::sync::Arc<ClusterView>, Failure> {
     let view = state.view_now().await;
     view.ok_or_else(|| Failure::new(Code::Unavailable, "the shards of this node do not answer"))
 }
@@ -157,12 +154,9 @@ async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &T
     shard.groups.into_iter().find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
 }
 
-pub(super) async fn nodes(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
-    let answer = async {
-        Query::of(&uri, &[])?;
-        Ok(json_ok(&json!({ "nodes": nodes_of(&state).await? })))
-    };
-    either(answer.await)
+pub(super) async fn nodes(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
+    Query::of(&uri, &[])?;
+    Ok(json_ok(&json!({ "nodes": nodes_of(&state).await? })))
 }
 
 /// A row for each node of the cluster.
@@ -193,16 +187,12 @@ pub(super) async fn nodes_of(state: &GatewayState) -> Result<Vec<Value>, Failure
 }
 
 /// `GET /admin/status`: the cluster status, the nodes, and the full status of this node's shards.
-pub(super) async fn admin_status(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
-    let answer = async {
-        Query::of(&uri, &[])?;
-        let mut status = status_of(&state).await?;
-        status.insert("nodes".into(), nodes_of(&state).await?.into());
-        status.insert("shards".into(), shards(&state).await?.into());
-        Ok(json_ok(&Value::Object(status)))
-    };
-    let answer: HandlerResult = answer.await;
-    either(answer)
+pub(super) async fn admin_status(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
+    Query::of(&uri, &[])?;
+    let mut status = status_of(&state).await?;
+    status.insert("nodes".into(), nodes_of(&state).await?.into());
+    status.insert("shards".into(), shards(&state).await?.into());
+    Ok(json_ok(&Value::Object(status)))
 }
 
 async fn shards(state: &GatewayState) -> Result<Vec<Value>, Failure> {

@@ -7,7 +7,7 @@
 //! Invariant: if a version check fails, no command is executed and the answer is `412`.
 
 use axum::body::Body;
-use axum::http::{Request, Response, StatusCode};
+use axum::http::{Request, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ringraft_net::redis::Value as Reply;
@@ -15,7 +15,7 @@ use ringraft_net::wire::{Operation, OperationResult, items};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::answer::{self, HandlerResult, Stand, either, insert_bytes, json_ok, json_with, replayed};
+use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with, replayed};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
@@ -23,7 +23,6 @@ use crate::callers::CallerState;
 use crate::commands::{command, writes};
 use crate::errors::{Code, Failure};
 use crate::once::Written;
-use crate::state::GatewayState;
 
 /// Replaces a replayed reply that was too long to keep.
 const TOO_LONG: &str = "ERR the command was done before, and its answer was too long to be kept";
@@ -79,11 +78,7 @@ impl Wanted {
     }
 }
 
-pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    either(run_or_fail(&state, request).await)
-}
-
-async fn run_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
+pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
     let timeout = Query::of(request.uri(), &["timeout_ms"])?.timeout()?;
     let (head, body) = request.into_parts();
     headers::refuse_conditions(&head.headers)?;

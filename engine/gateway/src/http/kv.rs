@@ -14,15 +14,16 @@
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::http::header::{HeaderName, LOCATION, X_CONTENT_TYPE_OPTIONS};
+use axum::http::header::{LOCATION, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
+use axum::response::IntoResponse;
 use ringraft_client::key_behind;
 use ringraft_net::slots;
 use ringraft_net::wire::items;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::{Map, Value};
 
-use super::answer::{self, HandlerResult, Stand, either, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
+use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
 use super::body::{self, BodyKind};
 use super::headers::{self, Condition};
 use super::query::{Query, decoded};
@@ -56,11 +57,7 @@ struct WriteIntent {
 }
 
 /// `PUT` and `POST`.
-pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    either(set_or_fail(&state, request).await)
-}
-
-async fn set_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerResult {
+pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
     let (head, body) = request.into_parts();
     let scheme = scheme(&head.extensions);
     let (uri, headers, method) = (head.uri, head.headers, head.method);
@@ -75,7 +72,7 @@ async fn set_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerRes
     let raw = raw_key(&uri);
     let may_be_verb = kind == BodyKind::Json && matches!(raw, "put" | "del");
     let path_key = decoded(raw)?;
-    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, &uri, &mut patience).await {
+    if !may_be_verb && let Some(redirect) = redirect(&state, &path_key, scheme, &uri, &mut patience).await {
         return Ok(redirect);
     }
     let bytes = body::read(&headers, body, state.settings()).await?;
@@ -83,10 +80,10 @@ async fn set_or_fail(state: &GatewayState, request: Request<Body>) -> HandlerRes
         BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(&headers))?,
         BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, &method, &headers, condition)?,
     };
-    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, &uri, &mut patience).await {
+    if may_be_verb && let Some(redirect) = redirect(&state, &intent.key, scheme, &uri, &mut patience).await {
         return Ok(redirect);
     }
-    carry_out(state, WriteIntent { ttl_ms, once, ..intent }, patience).await
+    carry_out(&state, WriteIntent { ttl_ms, once, ..intent }, patience).await
 }
 
 /// Builds the write request from a JSON body.
@@ -151,19 +148,16 @@ fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteInt
 }
 
 /// `DELETE`.
-pub(super) async fn remove(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    either(remove_or_fail(&state, &request.into_parts().0).await)
-}
-
-async fn remove_or_fail(state: &GatewayState, head: &axum::http::request::Parts) -> HandlerResult {
+pub(super) async fn remove(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+    let (head, _body) = request.into_parts();
     let timeout = Query::of(&head.uri, &["timeout_ms"])?.timeout()?;
     let mut patience = timeout.unwrap_or(state.settings().request_timeout);
     let key = decoded(raw_key(&head.uri))?;
     let intent = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
-    match redirect(state, &intent.key, scheme(&head.extensions), &head.uri, &mut patience).await {
+    match redirect(&state, &intent.key, scheme(&head.extensions), &head.uri, &mut patience).await {
         Some(redirect) => Ok(redirect),
         None => {
-            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
+            carry_out(&state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, patience).await
         }
     }
 }
@@ -241,12 +235,9 @@ fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Response<
 }
 
 /// `GET` and `HEAD`.
-pub(super) async fn get(CallerState(state): CallerState, request: Request<Body>) -> Response<Body> {
-    either(get_or_fail(&state, request.uri(), request.headers()).await)
-}
-
-async fn get_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> HandlerResult {
+pub(super) async fn get(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
     const KNOWN: [&str; 4] = ["consistency", "max_staleness_ms", "timeout_ms", "key"];
+    let (uri, headers) = (request.uri(), request.headers());
     let raw = raw_key(uri);
     let query = Query::of(uri, if raw == "get" { &KNOWN } else { &KNOWN[..3] })?;
     let (consistency, staleness) = query.freshness()?;
@@ -267,7 +258,7 @@ async fn get_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> Ha
     let found = items::items(&items).next().transpose();
     let found = found.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
     let Some((value, version)) = found.and_then(|item| Some((item.value?, item.version))) else {
-        return Ok(stand.mark(either(Err(Failure::new(Code::KeyNotFound, "the key has no value")))));
+        return Ok(stand.mark(Failure::new(Code::KeyNotFound, "the key has no value").into_response()));
     };
     if headers::has_version(headers, version) {
         let mut response = Response::new(Body::empty());
@@ -318,8 +309,7 @@ async fn redirect(
     body.insert("leaderAddr".into(), address.into());
     body.insert("group".into(), group.into());
     let mut response = json_with(Code::NotLeader.status(), &Value::Object(body));
-    let name: HeaderName = LOCATION;
-    response.headers_mut().insert(name, location);
+    response.headers_mut().insert(LOCATION, location);
     Some(response)
 }
 
@@ -385,7 +375,7 @@ mod tests {
             let fake = Fake::start().await;
             let state = fake.state(|settings| (settings.request_bytes_max, settings.proxy) = (70 << 10, true));
             let request = Request::put("/kv/k").header("content-type", "text/plain").body(vec![b'v'; 70 << 10].into());
-            let refused = set_or_fail(&state, request.unwrap()).await.unwrap_err();
+            let refused = set(CallerState(state), request.unwrap()).await.unwrap_err();
             assert_eq!((refused.code, fake.script().requests), (Code::TooLarge, 0));
         });
     }

@@ -5,18 +5,16 @@
 //!
 //! The client library merges the groups' replies.
 
-use axum::body::Body;
-use axum::http::{Response, Uri};
+use axum::http::Uri;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ringraft_client::{KeyValue, RangeQuery};
 use serde_json::{Map, Value, json};
 
-use super::answer::{HandlerResult, either, insert_bytes, json_ok};
+use super::answer::{HandlerResult, insert_bytes, json_ok};
 use super::query::Query;
 use crate::callers::CallerState;
 use crate::errors::Failure;
-use crate::state::GatewayState;
 
 /// Maximum keys per page.
 const LIMIT_MAX: u64 = 10_000;
@@ -25,12 +23,8 @@ const LIMIT: u32 = 1_000;
 
 const KNOWN: [&str; 8] = ["prefix", "start", "end", "limit", "cursor", "keys_only", "consistency", "max_staleness_ms"];
 
-pub(super) async fn list(CallerState(state): CallerState, uri: Uri) -> Response<Body> {
-    either(list_or_fail(&state, &uri).await)
-}
-
-async fn list_or_fail(state: &GatewayState, uri: &Uri) -> HandlerResult {
-    let query = Query::of(uri, &KNOWN)?;
+pub(super) async fn list(CallerState(state): CallerState, uri: Uri) -> HandlerResult {
+    let query = Query::of(&uri, &KNOWN)?;
     let (consistency, staleness) = query.freshness()?;
     let asked = range(&query)?;
     let page = state.range(&asked, consistency, staleness).await?;

@@ -30,7 +30,6 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use axum::middleware;
-use axum::response::IntoResponse;
 use axum::routing::{delete, get, post, put};
 use ringraft_access::ClusterRight;
 
@@ -88,11 +87,9 @@ pub fn watchers_router(state: &GatewayState) -> Router {
         .with_state(state.clone())
 }
 
-async fn metrics(CallerState(state): CallerState) -> Response<Body> {
-    if let Err(failure) = state.check(ClusterRight::Status) {
-        return failure.into_response();
-    }
-    answer::response(StatusCode::OK, "application/openmetrics-text; version=1.0.0; charset=utf-8", state.metrics())
+async fn metrics(CallerState(state): CallerState) -> answer::HandlerResult {
+    state.check(ClusterRight::Status)?;
+    Ok(answer::response(StatusCode::OK, "application/openmetrics-text; version=1.0.0; charset=utf-8", state.metrics()))
 }
 
 async fn openapi() -> Response<Body> {

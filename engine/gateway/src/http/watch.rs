@@ -14,12 +14,12 @@ use std::convert::Infallible;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CACHE_CONTROL;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Uri};
+use axum::http::{HeaderName, HeaderValue, StatusCode};
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use serde_json::{Map, Value};
 use tokio_stream::StreamExt;
 
-use super::answer::{self, HandlerResult, either, insert_bytes};
+use super::answer::{self, HandlerResult, insert_bytes};
 use super::query::Query;
 use crate::callers::CallerState;
 use crate::errors::Failure;
@@ -35,19 +35,16 @@ const GROUPS_PER_EVENT: usize = 16;
 /// Seconds without an event before a keep-alive is sent.
 const QUIET_MAX: u32 = 10;
 
-pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> Response<Body> {
-    either(watch_or_fail(&state, request.uri(), request.headers()).await)
-}
-
-async fn watch_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> HandlerResult {
-    let query = Query::of(uri, &["prefix", "from"])?;
+pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> HandlerResult {
+    let headers = request.headers();
+    let query = Query::of(request.uri(), &["prefix", "from"])?;
     let prefix = query.bytes("prefix").unwrap_or_default().to_vec();
     let from = match headers.get(LAST_EVENT_ID).map(HeaderValue::to_str) {
         Some(Ok(id)) if !id.is_empty() => Some(id),
         Some(Err(_)) => return Err(Failure::bad_request("Last-Event-ID is no text")),
         _ => query.text("from")?,
     };
-    let mark = mark(state);
+    let mark = mark(&state);
     let from = match from.map(|id| id.split_once('-').unwrap_or((&mark, id))) {
         None => None,
         Some((of, rest)) => Some((of == mark, positions(rest)?)),
@@ -60,7 +57,7 @@ async fn watch_or_fail(state: &GatewayState, uri: &Uri, headers: &HeaderMap) -> 
     }
     let mut events = EventEncoder::new(mark, is_foreign, groups as usize, positions.clone().unwrap_or_default());
     let from = positions.map_or(WatchFrom::Now, WatchFrom::Positions);
-    let stream = watching::begin(state, prefix, from, move |update| events.text(update)).await?;
+    let stream = watching::begin(&state, prefix, from, move |update| events.text(update)).await?;
     let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
     let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

@@ -124,8 +124,7 @@ fn set<'a>(
             built.extend([field, value]);
         }
     }
-    keys.admit(&[&built])?;
-    keys.replace(key, &built);
+    keys.rewrite(key, &built)?;
     Ok(added as i64)
 }
 
@@ -141,8 +140,7 @@ fn remove(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<
         }
     }
     if removed > 0 {
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &built)?;
     }
     integer(removed, out)
 }

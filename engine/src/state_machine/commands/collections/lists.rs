@@ -128,8 +128,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     let removes = matches!(verb, Verb::LTrim | Verb::LRem);
     let is_same = removes && keys.store.get(key).is_some_and(|value| value.len() == built.value().len());
     if length > 0 && !is_same {
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &built)?;
     }
     match answer {
         Some(answer) => integer(answer, out),

@@ -73,6 +73,13 @@ impl Keyspace<'_> {
         self.put(key, built, expires_ms);
     }
 
+    /// Admits and replaces, for a command that changes only this key.
+    fn rewrite(&mut self, key: &[u8], built: &Built) -> Result<(), Failed> {
+        self.admit(&[built])?;
+        self.replace(key, built);
+        Ok(())
+    }
+
     fn put(&mut self, key: &[u8], built: &Built, expires_ms: Option<u64>) {
         if built.is_empty() {
             self.delete(key);

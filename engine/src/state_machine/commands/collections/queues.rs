@@ -62,8 +62,7 @@ pub(super) fn push(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: 
     let end = if matches!(verb, Verb::LPush | Verb::LPushX) { ListEnd::Left } else { ListEnd::Right };
     let new: Vec<&[u8]> = words.from(2).collect();
     let built = end.add(members, new.iter().copied());
-    keys.admit(&[&built])?;
-    keys.replace(key, &built);
+    keys.rewrite(key, &built)?;
     integer((length + new.len()) as i64, out)
 }
 
@@ -87,8 +86,7 @@ pub(super) fn pop(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
         _ => tell(&taken, out),
     }
     if !taken.is_empty() {
-        keys.admit(&[&rest])?;
-        keys.replace(key, &rest);
+        keys.rewrite(key, &rest)?;
     }
     Ok(())
 }
@@ -105,9 +103,7 @@ pub(super) fn pop_first(
         let (rest, taken) = end.take(keys.view().parts(key, Kind::List)?, 1);
         if let Some(member) = taken.first() {
             tell(&[key, member], out);
-            keys.admit(&[&rest])?;
-            keys.replace(key, &rest);
-            return Ok(());
+            return keys.rewrite(key, &rest);
         }
     }
     reply::null_array(out, Version::Two);
@@ -139,9 +135,7 @@ pub(super) fn move_one(
     reply::bulk(out, member);
     if source == destination {
         let built = to.add(Parts::of(rest.value()), [member].into_iter());
-        keys.admit(&[&built])?;
-        keys.replace(source, &built);
-        return Ok(());
+        return keys.rewrite(source, &built);
     }
     let built = to.add(keys.view().parts(destination, Kind::List)?, [member].into_iter());
     keys.admit(&[&rest, &built])?;
@@ -170,9 +164,7 @@ pub(super) fn pop_any(
         reply::array(out, 2);
         reply::bulk(out, key);
         tell(&taken, out);
-        keys.admit(&[&rest])?;
-        keys.replace(key, &rest);
-        return Ok(());
+        return keys.rewrite(key, &rest);
     }
     reply::null_array(out, Version::Two);
     Ok(())

@@ -127,8 +127,7 @@ fn add(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>
     let added = new.len();
     built.extend(words.from(2).filter(|member| new.remove(member)));
     if added > 0 {
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &built)?;
     }
     integer(added as i64, out)
 }
@@ -144,8 +143,7 @@ fn remove(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<
         }
     }
     if removed > 0 {
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &built)?;
     }
     integer(removed, out)
 }
@@ -163,8 +161,7 @@ fn relocate(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Re
     if is_there && source != destination {
         rest.extend(keys.view().parts(source, Kind::Set)?.filter(|member| *member != moved));
         if others.any(|member| member == moved) {
-            keys.admit(&[&rest])?; // the other set stays as it is, and so does its version
-            keys.replace(source, &rest);
+            keys.rewrite(source, &rest)?; // the other set stays as it is, and so does its version
         } else {
             built.push_all(keys.view().parts(destination, Kind::Set)?);
             built.push(moved);
@@ -193,8 +190,7 @@ fn pop(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>
     if !chosen.is_empty() {
         let mut rest = Built::new(Kind::Set);
         rest.extend((0..).zip(&members).filter(|(place, _)| !chosen.contains(place)).map(|(_, member)| *member));
-        keys.admit(&[&rest])?;
-        keys.replace(key, &rest);
+        keys.rewrite(key, &rest)?;
     }
     Ok(())
 }

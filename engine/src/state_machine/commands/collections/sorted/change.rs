@@ -99,9 +99,7 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     }
     if added + changed > 0 {
         sort(&mut entries);
-        let built = build(&entries);
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &build(&entries))?;
     }
     match options.adds {
         true => super::double_or_null(last, out),
@@ -122,9 +120,7 @@ pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out
     entries.retain(|entry| !gone.contains(entry.member));
     let removed = before - entries.len();
     if removed > 0 {
-        let built = build(&entries);
-        keys.admit(&[&built])?;
-        keys.replace(key, &built);
+        keys.rewrite(key, &build(&entries))?;
     }
     integer(removed as i64, out)
 }

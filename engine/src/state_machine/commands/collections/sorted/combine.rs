@@ -8,7 +8,7 @@ use ringraft_net::redis::commands::Verb;
 
 use super::super::super::{Failed, Keyspace, KeyspaceView, integer, numbers};
 use super::super::{counted_keys, word};
-use super::{ScoredMember, build, score, score_of, sort, store, tell};
+use super::{ScoredMember, build, score, sort, store, tell};
 
 /// How a member's scores from several sets are combined.
 #[derive(Clone, Copy)]
@@ -23,20 +23,9 @@ impl Aggregate {
         let score = match self {
             Self::Sum => left + right,
             // An explicit comparison chooses deterministically between 0.0 and -0.0.
-            Self::Least => {
-                if right < left {
-                    right
-                } else {
-                    left
-                }
-            }
-            Self::Most => {
-                if right > left {
-                    right
-                } else {
-                    left
-                }
-            }
+            Self::Least if right < left => right,
+            Self::Most if right > left => right,
+            Self::Least | Self::Most => left,
         };
         if score.is_nan() { 0.0 } else { score } // infinities of both signs
     }
@@ -106,8 +95,7 @@ fn members<'a>(view: KeyspaceView<'a>, key: &[u8]) -> Result<Vec<ScoredMember<'a
     if view.store.get(key).and_then(Kind::of) == Some(Kind::Set) {
         return Ok(view.parts(key, Kind::Set)?.map(|member| ScoredMember { member, score: 1.0 }).collect());
     }
-    let pairs = view.parts(key, Kind::Sorted)?.pairs();
-    Ok(pairs.map(|(member, score)| ScoredMember { member, score: score_of(score) }).collect())
+    super::entries(view, key)
 }
 
 pub(super) fn read(view: KeyspaceView<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {

@@ -149,13 +149,12 @@ fn rank(entries: &[ScoredMember<'_>], verb: Verb, words: &Words<'_>, out: &mut V
         return Ok(());
     };
     let rank = if verb == Verb::ZRank { place } else { entries.len() - 1 - place };
-    if has_score {
-        reply::array(out, 2);
+    if !has_score {
+        return integer(rank as i64, out);
     }
+    reply::array(out, 2);
     reply::integer(out, rank as i64);
-    if has_score {
-        reply::double(out, entries[place].score);
-    }
+    reply::double(out, entries[place].score);
     Ok(())
 }
 

@@ -122,8 +122,7 @@ fn end_of_calls(world: &mut World) -> Checked {
             let open: Vec<usize> = world.clients.iter().flat_map(|client| client.open.values().copied()).collect();
             return Err(Violation::new("every call ends", format!("still open after their deadlines: calls {open:?}")));
         }
-        let step_us = world.now_us() + STEP_US;
-        world.run_until(step_us)?;
+        world.run_until(world.now_us() + STEP_US)?;
     }
     Ok(())
 }
@@ -138,8 +137,7 @@ fn converge(world: &mut World, written: bool) -> Checked {
         if world.now_us() >= until_us {
             return Err(Violation::new("convergence after faults end", reason));
         }
-        let step_us = world.now_us() + STEP_US;
-        world.run_until(step_us)?;
+        world.run_until(world.now_us() + STEP_US)?;
     }
 }
 
@@ -191,9 +189,7 @@ impl World {
         }
         None
     }
-}
 
-impl World {
     /// What a leader knows of its followers, for the report.
     fn followers_of(&self, node: usize, group: u32) -> String {
         let shards = self.nodes[node].process.iter().flat_map(Process::shards);
@@ -242,8 +238,7 @@ fn probe_once(world: &mut World, asked: Vec<Vec<Operation>>) -> Result<Vec<Vec<O
         world.submit(client, operations, Freshness::LINEARIZABLE, Some(deadline_us))?;
     }
     while !world.clients[client].open.is_empty() && world.now_us() < deadline_us + 1_000_000 {
-        let step_us = world.now_us() + STEP_US;
-        world.run_until(step_us)?;
+        world.run_until(world.now_us() + STEP_US)?;
     }
     let mut again = Vec::new();
     for call in &world.history.calls[first..] {

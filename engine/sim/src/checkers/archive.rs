@@ -14,8 +14,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, Index, Term};
 use ringraft_wal::record;
 
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 /// One committed entry.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,8 +3,7 @@
 use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::inspect::ResourceUsage;
 
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::plan::RunPlan;
 
 /// The bounds of every shard.

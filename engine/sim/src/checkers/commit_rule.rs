@@ -5,8 +5,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
 use ringraft_raft::{Index, Role, Term};
 
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::disk::SimDisk;
 
 /// Term and commit index of each replica that was leader at the last check, by node and group.

@@ -5,8 +5,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::inspect::LogCursors;
 use ringraft_raft::EntryId;
 
-use super::{ReplicaKey, Violation, is_news};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation, is_news};
 
 /// The last observed state of every replica and log.
 #[derive(Debug)]

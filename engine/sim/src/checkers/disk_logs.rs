@@ -11,8 +11,7 @@ use ringraft_wal::FileNumber;
 use ringraft_wal::record::RecordView;
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::disk::Medium;
 
 /// The entries of one group on the disk of one shard.

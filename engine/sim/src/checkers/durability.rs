@@ -14,8 +14,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 /// The state that a replica had reported durable when its process ended.
 #[derive(Clone, Debug, Default)]

@@ -6,8 +6,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{Index, Term};
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 /// Compares a new leader's log, from its base on, with what was committed in earlier terms.
 pub(crate) fn check(

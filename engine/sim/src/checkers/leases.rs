@@ -6,8 +6,7 @@
 
 use ringraft_raft::Term;
 
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::node::SimNode;
 
 /// Checks that no other replica of a new leader's group holds a lease in an earlier term.

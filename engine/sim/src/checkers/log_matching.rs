@@ -5,8 +5,7 @@
 use ringraft_raft::{Index, Term};
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::node::SimNode;
 
 /// Compares every two replicas of every group.

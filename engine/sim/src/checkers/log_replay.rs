@@ -13,10 +13,9 @@ use ringraft_engine::state_machine::{RESERVED, StateMachine};
 use ringraft_net::wire::{self, Operation, OperationResult, OutcomeRef, Position};
 use ringraft_raft::{GroupId, Index};
 
-use super::Violation;
 use super::archive::Archived;
 use super::command_model::CommandModel;
-use crate::checkers::Checked;
+use super::{Checked, Violation};
 use crate::history::{CallOutcome, Ended, History};
 
 /// The values at the end of a replayed log.
@@ -99,7 +98,7 @@ pub(crate) fn replay(group: u32, entries: &[Archived], limits: Limits) -> Result
 
 impl Replayed {
     fn note_writes(&mut self, operations: &[Operation], index: Index) {
-        for (key, value) in self.values.clone_of(operations) {
+        for (key, value) in touched(&self.values, operations) {
             let writes = self.writes.entry(key).or_default();
             if writes.last().and_then(|(_, last)| last.as_ref()) != value.as_ref() {
                 writes.push((index, value));
@@ -126,7 +125,7 @@ impl Replayed {
 
 /// Applies a request to a plain map and compares the results.
 fn apply_plainly(values: &mut Values, operations: &[Operation], results: &[OperationResult], at: Position) -> Checked {
-    let mut after = values.clone_of(operations);
+    let mut after = touched(values, operations);
     let mut given = Vec::new();
     for operation in operations {
         given.push(match operation {
@@ -190,15 +189,9 @@ fn differs(
 }
 
 /// The values of the keys that some operations touch.
-trait CloneOf {
-    fn clone_of(&self, operations: &[Operation]) -> BTreeMap<Vec<u8>, Option<Vec<u8>>>;
-}
-
-impl CloneOf for Values {
-    fn clone_of(&self, operations: &[Operation]) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
-        let keys = operations.iter().filter_map(|operation| operation.as_operation_ref().key());
-        keys.map(|key| (key.to_vec(), self.get(key).cloned())).collect()
-    }
+fn touched(values: &Values, operations: &[Operation]) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+    let keys = operations.iter().filter_map(|operation| operation.as_operation_ref().key());
+    keys.map(|key| (key.to_vec(), values.get(key).cloned())).collect()
 }
 
 /// Compares the clients' replies with the logs.
@@ -209,11 +202,8 @@ pub(crate) fn compare(history: &History, logs: &BTreeMap<u32, Replayed>) -> Chec
         let places = effects.get(unique);
         match call.ended.as_ref().map(|ended| &ended.outcome) {
             Some(CallOutcome::Done { position, results }) => {
-                let found = logs
-                    .get(&position.group)
-                    .and_then(|log| log.effects.get(&(position.index, position.position)))
-                    .filter(|(operations, _)| *operations == call.operations);
-                let Some((_, given)) = found else {
+                let found = logs.get(&position.group).and_then(|log| log.effect(position));
+                let Some((_, given)) = found.filter(|(operations, _)| *operations == call.operations) else {
                     let text =
                         format!("call {number} ({call:?}) was acknowledged and is not there; it is at {places:?}");
                     return Err(Violation::new("acknowledged is never lost", text));

@@ -26,8 +26,7 @@ use ringraft_engine::topology::Topology;
 use ringraft_raft::{EntryId, Index, Membership, Memberships, NodeId, Role, Term};
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 /// A vote for the candidate with this node index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

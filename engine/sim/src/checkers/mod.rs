@@ -177,8 +177,7 @@ impl Checkers {
         nodes: &[SimNode],
         now_us: u64,
     ) -> Result<ShardFindings, Violation> {
-        let process = nodes[node].process.as_ref();
-        let Some(machine) = process.and_then(|process| process.shard(shard)) else {
+        let Some(machine) = nodes[node].process.as_ref().and_then(|process| process.shard(shard)) else {
             return Ok(ShardFindings::default());
         };
         let mut seen = ShardFindings::default();

@@ -13,8 +13,7 @@ use ringraft_net::wire::{self, PeerBody, PeerMessage};
 use ringraft_raft::{EntryId, NodeId, Term};
 
 use super::membership::{MembershipChecker, Vote};
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 use crate::disk::SimDisk;
 
 /// Checks the frames that `node` sends to `peer`. Passes each vote, and each request for one, on to `members`.

@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, Index, Term};
 
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 /// By node and group: the term and the last committed entry at startup, and whether the replica has been ready since.
 #[derive(Debug, Default)]

@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 
 use ringraft_net::wire::Consistency;
 
-use super::Violation;
-use crate::checkers::Checked;
+use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, History};
 
 /// Pairs of a reply time and the highest index in any reply up to that time.

@@ -5,8 +5,7 @@
 use ringraft_engine::shard::Shard;
 use ringraft_raft::Role;
 
-use super::Violation;
-use crate::checkers::Checked;
+use super::{Checked, Violation};
 use crate::disk::SimDisk;
 use crate::plan::RunPlan;
 

@@ -15,8 +15,7 @@ use ringraft_engine::state_machine::StateMachine;
 use ringraft_raft::{GroupId, Index};
 
 use super::archive::Archive;
-use super::{ReplicaKey, Violation};
-use crate::checkers::Checked;
+use super::{Checked, ReplicaKey, Violation};
 
 const PROPERTY: &str = "equal state at equal index";
 

@@ -99,29 +99,25 @@ impl World {
         match action {
             FaultAction::Crash { target, ending, down_us } => {
                 let node = self.aim(target);
-                self.crash(node, ending, down_us)
+                self.crash(node, ending, down_us)?;
             }
             FaultAction::CrashAll { ending, down_us } => {
                 for node in 0..self.plan.nodes {
                     let later_us = self.streams.nemesis.below(down_us + 1);
                     self.crash(node, ending, down_us + later_us)?;
                 }
-                Ok(())
             }
             FaultAction::Trap { target, trap, ending, down_us } => {
                 let node = self.aim(target);
                 self.nodes[node].trap = Some(SetTrap { trap, ending, down_us, tripped: false });
-                Ok(())
             }
             FaultAction::Pause { target, for_us } => {
                 let node = self.aim(target);
                 self.pause(node, for_us);
-                Ok(())
             }
             FaultAction::Stop { target, down_us } => {
                 let node = self.aim(target);
                 self.stop_gracefully(node, down_us);
-                Ok(())
             }
             FaultAction::Rolling { ending, gap_us } => {
                 for node in 0..self.plan.nodes {
@@ -129,38 +125,23 @@ impl World {
                     let crash = FaultAction::Crash { target: FaultTarget::Node(node), ending, down_us: gap_us };
                     self.events.at(at_us, Event::Act(crash));
                 }
-                Ok(())
             }
             FaultAction::Overload { for_us } => {
                 self.active_faults.overload = true;
                 self.undo_after(for_us, Undo::Overload);
-                Ok(())
             }
-            FaultAction::RestartClient { client } => self.restart_client(client),
-            FaultAction::Transfer { group, to } => {
-                self.ask_for_transfer(group, to);
-                Ok(())
-            }
-            FaultAction::Mislead { for_us } => {
-                self.mislead(for_us);
-                Ok(())
-            }
+            FaultAction::RestartClient { client } => self.restart_client(client)?,
+            FaultAction::Transfer { group, to } => self.ask_for_transfer(group, to),
+            FaultAction::Mislead { for_us } => self.mislead(for_us),
             FaultAction::LeadAll { node } => {
                 (1..self.plan.groups).for_each(|group| self.ask_for_transfer(group, node as u64 + 1));
-                Ok(())
             }
-            FaultAction::Change(task) => {
-                self.operator.task(task);
-                Ok(())
-            }
-            FaultAction::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us),
-            FaultAction::LoseTail { node, down_us } => self.lose_tail(node, down_us),
-            _ if is_of_network(action) => {
-                self.act_on_network(action);
-                Ok(())
-            }
-            _ => self.act_on_disk(action),
+            FaultAction::Change(task) => self.operator.task(task),
+            FaultAction::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us)?,
+            FaultAction::LoseTail { node, down_us } => self.lose_tail(node, down_us)?,
+            _ => self.act_on_network(action)?,
         }
+        Ok(())
     }
 
     /// An operator connects to the group's leader, asks it to hand over, and does not wait for the answer.
@@ -197,7 +178,8 @@ impl World {
             }
             self.ask_for_transfer(group, 0);
         }
-        self.act_on_network(FaultAction::Cut { cut: Cut::OneWay(teller, node), for_us });
+        let number = self.cut(Cut::OneWay(teller, node));
+        self.undo_after(for_us, Undo::Cut(number));
         for tenths in [4, 6, 8, 9] {
             self.events.after(for_us * tenths / 10, Event::Act(FaultAction::LeadAll { node }));
         }
@@ -217,7 +199,7 @@ impl World {
         self.events.after(for_us, Event::Undo { undo, epoch });
     }
 
-    fn act_on_network(&mut self, action: FaultAction) {
+    fn act_on_network(&mut self, action: FaultAction) -> Checked {
         let now_us = self.now_us();
         match action {
             FaultAction::Cut { cut, for_us } => {
@@ -267,8 +249,9 @@ impl World {
                 self.active_faults.hazard = Some(hazard);
                 self.undo_after(for_us, Undo::Datagrams);
             }
-            _ => {}
+            _ => return self.act_on_disk(action),
         }
+        Ok(())
     }
 
     /// Blocks the paths of a partition and returns its number.
@@ -492,18 +475,4 @@ impl World {
         }
         Ok(())
     }
-}
-
-fn is_of_network(action: FaultAction) -> bool {
-    matches!(
-        action,
-        FaultAction::Cut { .. }
-            | FaultAction::Flap { .. }
-            | FaultAction::Slow { .. }
-            | FaultAction::SlowEverything { .. }
-            | FaultAction::LateAnswers { .. }
-            | FaultAction::Sever { .. }
-            | FaultAction::CorruptBytes { .. }
-            | FaultAction::Datagrams { .. }
-    )
 }

@@ -337,7 +337,7 @@ impl World {
         if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;
         }
-        let mine = self.network.links_of(|party| is_of_node(party, node));
+        let mine = self.network.links_of(|party| matches!(party, Party::Shard { node: of, .. } if of == node));
         for (link, side) in mine {
             let due = match ending {
                 ProcessEnding::PowerLost => self.network.fall_silent(link, side, now_us),
@@ -364,8 +364,4 @@ impl World {
         let attempt = self.nodes[node].starts;
         self.events.after(down_us, Event::Start { node, attempt });
     }
-}
-
-fn is_of_node(party: Party, node: usize) -> bool {
-    matches!(party, Party::Shard { node: of, .. } if of == node)
 }

@@ -3,7 +3,6 @@
 //! Data path: an unrestricted caller costs one comparison.
 //! Invariant: anything that no rule allows is denied.
 
-use std::fmt;
 use std::sync::Arc;
 
 use ringraft_net::keys::{key_behind, prefix_end};
@@ -224,7 +223,8 @@ fn shown(key: &[u8]) -> String {
 }
 
 /// A denial, which names the user and the missing right.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{why}")]
 pub struct Denied {
     why: String,
     is_temporary: bool,
@@ -245,14 +245,6 @@ impl Denied {
     #[must_use]
     pub fn is_temporary(&self) -> bool {
         self.is_temporary
-    }
-}
-
-impl std::error::Error for Denied {}
-
-impl fmt::Display for Denied {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.why)
     }
 }
 

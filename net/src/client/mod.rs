@@ -48,7 +48,7 @@ pub mod watch {
     }
 }
 
-use std::{fmt, net::SocketAddr, time::Duration};
+use std::{net::SocketAddr, time::Duration};
 
 pub use self::core::{Completion, Core};
 use crate::client_library as library;
@@ -82,7 +82,8 @@ fields_of! {
 }
 
 /// Why a request has no result. A write for which no disk has room ends as `DeadlineExceeded`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.in_library())]
 #[allow(missing_docs, reason = "the variants are those of `client_library::ClientError`")]
 pub enum ClientError {
     DeadlineExceeded { outcome_unknown: bool },
@@ -146,14 +147,6 @@ impl ClientError {
         self.in_library().is_fatal()
     }
 }
-
-impl fmt::Display for ClientError {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.in_library().fmt(out)
-    }
-}
-
-impl std::error::Error for ClientError {}
 
 impl From<RequestError> for ClientError {
     fn from(error: RequestError) -> Self {

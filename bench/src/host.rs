@@ -26,6 +26,18 @@ pub struct HostFacts {
     pub disks: Vec<DiskFacts>,
 }
 
+impl HostFacts {
+    /// The machine in one line, without its disks.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let Self { hostname, kernel, processors, processor, memory_bytes, .. } = self;
+        format!(
+            "{hostname}: Linux {kernel}, {processors} x {processor}, {:.0} GiB",
+            *memory_bytes as f64 / 1_073_741_824.0
+        )
+    }
+}
+
 /// A disk that holds server files.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct DiskFacts {

@@ -102,9 +102,15 @@ pub(crate) fn by_percentile_in(size: (u32, u32), title: &str, series: &[Series<'
         .filter(|series| !series.histogram.is_empty())
         .map(|series| PlotLine { name: series.name.as_str(), points: points(series.histogram) })
         .collect();
-    let mut text = String::new();
-    draw_percentiles(&mut text, size, title, &lines).map_err(|error| PlotError(error.to_string()))?;
-    Ok(text)
+    let x_max = lines.iter().flat_map(|line| &line.points).map(|(x, _)| *x).fold(100.0, f64::max);
+    let (y_min, y_max) = bounds(&lines);
+    drawn(size, |area| {
+        let rest = headed(area, title, &lines, &[])?;
+        let mut chart = builder(&rest).build_cartesian_2d((1.0..x_max).log_scale(), (y_min..y_max).log_scale())?;
+        let y = "latency from intended start, ms";
+        mesh(&mut chart, "percentile", &|inverse: &f64| percentile(*inverse), y, &logarithmic)?;
+        draw_lines(&mut chart, &lines)
+    })
 }
 
 /// Draws a plot over time.
@@ -113,15 +119,41 @@ pub fn over_time(plot: &OverTime<'_>) -> Result<String, PlotError> {
 }
 
 pub(crate) fn over_time_in(size: (u32, u32), plot: &OverTime<'_>) -> Result<String, PlotError> {
-    let mut text = String::new();
-    draw_over_time(&mut text, size, plot).map_err(|error| PlotError(error.to_string()))?;
-    Ok(text)
+    let times = plot.lines.iter().flat_map(|line| line.points.iter().map(|(x, _)| *x));
+    let x_max = times.chain(plot.moments.iter().flat_map(|moments| moments.at_s.iter().copied())).fold(1.0, f64::max);
+    let (y_min, y_max) = bounds(&plot.lines);
+    drawn(size, |area| {
+        let rest = headed(area, plot.title, &plot.lines, &plot.moments)?;
+        if plot.logarithmic {
+            let chart = builder(&rest).build_cartesian_2d(0.0..x_max, (y_min..y_max).log_scale())?;
+            fill_over_time(chart, plot, y_min..y_max, &logarithmic)
+        } else {
+            let chart = builder(&rest).build_cartesian_2d(0.0..x_max, 0.0..y_max)?;
+            fill_over_time(chart, plot, 0.0..y_max, &|value: &f64| number(*value))
+        }
+    })
 }
 
 /// Draws lines against operations per second; both axes are logarithmic.
 pub fn over_rate(title: &str, y: &str, lines: &[PlotLine<'_>]) -> Result<String, PlotError> {
+    let rates = || lines.iter().flat_map(|line| &line.points).map(|(rate, _)| *rate);
+    let (x_min, x_max) = (rates().fold(f64::INFINITY, f64::min).clamp(1.0, 1e6), rates().fold(10.0, f64::max));
+    let (y_min, y_max) = bounds(lines);
+    drawn(WIDE, |area| {
+        let rest = headed(area, title, lines, &[])?;
+        let x = (x_min.min(x_max / 10.0)..x_max).log_scale();
+        let mut chart = builder(&rest).build_cartesian_2d(x, (y_min..y_max).log_scale())?;
+        mesh(&mut chart, "operations per second", &logarithmic, y, &logarithmic)?;
+        draw_lines(&mut chart, lines)
+    })
+}
+
+/// The SVG text of what `draw` puts on an area of this size.
+fn drawn(size: (u32, u32), draw: impl FnOnce(&Area<'_>) -> Result<(), DrawError>) -> Result<String, PlotError> {
     let mut text = String::new();
-    draw_over_rate(&mut text, title, y, lines).map_err(|error| PlotError(error.to_string()))?;
+    let area = SVGBackend::with_string(&mut text, size).into_drawing_area();
+    draw(&area).and_then(|()| Ok(area.present()?)).map_err(|error| PlotError(error.to_string()))?;
+    drop(area);
     Ok(text)
 }
 
@@ -145,50 +177,6 @@ fn bounds(lines: &[PlotLine<'_>]) -> (f64, f64) {
     let least = all().map(|(_, y)| *y).fold(f64::INFINITY, f64::min).clamp(LEAST, 1.0);
     let greatest = all().map(|(_, y)| *y).fold(1.0, f64::max) * 1.5;
     (least, greatest)
-}
-
-fn draw_percentiles(text: &mut String, size: (u32, u32), title: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
-    let x_max = lines.iter().flat_map(|line| &line.points).map(|(x, _)| *x).fold(100.0, f64::max);
-    let (y_min, y_max) = bounds(lines);
-    let area = SVGBackend::with_string(text, size).into_drawing_area();
-    let rest = headed(&area, title, lines, &[])?;
-    let mut chart = builder(&rest).build_cartesian_2d((1.0..x_max).log_scale(), (y_min..y_max).log_scale())?;
-    let y = "latency from intended start, ms";
-    mesh(&mut chart, "percentile", &|inverse: &f64| percentile(*inverse), y, &logarithmic)?;
-    draw_lines(&mut chart, lines)?;
-    area.present()?;
-    Ok(())
-}
-
-fn draw_over_rate(text: &mut String, title: &str, y: &str, lines: &[PlotLine<'_>]) -> Result<(), DrawError> {
-    let rates = || lines.iter().flat_map(|line| &line.points).map(|(rate, _)| *rate);
-    let (x_min, x_max) = (rates().fold(f64::INFINITY, f64::min).clamp(1.0, 1e6), rates().fold(10.0, f64::max));
-    let (y_min, y_max) = bounds(lines);
-    let area = SVGBackend::with_string(text, WIDE).into_drawing_area();
-    let rest = headed(&area, title, lines, &[])?;
-    let x = (x_min.min(x_max / 10.0)..x_max).log_scale();
-    let mut chart = builder(&rest).build_cartesian_2d(x, (y_min..y_max).log_scale())?;
-    mesh(&mut chart, "operations per second", &logarithmic, y, &logarithmic)?;
-    draw_lines(&mut chart, lines)?;
-    area.present()?;
-    Ok(())
-}
-
-fn draw_over_time(text: &mut String, size: (u32, u32), plot: &OverTime<'_>) -> Result<(), DrawError> {
-    let times = plot.lines.iter().flat_map(|line| line.points.iter().map(|(x, _)| *x));
-    let x_max = times.chain(plot.moments.iter().flat_map(|moments| moments.at_s.iter().copied())).fold(1.0, f64::max);
-    let (y_min, y_max) = bounds(&plot.lines);
-    let area = SVGBackend::with_string(text, size).into_drawing_area();
-    let rest = headed(&area, plot.title, &plot.lines, &plot.moments)?;
-    if plot.logarithmic {
-        let chart = builder(&rest).build_cartesian_2d(0.0..x_max, (y_min..y_max).log_scale())?;
-        fill_over_time(chart, plot, y_min..y_max, &logarithmic)?;
-    } else {
-        let chart = builder(&rest).build_cartesian_2d(0.0..x_max, 0.0..y_max)?;
-        fill_over_time(chart, plot, 0.0..y_max, &|value: &f64| number(*value))?;
-    }
-    area.present()?;
-    Ok(())
 }
 
 type Area<'b> = DrawingArea<SVGBackend<'b>, plotters::coord::Shift>;
@@ -261,7 +249,11 @@ where
     Y: Ranged<ValueType = f64> + ValueFormatter<f64>,
 {
     mesh(&mut chart, "seconds since the window began", &|seconds: &f64| number(*seconds), plot.y, y_label)?;
-    draw_moments(&mut chart, &plot.moments, y_range)?;
+    for (moments, color) in plot.moments.iter().zip(MOMENTS.iter().cycle()) {
+        let style = color.mix(0.75).stroke_width(1);
+        let upright = |x: &f64| PathElement::new([(*x, y_range.start), (*x, y_range.end)], style);
+        chart.draw_series(moments.at_s.iter().map(upright))?;
+    }
     draw_lines(&mut chart, &plot.lines)
 }
 
@@ -273,24 +265,6 @@ where
     // The first lines are on top of the later ones.
     for (line, color) in lines.iter().zip(COLORS.iter().cycle()).collect::<Vec<_>>().into_iter().rev() {
         chart.draw_series(LineSeries::new(line.points.iter().copied(), color.stroke_width(2)))?;
-    }
-    Ok(())
-}
-
-fn draw_moments<X, Y>(
-    chart: &mut Chart<'_, '_, X, Y>,
-    moments: &[Moments<'_>],
-    y_range: Range<f64>,
-) -> Result<(), DrawError>
-where
-    X: Ranged<ValueType = f64>,
-    Y: Ranged<ValueType = f64>,
-{
-    for (moments, color) in moments.iter().zip(MOMENTS.iter().cycle()) {
-        let style = color.mix(0.75).stroke_width(1);
-        chart.draw_series(
-            moments.at_s.iter().map(|x| PathElement::new([(*x, y_range.start), (*x, y_range.end)], style)),
-        )?;
     }
     Ok(())
 }

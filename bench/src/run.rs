@@ -60,11 +60,8 @@ pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
 /// Runs the load that the flags describe. `servers` are the processes of the ringraft cluster and `endpoints` its
 /// addresses, as in [`ClusterUnderLoad`]. Call [`Ended::write`] to write the output files.
 pub fn run(args: &BenchArgs, servers: &[ServerProcess], endpoints: &[String]) -> Result<Ended, BenchError> {
-    run_until(
-        args,
-        &ClusterUnderLoad { servers, endpoints, ..ClusterUnderLoad::default() },
-        RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) },
-    )
+    let cluster = ClusterUnderLoad { servers, endpoints, ..ClusterUnderLoad::default() };
+    run_until(args, &cluster, RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) })
 }
 
 /// Like [`run`], but sets `begun` when the first window begins, and ends early with a partial report when `stop`

@@ -221,16 +221,8 @@ fn node(node: &NodeReport) -> String {
 
 /// The machine in one line.
 pub(crate) fn host(report: &WholeReport<'_>) -> String {
-    let host = report.host;
-    let mut text = format!(
-        "{}: Linux {}, {} x {}, {:.0} GiB",
-        host.hostname,
-        host.kernel,
-        host.processors,
-        host.processor,
-        host.memory_bytes as f64 / 1_073_741_824.0
-    );
-    for disk in &host.disks {
+    let mut text = report.host.summary();
+    for disk in &report.host.disks {
         let cache = disk.write_cache.as_deref().unwrap_or("unknown");
         let _ = write!(text, "; {} on {} ({}, cache {cache})", disk.filesystem, disk.device, disk.mount_point);
     }

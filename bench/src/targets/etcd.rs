@@ -4,7 +4,7 @@
 //! cost decoding.
 
 use super::channel::{Channel, unary};
-use super::grpc::{Api, Empty, GrpcTarget, kind_of};
+use super::grpc::{Api, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
 use crate::recorder::ErrorKind;
 
@@ -137,8 +137,8 @@ struct MemberListResponse {
 
 impl Api for EtcdApi {
     async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
-        let answer: Result<PutResponse, _> = unary(channel, "/etcdserverpb.KV/Put", PutRequest { key, value }).await;
-        answer.map(|_| Observation::Written).map_err(|status| kind_of(&status))
+        let _: PutResponse = unary(channel, "/etcdserverpb.KV/Put", PutRequest { key, value }).await?;
+        Ok(Observation::Written)
     }
 
     async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
@@ -157,8 +157,7 @@ impl Api for EtcdApi {
             success: Some(RequestOp { range: None, put: Some(PutRequest { key: key.clone(), value }) }),
             failure: Some(RequestOp { range: Some(RangeRequest::of_key(key)), put: None }),
         };
-        let answer: Result<TxnResponse, _> = unary(channel, "/etcdserverpb.KV/Txn", request).await;
-        let TxnResponse { succeeded, response } = answer.map_err(|status| kind_of(&status))?;
+        let TxnResponse { succeeded, response } = unary(channel, "/etcdserverpb.KV/Txn", request).await?;
         let found = response.and_then(|response| response.range).map(|found| found.observation());
         if succeeded { Ok(Observation::Written) } else { found.ok_or(ErrorKind::Protocol) }
     }
@@ -169,8 +168,7 @@ impl Api for EtcdApi {
 
     async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let request = DeleteRangeRequest { key };
-        let answer: Result<DeleteRangeResponse, _> = unary(channel, "/etcdserverpb.KV/DeleteRange", request).await;
-        let answer = answer.map_err(|status| kind_of(&status))?;
+        let answer: DeleteRangeResponse = unary(channel, "/etcdserverpb.KV/DeleteRange", request).await?;
         Ok(if answer.deleted > 0 { Observation::Deleted } else { Observation::Missing })
     }
 
@@ -185,6 +183,6 @@ impl Api for EtcdApi {
 }
 
 async fn range(channel: Channel, request: RangeRequest) -> Result<Observation, ErrorKind> {
-    let answer: Result<RangeResponse, _> = unary(channel, "/etcdserverpb.KV/Range", request).await;
-    answer.map(|found| found.observation()).map_err(|status| kind_of(&status))
+    let found: RangeResponse = unary(channel, "/etcdserverpb.KV/Range", request).await?;
+    Ok(found.observation())
 }

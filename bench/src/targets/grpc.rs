@@ -149,9 +149,7 @@ impl<A: Api> GrpcTarget<A> {
         };
         Ok(Self { api, runtime, channels, shared, queued: Vec::new(), timeout, timer, facts })
     }
-}
 
-impl<A: Api> GrpcTarget<A> {
     fn queue(&mut self, kind: CallKind, operation: &Operation<'_>, tag: u64) -> Result<(), Busy> {
         self.queued.push(QueuedCall { kind, key: operation.key.to_vec(), value: operation.value.to_vec(), tag });
         Ok(())
@@ -197,14 +195,16 @@ async fn connect(address: &str) -> Result<Channel, TargetError> {
 }
 
 /// Classifies a failed call.
-pub(super) fn kind_of(status: &tonic::Status) -> ErrorKind {
-    match status.code() {
-        tonic::Code::ResourceExhausted => ErrorKind::Overloaded,
-        tonic::Code::Unavailable => ErrorKind::Unavailable,
-        tonic::Code::DeadlineExceeded | tonic::Code::Unknown => ErrorKind::OutcomeUnknown,
-        tonic::Code::InvalidArgument => ErrorKind::BadRequest,
-        tonic::Code::Cancelled => ErrorKind::Disconnected,
-        _ => ErrorKind::ServerError,
+impl From<tonic::Status> for ErrorKind {
+    fn from(status: tonic::Status) -> Self {
+        match status.code() {
+            tonic::Code::ResourceExhausted => ErrorKind::Overloaded,
+            tonic::Code::Unavailable => ErrorKind::Unavailable,
+            tonic::Code::DeadlineExceeded | tonic::Code::Unknown => ErrorKind::OutcomeUnknown,
+            tonic::Code::InvalidArgument => ErrorKind::BadRequest,
+            tonic::Code::Cancelled => ErrorKind::Disconnected,
+            _ => ErrorKind::ServerError,
+        }
     }
 }
 

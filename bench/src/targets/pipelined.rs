@@ -251,6 +251,11 @@ impl<W: Wire> PipelinedTarget<W> {
 }
 
 impl Pipeline {
+    /// Sends what is queued, if the connection is in order.
+    fn flush(&mut self, poller: &Poller, token: u64) -> std::io::Result<()> {
+        self.connection.as_mut().filter(|_| !self.mending).map_or(Ok(()), |connection| connection.flush(poller, token))
+    }
+
     /// Drops the connection and schedules another attempt.
     fn retry(&mut self) {
         self.connection = None;
@@ -282,10 +287,7 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
         for number in self.dirty.drain(..) {
             let link = &mut self.links[number];
             link.dirty = false;
-            if let Some(connection) = &mut link.connection
-                && !link.mending
-                && connection.flush(&self.poller, number as u64).is_err()
-            {
+            if link.flush(&self.poller, number as u64).is_err() {
                 self.broken.push(number);
             }
         }
@@ -299,11 +301,7 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
         for &token in &ready {
             let number = token as usize;
             self.receive(number, completions);
-            let link = &mut self.links[number];
-            if let Some(connection) = &mut link.connection
-                && !link.mending
-                && connection.flush(&self.poller, token).is_err()
-            {
+            if self.links[number].flush(&self.poller, token).is_err() {
                 self.broken.push(number);
             }
         }

@@ -80,16 +80,10 @@ fn number(line: &[u8]) -> Result<i64, RespError> {
         [b'-', digits @ ..] => (true, digits),
         digits => (false, digits),
     };
-    if digits.is_empty() || digits.len() > 18 {
+    if digits.is_empty() || digits.len() > 18 || !digits.iter().all(u8::is_ascii_digit) {
         return Err(RespError);
     }
-    let mut value = 0_i64;
-    for &digit in digits {
-        if !digit.is_ascii_digit() {
-            return Err(RespError);
-        }
-        value = value * 10 + i64::from(digit - b'0');
-    }
+    let value = digits.iter().fold(0, |value, digit| value * 10 + i64::from(digit - b'0'));
     Ok(if negative { -value } else { value })
 }
 

@@ -6,7 +6,7 @@
 use ringraft_net::wire::Consistency;
 
 use super::channel::{Channel, unary};
-use super::grpc::{Api, Empty, GrpcTarget, kind_of};
+use super::grpc::{Api, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
 use crate::recorder::ErrorKind;
 
@@ -112,20 +112,18 @@ struct ClusterStatusResponse {
 
 impl Api for RingraftApi {
     async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
-        let answer: Result<PutResponse, _> = unary(channel, "/kv.v1.KVService/Put", PutRequest { key, value }).await;
-        answer.map(|_| Observation::Written).map_err(|status| kind_of(&status))
+        let _: PutResponse = unary(channel, "/kv.v1.KVService/Put", PutRequest { key, value }).await?;
+        Ok(Observation::Written)
     }
 
     async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
         let request = GetRequest { key, consistency: number_of(self.consistency) };
-        let answer: Result<GetResponse, _> = unary(channel, "/kv.v1.KVService/Get", request).await;
-        let GetResponse { found, value } = answer.map_err(|status| kind_of(&status))?;
+        let GetResponse { found, value } = unary(channel, "/kv.v1.KVService/Get", request).await?;
         Ok(Observation::of_read(found.then_some(&value)))
     }
 
     async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
-        let answer: Result<DeleteResponse, _> = unary(channel, "/kv.v1.KVService/Delete", DeleteRequest { key }).await;
-        let answer = answer.map_err(|status| kind_of(&status))?;
+        let answer: DeleteResponse = unary(channel, "/kv.v1.KVService/Delete", DeleteRequest { key }).await?;
         Ok(if answer.existed { Observation::Deleted } else { Observation::Missing })
     }
 
@@ -137,16 +135,15 @@ impl Api for RingraftApi {
         value: Vec<u8>,
     ) -> Result<Observation, ErrorKind> {
         let request = CompareAndSetRequest { key, value, expected_value: Some(expected) };
-        let answer: Result<CompareAndSetResponse, _> = unary(channel, "/kv.v1.KVService/CompareAndSet", request).await;
-        let CompareAndSetResponse { swapped, current } = answer.map_err(|status| kind_of(&status))?;
+        let CompareAndSetResponse { swapped, current } =
+            unary(channel, "/kv.v1.KVService/CompareAndSet", request).await?;
         Ok(if swapped { Observation::Written } else { Observation::of_read(current.as_deref()) })
     }
 
     async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
         let request =
             RangeRequest { start, end: KEYS_END.into(), limit: keys, consistency: number_of(self.consistency) };
-        let answer: Result<RangeResponse, _> = unary(channel, "/kv.v1.KVService/Range", request).await;
-        let answer = answer.map_err(|status| kind_of(&status))?;
+        let answer: RangeResponse = unary(channel, "/kv.v1.KVService/Range", request).await?;
         Ok(Observation::of_read(answer.items.first().map(|item| item.value.as_slice())))
     }
 

@@ -152,11 +152,8 @@ impl TopologyPoller {
             let ask = |address: &str| ask_node(address, &AdminRequest::Topology, PATIENCE).and_then(TopologyView::of);
             let asked: Vec<_> =
                 self.endpoints.iter().map(|address| (address, scope.spawn(move || ask(address)))).collect();
-            let joined = |thread: thread::ScopedJoinHandle<'_, Result<TopologyView>>| match thread.join() {
-                Ok(answer) => answer,
-                Err(_) => Err(anyhow::anyhow!("panicked")),
-            };
-            asked.into_iter().map(|(address, thread)| (address, joined(thread))).collect()
+            let panicked = |_| Err(anyhow::anyhow!("panicked"));
+            asked.into_iter().map(|(address, thread)| (address, thread.join().unwrap_or_else(panicked))).collect()
         });
         let mut errors = Vec::new();
         let mut seen = None::<TopologyView>;

@@ -375,6 +375,18 @@ impl<'a> ChaosStage<'a> {
         self.start_as_it_is(id)
     }
 
+    /// Starts these nodes, one after the other.
+    pub(super) fn start_each(&mut self, ids: &[u64]) -> Result<()> {
+        ids.iter().try_for_each(|id| self.start(*id))
+    }
+
+    /// Starts all nodes. Returns the time until the first acknowledged write.
+    pub(super) fn start_all_and_write(&mut self) -> Result<Duration> {
+        let mark = self.load()?.mark();
+        self.start_each(&self.ids())?;
+        self.first_write(mark)
+    }
+
     /// Starts a node that is down, without clearing its disk faults.
     ///
     /// # Errors

@@ -3,8 +3,8 @@
 //! Invariants checked: the cluster serves again by itself. Every written key can be read. The history is linearizable.
 //! Replicas at the same applied index have the same state. No node panicked or exceeded the memory limit.
 
+use std::fs;
 use std::path::Path;
-use std::{fmt, fs};
 
 use anyhow::{Context, Result, ensure};
 use ringraft_sim::history::History;
@@ -37,14 +37,9 @@ pub struct RunSummary {
 }
 
 /// The history cannot be explained by one order of its calls.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the history is not linearizable")]
 pub struct NotLinearizable;
-
-impl fmt::Display for NotLinearizable {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("the history is not linearizable")
-    }
-}
 
 /// Heals all faults, saves the history in `folder`, and runs the checks.
 ///

@@ -50,9 +50,7 @@ pub(super) fn crawling_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
 pub(super) fn slow_all(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (leader, term) = stage.leader_and_term()?;
     let before = stage.load()?.acknowledged();
-    for id in stage.ids() {
-        stage.fault(id, Settings { delay: VERY_SLOW, ..Settings::default() })?;
-    }
+    fault_all(stage, Settings { delay: VERY_SLOW, ..Settings::default() })?;
     stage.sleep(STALL)?;
     let writes = stage.load()?.acknowledged() - before;
     let after = stage.leader_and_term()?;
@@ -65,17 +63,13 @@ pub(super) fn slow_all(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 pub(super) fn stalled_all(stage: &mut ChaosStage<'_>) -> Result<()> {
-    for id in stage.ids() {
-        stage.fault(id, Settings { stalled: true, ..Settings::default() })?;
-    }
+    fault_all(stage, Settings { stalled: true, ..Settings::default() })?;
     stage.load()?.mark();
     stage.sleep(STALL)?;
     ensure!(stage.load()?.first_after_mark().is_none(), "a write was acknowledged that no disk has");
     stage.note(format!("no disk answers for {STALL:?}, and nothing is acknowledged"));
     let mark = stage.load()?.mark();
-    for id in stage.ids() {
-        stage.fault(id, Settings::default())?;
-    }
+    fault_all(stage, Settings::default())?;
     let took = stage.first_write(mark)?;
     stage.note(format!("all disks answer; first write acknowledged after {took:.2?}"));
     stage.progress(WRITES)
@@ -161,19 +155,14 @@ pub(super) fn read_failure(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 pub(super) fn power_loss(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
-        let ids = stage.ids();
-        let losses: Vec<(u64, Loss)> = ids.iter().map(|id| (*id, loss_of(stage, round, *id))).collect();
+        let losses: Vec<(u64, Loss)> = stage.ids().iter().map(|id| (*id, loss_of(stage, round, *id))).collect();
         let (_, lost) = stage.cut_power(&losses)?;
         stage.note(format!(
             "round {round}: all nodes lose power, {} unflushed sectors are lost, {} are not",
             lost.sectors, lost.kept
         ));
         stage.sleep(Duration::from_millis(300))?;
-        let mark = stage.load()?.mark();
-        for id in &ids {
-            stage.start(*id)?;
-        }
-        let took = stage.first_write(mark)?;
+        let took = stage.start_all_and_write()?;
         stage.note(format!("round {round}: all are back; first write acknowledged after {took:.2?}"));
         stage.serve()?;
         stage.progress(WRITES)?;
@@ -183,15 +172,11 @@ pub(super) fn power_loss(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 pub(super) fn lying(stage: &mut ChaosStage<'_>) -> Result<()> {
     let ids = stage.ids();
-    for id in &ids {
-        stage.fault(*id, Settings { lie: true, ..Settings::default() })?;
-    }
+    fault_all(stage, Settings { lie: true, ..Settings::default() })?;
     stage.progress(WRITES)?;
     stage.cut_power_now(&ids.iter().map(|id| (*id, Loss::All)).collect::<Vec<_>>())?;
     stage.note("all nodes lose power, and with it what their disks said was flushed");
-    for id in &ids {
-        stage.start(*id)?;
-    }
+    stage.start_each(&ids)?;
     stage.serve()
 }
 
@@ -218,9 +203,7 @@ pub(super) fn growing(stage: &mut ChaosStage<'_>) -> Result<()> {
             lost.names
         ));
         written = next;
-        for id in stage.ids() {
-            stage.start(id)?;
-        }
+        stage.start_each(&stage.ids())?;
         stage.serve()?;
         stage.console()?.verify(0, written, GROWING_BYTES)?;
     }
@@ -286,4 +269,8 @@ pub(super) fn slow_recovery(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.note(format!("it catches up in {took:.2?} with a disk slower by {SLOWER:?}; {writes} writes meanwhile"));
     ensure!(writes > 0, "nobody was served while a follower caught up");
     stage.progress(WRITES)
+}
+
+fn fault_all(stage: &ChaosStage<'_>, settings: Settings) -> Result<()> {
+    stage.ids().into_iter().try_for_each(|id| stage.fault(id, settings).map(drop))
 }

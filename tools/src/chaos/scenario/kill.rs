@@ -50,9 +50,7 @@ pub(super) fn leader_kill(stage: &mut ChaosStage<'_>) -> Result<()> {
 pub(super) fn majority(stage: &mut ChaosStage<'_>) -> Result<()> {
     let leader = stage.leader()?;
     let killed = stage.others(&[leader]);
-    for id in &killed {
-        stage.kill(*id)?;
-    }
+    killed.iter().try_for_each(|id| stage.kill(*id).map(drop))?;
     stage.note(format!("nodes {killed:?} are killed, node {leader} is alone"));
     stage.sleep(Duration::from_secs(3))?;
     ensure!(stage.load()?.first_after_mark().is_none(), "a write was acknowledged without a majority");
@@ -66,17 +64,10 @@ pub(super) fn majority(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 pub(super) fn all(stage: &mut ChaosStage<'_>) -> Result<()> {
     for round in 1..=3 {
-        let ids = stage.ids();
-        for id in &ids {
-            stage.kill(*id)?;
-        }
+        stage.ids().into_iter().try_for_each(|id| stage.kill(id).map(drop))?;
         stage.note(format!("round {round}: all are killed"));
         stage.sleep(Duration::from_millis(200))?;
-        let mark = stage.load()?.mark();
-        for id in &ids {
-            stage.start(*id)?;
-        }
-        let took = stage.first_write(mark)?;
+        let took = stage.start_all_and_write()?;
         stage.note(format!("round {round}: all are started; first write acknowledged after {took:.2?}"));
         stage.serve()?;
         stage.progress(KEYS)?;

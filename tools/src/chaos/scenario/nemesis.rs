@@ -138,8 +138,6 @@ fn disk(stage: &mut ChaosStage<'_>, id: u64, settings: Settings, what: &str) -> 
 }
 
 fn start(stage: &mut ChaosStage<'_>, ids: &[u64]) -> Result<String> {
-    for id in ids {
-        stage.start(*id)?;
-    }
+    stage.start_each(ids)?;
     Ok(format!("start of {ids:?}"))
 }

@@ -112,15 +112,8 @@ pub(super) fn bridge(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.progress(WRITES)?;
     // A leader must be elected although the two sides cannot reach each other's candidates.
     for round in 1..=3 {
-        let ids = stage.ids();
-        for id in &ids {
-            stage.kill(*id)?;
-        }
-        let mark = stage.load()?.mark();
-        for id in &ids {
-            stage.start(*id)?;
-        }
-        let took = stage.first_write(mark)?;
+        stage.ids().into_iter().try_for_each(|id| stage.kill(id).map(drop))?;
+        let took = stage.start_all_and_write()?;
         stage.progress(WRITES)?;
         let (leader, term) = stage.leader_and_term()?;
         stage.sleep(LONG)?;

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
-use comfy_table::{Table, presets};
 use ringraft_access::{AccessRole, ClusterRight, Document, KeyRight, User, UserLimits};
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, MayBeMade};
@@ -23,6 +22,7 @@ use self::token::SetToken;
 use super::change::refused;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -349,12 +349,6 @@ fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> 
     }
 }
 
-fn print_table<const N: usize>(header: [&str; N], rows: Vec<[String; N]>) {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(header).add_rows(rows);
-    println!("{table}");
-}
-
 fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
     let document = match ask(target, &AdminRequest::Access, Instant::now() + target.timeout())? {
         AdminReply::Access { text } => Document::decode(text.as_bytes())?,
@@ -382,7 +376,7 @@ fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
     let users = document.users.iter().map(|(name, user)| {
         [name.clone(), joined(&user.roles), joined(&user.certificates), tokens(user), limits(&user.limits)]
     });
-    print_table(["user", "roles", "other certificates", "tokens", "limits"], users.collect());
+    println!("{}", table::headed(["user", "roles", "other certificates", "tokens", "limits"]).add_rows(users));
     let roles = document.roles.iter().map(|(name, role)| {
         let keys = role.keys.iter().map(|(prefix, rights)| {
             let rights: Vec<&str> = rights.iter().map(|right| right.name()).collect();
@@ -391,7 +385,7 @@ fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
         let cluster = role.cluster.iter().map(|right| String::from(right.name()));
         [name.clone(), keys.collect::<Vec<_>>().join(", "), cluster.collect::<Vec<_>>().join(" ")]
     });
-    print_table(["role", "keys", "cluster"], roles.collect());
+    println!("{}", table::headed(["role", "keys", "cluster"]).add_rows(roles));
     println!(
         "{}",
         if document.enforced {

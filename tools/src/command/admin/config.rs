@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
-use comfy_table::{Table, presets};
 use ringraft_engine::config::{Format, NodeArgs, SETTINGS, default_file};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, TopologyPoller};
@@ -12,6 +11,7 @@ use serde_json::{Value, json};
 
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
+use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -177,10 +177,7 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
 }
 
 fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
-    let resolved = match arguments.node.resolve() {
-        Ok(resolved) => resolved,
-        Err(error) => bail!(error),
-    };
+    let resolved = arguments.node.resolve()?;
     let problem = resolved.config.clone().validate().err().map(|error| error.to_string());
     let values = resolved.config.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
@@ -197,8 +194,7 @@ fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
             json!({ "settings": settings, "warnings": resolved.warnings, "valid": problem.is_none(), "error": problem })
         );
     } else {
-        let mut table = Table::new();
-        table.load_preset(presets::NOTHING).set_header(["setting", "value", "from", "new value at"]);
+        let mut table = table::headed(["setting", "value", "from", "new value at"]);
         for (info, (key, value)) in SETTINGS.iter().zip(&values) {
             let at = if info.reload { "reload" } else { "restart" };
             table.add_row([key, value.as_str(), origin(key), at]);

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use comfy_table::{Table, presets};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::wire::AdminRequest;
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
@@ -18,6 +17,7 @@ use super::change::{WaitArgs, refused, shard_addresses};
 use super::relocate::{self, Move};
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
+use crate::command::shared::table;
 
 const LIST_EXAMPLES: &str = "\
 Examples:
@@ -177,14 +177,13 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         println!("{}", serde_json::to_string_pretty(&object)?);
         return Ok(outcome);
     }
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(["node", "state", "addresses", "groups", "votes in group 0"]);
+    let mut table = table::headed(["node", "state", "addresses", "groups", "votes in group 0"]);
     for node in topology.nodes() {
-        let row = MemberRow::of(topology, node);
-        let votes = if row.is_control_voter { "yes" } else { "no" };
-        let (id, addresses, groups) = (row.id.to_string(), row.addresses.join(","), row.groups.to_string());
-        let state = if down.contains(&row.id) { format!("{}, down", row.state) } else { row.state.to_owned() };
-        table.add_row([id.as_str(), &state, &addresses, &groups, votes]);
+        let (id, state) = (node.id.0, state_name(node.state));
+        let state = if down.contains(&id) { format!("{state}, down") } else { state.to_owned() };
+        let groups = admin::groups_of(topology, id).to_string();
+        let votes = if topology.replicas(CONTROL_GROUP).contains(&node.id) { "yes" } else { "no" };
+        table.add_row([id.to_string(), state, node.addresses.join(","), groups, votes.to_owned()]);
     }
     println!("{table}");
     println!("epoch {}, {} group(s)", topology.epoch(), topology.groups());
@@ -201,31 +200,19 @@ fn down(topology: &Topology) -> Vec<u64> {
     })
 }
 
-struct MemberRow<'a> {
-    id: u64,
-    state: &'static str,
-    addresses: &'a [String],
-    groups: usize,
-    is_control_voter: bool,
-}
-
-impl<'a> MemberRow<'a> {
-    fn of(topology: &Topology, node: &'a NodeRecord) -> Self {
-        let state = match node.state {
-            NodeState::Joining => "joining",
-            NodeState::Active => "active",
-            NodeState::Leaving => "leaving",
-        };
-        let is_control_voter = topology.replicas(CONTROL_GROUP).contains(&node.id);
-        let groups = admin::groups_of(topology, node.id.0);
-        Self { id: node.id.0, state, addresses: &node.addresses, groups, is_control_voter }
+fn state_name(state: NodeState) -> &'static str {
+    match state {
+        NodeState::Joining => "joining",
+        NodeState::Active => "active",
+        NodeState::Leaving => "leaving",
     }
 }
 
 fn document(topology: &Topology) -> Value {
     let nodes = topology.nodes().iter().map(|node| {
-        let MemberRow { id, state, addresses, groups, is_control_voter } = MemberRow::of(topology, node);
-        json!({ "id": id, "state": state, "addresses": addresses, "groups": groups, "control_voter": is_control_voter })
+        let (id, state, groups) = (node.id.0, state_name(node.state), admin::groups_of(topology, node.id.0));
+        let votes = topology.replicas(CONTROL_GROUP).contains(&node.id);
+        json!({ "id": id, "state": state, "addresses": node.addresses, "groups": groups, "control_voter": votes })
     });
     let (nodes, removed) = (nodes.collect::<Vec<_>>(), topology.removed());
     json!({ "epoch": topology.epoch(), "groups": topology.groups(), "nodes": nodes, "removed": removed })
@@ -243,9 +230,8 @@ fn tell_of_former(topology: &Topology, removed: u64) {
 /// Asks for a change, and waits until it is complete.
 fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
-    match admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
-        Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
-        Changed::Accepted => {}
+    if let Changed::Refused(reply) = admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
+        return Ok(refused(&reply, target.json));
     }
     let mut watch = TopologyPoller::new(&endpoints);
     if let AdminRequest::RemoveNode { node } = *request

@@ -121,10 +121,6 @@ fn snapshots_of(
     };
     thread::scope(|scope| {
         let asked: Vec<_> = replicas.map(|id| (id.0, scope.spawn(move || take(id)))).collect();
-        let joined = |thread: thread::ScopedJoinHandle<'_, Result<AdminReply>>| match thread.join() {
-            Ok(taken) => taken,
-            Err(_) => Err(anyhow!("panicked")),
-        };
-        asked.into_iter().map(|(id, thread)| (id, joined(thread))).collect()
+        asked.into_iter().map(|(id, thread)| (id, thread.join().unwrap_or_else(|_| Err(anyhow!("panicked"))))).collect()
     })
 }

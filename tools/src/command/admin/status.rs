@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use clap::Args;
-use comfy_table::{Table, presets};
+use comfy_table::Table;
 use ringraft_tools::status::{self, ClusterStatus, ShardStatus};
 
 use super::tls;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
+use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -143,9 +144,7 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
 }
 
 fn table(status: &ClusterStatus) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header([
+    let mut table = table::headed([
         "group",
         "node",
         "shard",
@@ -173,8 +172,6 @@ fn table(status: &ClusterStatus) -> Table {
         }
     }
     rows.sort();
-    rows.into_iter().for_each(|(_, _, row)| {
-        table.add_row(row);
-    });
+    table.add_rows(rows.into_iter().map(|(_, _, row)| row));
     table
 }

@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use comfy_table::{Table, presets};
+use comfy_table::Table;
 use ringraft_tools::authority::{Authority, NODE_DAYS, USER_DAYS};
 use ringraft_tools::protection::{self, NodeProtection, Recommendation};
 use ringraft_tools::status::{self, ClusterStatus};
@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 use crate::command::shared::permissions::keep_files_private;
+use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -150,9 +151,7 @@ fn show(arguments: &Status) -> Result<CommandOutcome> {
 }
 
 fn table(nodes: &[NodeProtection]) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(["node", "tls", "open without TLS", "since start", "certificate ends", "users"]);
+    let mut table = table::headed(["node", "tls", "open without TLS", "since start", "certificate ends", "users"]);
     for node in nodes {
         let ends =
             if node.certificate_ends_s == 0 { "-".to_owned() } else { protection::date(node.certificate_ends_s) };

@@ -112,11 +112,8 @@ fn chosen(arguments: &Chaos) -> Result<Vec<&'static ChaosScenario>> {
     if arguments.scenario.iter().any(|name| name == "all") {
         return Ok(SCENARIOS.iter().collect());
     }
-    let one = |name: &String| match find(name) {
-        Some(scenario) => Ok(scenario),
-        None => Err(Usage::of(format!("there is no scenario {name:?}; `ringraft chaos --list` names them")).into()),
-    };
-    arguments.scenario.iter().map(one).collect()
+    let unknown = |name| Usage::of(format!("there is no scenario {name:?}; `ringraft chaos --list` names them")).into();
+    arguments.scenario.iter().map(|name| find(name).ok_or_else(|| unknown(name))).collect()
 }
 
 fn list(as_json: bool) {

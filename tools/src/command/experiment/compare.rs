@@ -9,11 +9,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use comfy_table::{Table, presets};
 use ringraft_bench::figures::median;
 use serde::Serialize;
 
 use super::reports::{self, System};
+use crate::command::shared::table;
 
 /// The significance level: the accepted rate of false positives.
 const CHANCE_MAX: f64 = 0.1;
@@ -226,9 +226,7 @@ fn outside(rounds: usize) -> usize {
 }
 
 fn tell(comparison: &Comparison) {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(["median of the rounds", "before", "now", "now / before", "interval", "now is"]);
+    let mut table = table::headed(["median of the rounds", "before", "now", "now / before", "interval", "now is"]);
     for figure in &comparison.figures {
         let value = |value: f64| if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") };
         table.add_row([

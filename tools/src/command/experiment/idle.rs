@@ -14,7 +14,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use comfy_table::{Table, presets};
+use comfy_table::Table;
 use ringraft_bench::BenchArgs;
 use ringraft_bench::system::Sampler;
 use ringraft_tools::local_cluster::LocalCluster;
@@ -22,6 +22,7 @@ use ringraft_tools::status::{self, ClusterStatus};
 use serde::Serialize;
 
 use super::local_run::{START_PATIENCE, STOP_PATIENCE, servers};
+use crate::command::shared::table;
 
 /// How long a sleep may go on after ^C.
 const SLICE: Duration = Duration::from_millis(100);
@@ -117,9 +118,8 @@ fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs) -> Resu
 }
 
 fn table(phases: &[Phase]) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(["", "all have a leader", "leaders then", "CPU of all nodes", "leaders later", "memory"]);
+    let mut table =
+        table::headed(["", "all have a leader", "leaders then", "CPU of all nodes", "leaders later", "memory"]);
     let shown = |led: &BTreeMap<u64, usize>| {
         led.iter().map(|(node, count)| format!("n{node} {count}")).collect::<Vec<_>>().join(", ")
     };

@@ -46,18 +46,14 @@ pub(crate) fn run(arguments: &Matrix) -> Result<CommandOutcome> {
 }
 
 fn to_json(report: &MatrixReport) -> Value {
-    let rows: Vec<Value> = report
-        .rows
-        .iter()
-        .map(|(row, counts)| {
-            json!({
-                "ending": row.ending.name(), "damage": row.damage, "replicas": row.replicas,
-                "recovered": counts.recovered, "serves": counts.serves, "stopped": counts.stopped, "lost": counts.lost,
-            })
+    let rows = report.rows.iter().map(|(row, counts)| {
+        json!({
+            "ending": row.ending.name(), "damage": row.damage, "replicas": row.replicas,
+            "recovered": counts.recovered, "serves": counts.serves, "stopped": counts.stopped, "lost": counts.lost,
         })
-        .collect();
+    });
     json!({
-        "rows": rows, "cluster_runs": report.cluster_runs,
+        "rows": rows.collect::<Value>(), "cluster_runs": report.cluster_runs,
         "violations": report.violation_count, "first_violations": report.violations,
     })
 }

@@ -16,7 +16,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use comfy_table::{Table, presets};
+use comfy_table::Table;
 use ringraft_bench::clock::MonotonicClock;
 use ringraft_bench::nodes::WatchNodes;
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunArgs, RunSignals};
@@ -28,6 +28,7 @@ use super::nodes;
 use super::outage::{Outage, OutageKind};
 use super::under_load::{LOAD_MAX, LoadContext, run_under_load};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
+use crate::command::shared::table;
 
 /// Longest a step may take.
 const STEP_PATIENCE: Duration = Duration::from_secs(300);
@@ -263,9 +264,7 @@ fn print(phases: &[Phase], as_json: bool) -> Result<()> {
 }
 
 fn table(phases: &[Phase]) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(["step", "nodes", "time", "operations", "failed", "p50", "p99", "max"]);
+    let mut table = table::headed(["step", "nodes", "time", "operations", "failed", "p50", "p99", "max"]);
     for phase in phases {
         let latencies = [phase.p50_us, phase.p99_us, phase.max_us].map(|us| format!("{:.2} ms", us / 1e3));
         let mut row = vec![phase.step.clone(), phase.nodes.to_string(), format!("{:.1} s", phase.step_ms as f64 / 1e3)];

@@ -8,13 +8,13 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use comfy_table::{Table, presets};
 use ringraft_sim::runner::{Campaign, CampaignSummary, campaign};
 use ringraft_sim::scenario::{SCENARIOS, Scenario, run_scenario};
 use ringraft_sim::{RunOutcome as Run, Statistics, TraceMode, Violation, run_seed};
 use serde_json::json;
 
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
+use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -94,8 +94,7 @@ pub(crate) fn run(arguments: &Sim) -> Result<CommandOutcome> {
 }
 
 fn list() -> CommandOutcome {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
+    let mut table = table::plain();
     for scenario in SCENARIOS {
         table.add_row([scenario.name, scenario.about]);
     }
@@ -215,8 +214,7 @@ fn print_summary(summary: &CampaignSummary) {
 }
 
 fn print_statistics(statistics: &Statistics) {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
+    let mut table = table::plain();
     for (name, count) in statistics.counters() {
         table.add_row([name.replace('_', " "), count.to_string()]);
     }
@@ -247,11 +245,10 @@ mod mutants {
 #[cfg(feature = "mutants")]
 mod mutants {
     use anyhow::Result;
-    use comfy_table::{Table, presets};
     use ringraft_sim::mutation::{Mutant, score, unmutated};
     use serde_json::json;
 
-    use super::{CommandOutcome, Sim, Usage, jobs};
+    use super::{CommandOutcome, Sim, Usage, jobs, table};
 
     pub(super) fn run(arguments: &Sim) -> Result<CommandOutcome> {
         let jobs = jobs(arguments);
@@ -273,9 +270,7 @@ mod mutants {
             let wrong: Vec<_> = wrong.iter().map(|(seed, violation)| json!([seed, violation])).collect();
             println!("{}", serde_json::to_string_pretty(&json!({ "mutants": scores, "unmutated": wrong }))?);
         } else {
-            let mut table = Table::new();
-            table.load_preset(presets::NOTHING);
-            table.set_header(["mutant", "caught by", "seeds", "origin"]);
+            let mut table = table::headed(["mutant", "caught by", "seeds", "origin"]);
             for score in &scores {
                 let seeds = score.seeds_median.map_or_else(|| String::from("-"), |median| median.to_string());
                 let by = score.caught_by.first().map_or("nothing", String::as_str);

@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use comfy_table::{Table, presets};
 use ringraft_bench::duration;
 use ringraft_bench::plot::{self, PlotLine};
 use serde::Serialize;
 
 use super::reports::{self, System};
 use crate::command::shared::outcome::Usage;
+use crate::command::shared::table;
 
 /// A system keeps up with a rate if it answers this share of it.
 const KEEPS_UP: f64 = 0.95;
@@ -181,9 +181,8 @@ fn write(folder: &Path, curve: &Curve<'_>, as_json: &str) -> Result<()> {
 }
 
 fn tell(curve: &Curve<'_>, limit: Duration) {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(["rate", "system", "answered/s", "errors", "p50, ms", "p99, ms", "server CPU, us/op", "steal"]);
+    let mut table =
+        table::headed(["rate", "system", "answered/s", "errors", "p50, ms", "p99, ms", "server CPU, us/op", "steal"]);
     for point in &curve.points {
         for system in &point.systems {
             let optional =

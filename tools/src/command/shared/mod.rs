@@ -6,3 +6,4 @@ pub(super) mod outcome;
 pub(super) mod own_addresses;
 pub(super) mod permissions;
 pub(super) mod removal;
+pub(super) mod table;

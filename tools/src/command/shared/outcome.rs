@@ -28,16 +28,9 @@ impl CommandOutcome {
 }
 
 /// A usage error found after parsing, such as an invalid combination of arguments.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 pub(crate) struct Usage(String);
-
-impl std::error::Error for Usage {}
-
-impl std::fmt::Display for Usage {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
 
 impl Usage {
     /// The same exit code as for arguments that cannot be parsed.

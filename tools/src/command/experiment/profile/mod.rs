@@ -15,7 +15,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::parser::ValueSource;
 use clap::{Args, Command, FromArgMatches};
-use comfy_table::{Table, presets};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, RunSignals, duration};
@@ -32,6 +31,7 @@ use super::local_run::{self, LocalRun};
 use super::reports::{self, ParsedLatency, System};
 use super::under_load::{LOAD_MAX, run_under_load};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+use crate::command::shared::table;
 
 /// The recording itself.
 const DATA: &str = "perf.data";
@@ -366,7 +366,7 @@ fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool,
         let (p50, p99) = (p50 / 1e3, p99 / 1e3);
         println!("{achieved_ops_s:.0} operations/s, {errors} errors, p50 {p50:.2} ms, p99 {p99:.2} ms\n");
     }
-    let mut threads = table(["process", "thread", "CPU, % of a core", "in the kernel"]);
+    let mut threads = table::headed(["process", "thread", "CPU, % of a core", "in the kernel"]);
     for thread in report.threads.iter().filter(|thread| thread.cpu_percent >= SHOWN_PERCENT_MIN) {
         let percent = [thread.cpu_percent, thread.kernel_percent].map(|percent| format!("{percent:.1}"));
         threads.add_row([thread.process.as_str(), &thread.thread, &percent[0], &percent[1]]);
@@ -375,7 +375,7 @@ fn tell(report: &ProfileReport, comparison: Option<&Comparison>, is_whole: bool,
     match comparison {
         Some(comparison) => tell_comparison(comparison),
         None => {
-            let mut functions = table(["own time, %", "function"]);
+            let mut functions = table::headed(["own time, %", "function"]);
             for function in &report.functions {
                 functions.add_row([format!("{:.1}", function.own_percent), readable(&function.name)]);
             }
@@ -398,7 +398,7 @@ fn tell_comparison(comparison: &Comparison) {
         Per::Second => ("ms per second", 1e6),
     };
     let value = |ns: f64| format!("{:.3}", ns / scale);
-    let mut functions = table(["before", "now", "change", unit]);
+    let mut functions = table::headed(["before", "now", "change", unit]);
     let all = (comparison.before_ns, comparison.now_ns, String::from("all functions"));
     let each = comparison.functions.iter();
     let each = each.map(|changed| (changed.before_ns, changed.now_ns, readable(&changed.function)));
@@ -406,13 +406,6 @@ fn tell_comparison(comparison: &Comparison) {
         functions.add_row([value(before), value(now), format!("{:+.3}", (now - before) / scale), name]);
     }
     println!("{functions}\n");
-}
-
-fn table(head: impl IntoIterator<Item = &'static str>) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
-    table.set_header(head);
-    table
 }
 
 fn readable(function: &str) -> String {

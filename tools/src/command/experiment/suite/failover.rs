@@ -13,7 +13,7 @@ use ringraft_tools::status;
 use serde::Serialize;
 use serde_json::json;
 
-use super::section::{self, Grid, Section};
+use super::section::{self, Grid, Section, seconds};
 use super::testbed::{LoadContext, PATIENCE, Testbed};
 
 /// The time between two kills.
@@ -49,10 +49,7 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     let rounds = testbed.suite.rounds;
     let load = BenchArgs { timeout: Duration::from_secs(30), ..testbed.load()? };
     let (sampled, kills) = testbed.run_during(&load, |context| {
-        let mut kills = Vec::new();
-        for _ in 0..rounds {
-            kills.push(kill(context)?);
-        }
+        let kills = (0..rounds).map(|_| kill(context)).collect::<Result<Vec<_>>>()?;
         context.sleep(CALM)?;
         Ok(kills)
     })?;
@@ -123,10 +120,6 @@ fn fill(section: &mut Section, sampled: &Sampled, kills: &[Kill]) -> Result<()> 
         .plots
         .push(section::percentiles("puts while leaders are killed: latency by percentile", &[("put", sampled)])?);
     Ok(())
-}
-
-fn seconds(at_ns: u64, start_ns: u64) -> f64 {
-    at_ns.saturating_sub(start_ns) as f64 / 1e9
 }
 
 fn round(kill: &Kill, sampled: &Sampled) -> FailoverRound {

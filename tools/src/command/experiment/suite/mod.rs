@@ -66,15 +66,6 @@ enum Name {
 }
 
 impl Name {
-    const ALL: [Self; 6] = [
-        Self::WriteLatency,
-        Self::ReadLatency,
-        Self::DeleteLatency,
-        Self::FailoverTime,
-        Self::StaleReads,
-        Self::SlowFollowerRecovery,
-    ];
-
     fn run(self, testbed: &mut Testbed<'_>) -> Result<Section> {
         match self {
             Self::WriteLatency => latency::write(testbed),
@@ -139,8 +130,8 @@ pub(crate) struct Suite {
 impl Suite {
     /// The selected benchmarks in run order, without duplicates.
     fn chosen(&self) -> Vec<Name> {
-        let all = if self.names.is_empty() { Name::ALL.to_vec() } else { self.names.clone() };
-        all.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
+        let is_chosen = |name: &Name| self.names.is_empty() || self.names.contains(name);
+        Name::value_variants().iter().copied().filter(is_chosen).collect()
     }
 }
 
@@ -229,16 +220,8 @@ impl SuiteReport {
     }
 
     fn machine(&self) -> String {
-        let host = &self.host;
-        let mut text = format!(
-            "{}: Linux {}, {} x {}, {:.0} GiB",
-            host.hostname,
-            host.kernel,
-            host.processors,
-            host.processor,
-            host.memory_bytes as f64 / 1_073_741_824.0
-        );
-        for disk in &host.disks {
+        let mut text = self.host.summary();
+        for disk in &self.host.disks {
             let cache = disk.write_cache.as_deref().unwrap_or("unknown");
             text.push_str(&format!("; {} on {} (write cache: {cache})", disk.filesystem, disk.device));
         }
@@ -292,7 +275,7 @@ mod tests {
 
     #[test]
     fn names_are_chosen_once_and_in_order() {
-        assert_eq!(parse(&[]).unwrap().chosen(), Name::ALL);
+        assert_eq!(parse(&[]).unwrap().chosen(), Name::value_variants());
         let some = parse(&["stale_reads", "write_latency", "stale_reads"]).unwrap();
         assert_eq!(some.chosen(), [Name::WriteLatency, Name::StaleReads]);
         assert!(parse(&["write-latency"]).is_err() && parse(&["--rate", "0"]).is_err());

@@ -135,6 +135,10 @@ pub(super) fn loads(columns: &[(&str, &Sampled)]) -> Grid {
     grid
 }
 
+pub(super) fn seconds(at_ns: u64, start_ns: u64) -> f64 {
+    at_ns.saturating_sub(start_ns) as f64 / 1e9
+}
+
 fn none() -> String {
     "-".to_owned()
 }

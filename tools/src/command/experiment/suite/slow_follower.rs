@@ -15,7 +15,7 @@ use ringraft_bench::samples::{self, OperationSample};
 use serde::Serialize;
 use serde_json::json;
 
-use super::section::{self, Grid, Plot, Section};
+use super::section::{self, Grid, Plot, Section, seconds};
 use super::testbed::Testbed;
 use crate::command::experiment::outage::{Outage, OutageKind};
 
@@ -56,10 +56,6 @@ pub(super) fn run(testbed: &mut Testbed<'_>) -> Result<Section> {
     section.expect_no_errors("slow_follower_recovery", &sampled);
     fill(&mut section, &sampled, &absences)?;
     Ok(section)
-}
-
-fn seconds(at_ns: u64, start_ns: u64) -> f64 {
-    at_ns.saturating_sub(start_ns) as f64 / 1e9
 }
 
 impl OutageKind {

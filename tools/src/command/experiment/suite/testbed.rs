@@ -63,7 +63,8 @@ impl<'a> Testbed<'a> {
     /// An open loop of puts as the command line describes it.
     pub(super) fn load(&self) -> Result<BenchArgs> {
         let command = <BenchArgs as clap::Args>::augment_args(Command::new("bench")).no_binary_name(true);
-        let defaults = <BenchArgs as FromArgMatches>::from_arg_matches(&command_defaults(command)?)?;
+        let matches = command.try_get_matches_from(std::iter::empty::<&str>()).context("the defaults of a load")?;
+        let defaults = BenchArgs::from_arg_matches(&matches)?;
         let suite = self.suite;
         let (rate, duration, warmup, seed) = (suite.rate, suite.duration, suite.warmup, suite.seed);
         Ok(BenchArgs { rate, duration, warmup, seed, value_size: suite.value_size, keys: suite.keys, ..defaults })
@@ -71,16 +72,10 @@ impl<'a> Testbed<'a> {
 
     /// Runs a load to its end.
     pub(super) fn run(&mut self, load: &BenchArgs) -> Result<Sampled> {
-        let begun = AtomicBool::new(false);
+        let signals = RunSignals { begun: &AtomicBool::new(false), stop: self.stop };
         let (processes, endpoints) = (servers(&mut self.local.cluster), self.endpoints());
         let clock = MonotonicClock::start();
-        let sampled = ringraft_bench::run_sampled(
-            load,
-            &processes,
-            &endpoints,
-            clock,
-            RunSignals { begun: &begun, stop: self.stop },
-        )?;
+        let sampled = ringraft_bench::run_sampled(load, &processes, &endpoints, clock, signals)?;
         ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
         self.devices.extend(&sampled.devices);
         Ok(sampled)
@@ -96,16 +91,9 @@ impl<'a> Testbed<'a> {
         let (processes, endpoints) = (servers(&mut self.local.cluster), self.endpoints());
         let (begun, done) = (AtomicBool::new(false), AtomicBool::new(false));
         let clock = MonotonicClock::start();
+        let signals = RunSignals { begun: &begun, stop: &done };
         let (sampled, worked) = thread::scope(|scope| {
-            let loading = scope.spawn(|| {
-                ringraft_bench::run_sampled(
-                    &load,
-                    &processes,
-                    &endpoints,
-                    clock,
-                    RunSignals { begun: &begun, stop: &done },
-                )
-            });
+            let loading = scope.spawn(|| ringraft_bench::run_sampled(&load, &processes, &endpoints, clock, signals));
             let mut context = LoadContext {
                 cluster: &mut self.local.cluster,
                 clock,
@@ -127,8 +115,4 @@ impl<'a> Testbed<'a> {
         self.devices.extend(&sampled.devices);
         Ok((sampled, worked?))
     }
-}
-
-fn command_defaults(command: Command) -> Result<clap::ArgMatches> {
-    command.try_get_matches_from(std::iter::empty::<&str>()).context("the defaults of a load")
 }

@@ -19,13 +19,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use comfy_table::{Table, presets};
+use comfy_table::Table;
 use serde_json::json;
 
 use self::machine::Machine;
 use self::tree::Tree;
 use super::place::NodeLocation;
 use crate::command::shared::outcome::{CommandOutcome, Usage};
+use crate::command::shared::table;
 
 pub(crate) use self::advice::{Advice, Remedy, Requires, SettingVerdict, TunedNode};
 
@@ -128,8 +129,7 @@ pub(crate) fn run(arguments: &Tune) -> Result<CommandOutcome> {
 
 /// Commands are never wrapped, so that they can be copied.
 fn table(advice: &[Advice]) -> Table {
-    let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
+    let mut table = table::plain();
     for one in advice {
         let verdict = match one.verdict {
             SettingVerdict::Good => "ok",

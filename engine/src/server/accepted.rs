@@ -29,7 +29,7 @@ use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
 use super::refusal::ConnectionRefusal;
 use super::send_buffers::{ClientSender, To};
 use super::{HostCommand, Notice, ShardServer, known_otherwise};
-use crate::ports::clients::ConnectionId;
+use crate::ports::clients::{ConnectionId, Resume};
 use crate::ports::io::Now;
 use crate::shard::board::{Board, NodeBoard};
 
@@ -56,6 +56,8 @@ pub struct AcceptedConnection<L> {
     is_here: bool,
     role: RemoteRole,
     speaks_redis: bool,
+    /// Commands wait behind a blocking one. The host must offer them again, also if no more bytes arrive.
+    pub(crate) has_deferred: bool,
     proof: Proof,
     partial_frame: PartialFrameId,
     /// Its number among the connections in their handshake, from the first call of `greet` on.
@@ -178,6 +180,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             is_here: to.to_canonical() == from,
             role: RemoteRole::Unknown,
             speaks_redis: false,
+            has_deferred: false,
             proof: Proof::NotAsked,
             partial_frame: PartialFrameId::default(),
             pending: None,
@@ -401,6 +404,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         if self.shard.clients().is_full(*id) {
             return AfterReceive::Full;
         }
+        connection.has_deferred =
+            waiting > 0 && self.shard.clients().queue(*id).is_some_and(|queue| queue.resume == Resume::AtTick);
         let may_defer = pattern.note_read(count, READ_BYTES_MIN, waiting, now.clock_us);
         if may_defer && self.shard.next_look_us().is_some() {
             self.deferred.push(connection.link.clone());

@@ -34,6 +34,7 @@ mod operator;
 mod other_names;
 mod raw;
 mod recover;
+mod redis_pipeline;
 mod released_data;
 mod room;
 mod scripts;

@@ -213,6 +213,15 @@ impl ShardHost {
             let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
             self.work.raise();
             let read = match taken {
+                // A blocked client is still read, with each tick, so that its end is noticed.
+                AfterReceive::Read if connection.has_deferred && !link.has_ended() => {
+                    let Some(read) = link.stream().read_now(&mut received, READ_BYTES_MIN).transpose() else {
+                        link.relieved().await;
+                        count = 0;
+                        continue;
+                    };
+                    read
+                }
                 AfterReceive::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
                 AfterReceive::Rest => read_rested(link, &mut received).await,
                 AfterReceive::Full if !link.has_ended() => {

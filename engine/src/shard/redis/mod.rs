@@ -43,8 +43,7 @@ use self::script_runs::ScriptRunner;
 use self::scripts::ScriptCache;
 use self::server::Server;
 use self::session::Sessions;
-use self::table::CommandAction;
-use self::transaction::TransactionCommand;
+use self::table::{CommandAction, Here, TransactionCommand};
 use super::admission::RequestBatch;
 use crate::ports::clients::{Awaits, ConnectionId, Resume, Then};
 use crate::ports::protocol_error::ClientError;
@@ -163,7 +162,8 @@ impl Commands {
             }
             work += 1 + client.unsent_bytes().saturating_sub(unsent_bytes) / WORK_BYTES;
         }
-        Ok(if client.unsent_bytes() == 0 && client.queue.is_idle() { Resume::AtTick } else { Resume::AfterReplies })
+        let awaits_no_reply = client.queue.is_blocked() || client.unsent_bytes() == 0 && client.queue.is_idle();
+        Ok(if awaits_no_reply { Resume::AtTick } else { Resume::AfterReplies })
     }
 
     fn run(&mut self, client: &mut Connection<'_>, words: &Words<'_>) -> Next {
@@ -210,7 +210,7 @@ impl Commands {
             }
             CommandAction::Here(action) => {
                 let next = self.server.answer(client, action, words, &mut self.cache, self.blocked.len());
-                if action != table::Here::Script && matches!(next, Next::Taken | Next::Ends) {
+                if action != Here::Script && matches!(next, Next::Taken | Next::Ends) {
                     self.scripts.note_others(client.shard.now.clock_us);
                 }
                 next

@@ -3,8 +3,6 @@
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::redis::reply;
 
-use super::transaction::TransactionCommand;
-
 /// Limit on the bytes of a name that an error message quotes.
 const SHOWN_BYTES_MAX: usize = 128;
 
@@ -28,6 +26,16 @@ pub(super) enum CommandAction {
     Script(Eval),
     /// The server, the cluster or the connection: the shard answers.
     Here(Here),
+}
+
+/// A command that controls a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TransactionCommand {
+    Begin,
+    Execute,
+    Discard,
+    Watch,
+    Unwatch,
 }
 
 /// How a command specifies its script.

@@ -14,17 +14,8 @@ use super::connection::{Connection, Next};
 use super::data::DataRequest;
 use super::port::Responder;
 use super::session::Transaction;
+use super::table::TransactionCommand;
 use crate::ports::clients::Then;
-
-/// A command that controls a transaction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum TransactionCommand {
-    Begin,
-    Execute,
-    Discard,
-    Watch,
-    Unwatch,
-}
 
 pub(super) fn control(client: &mut Connection<'_>, step: TransactionCommand, words: &Words<'_>) -> Next {
     let error = match (step, client.session.transaction.is_some()) {

@@ -9,7 +9,8 @@ use ringraft_net::buffer::ReceiveBuffer;
 
 use crate::metrics::counters::Counters;
 
-const SPARE_BUFFERS_MAX: usize = 64;
+/// Enough for a thousand connections with a write in flight each. A new buffer must be zeroed, which costs more than a put.
+const SPARE_BYTES_MAX: u64 = 32 << 20;
 
 /// The buffers of a shard that no connection owns.
 #[derive(Debug, Default)]
@@ -28,8 +29,13 @@ impl RequestBuffers {
         spare.unwrap_or_else(|| Rc::new(ReceiveBuffer::new()))
     }
 
-    /// Keeps a buffer that requests may refer to.
-    pub(super) fn hold(&mut self, buffer: Rc<ReceiveBuffer>) {
+    /// Takes a buffer back after its requests were admitted. It is held for as long as writes refer to it.
+    pub(super) fn hold(&mut self, mut buffer: Rc<ReceiveBuffer>) {
+        if let Some(unused) = Rc::get_mut(&mut buffer) {
+            unused.clear();
+            self.spare_bytes += buffer.capacity();
+            return self.spare.push(buffer);
+        }
         self.held_bytes += buffer.capacity();
         self.held.push(buffer);
     }
@@ -47,16 +53,63 @@ impl RequestBuffers {
 
     /// Takes back the buffers that no request refers to any more. It keeps up to `spare_bytes_max` of them.
     pub(super) fn reclaim(&mut self, spare_bytes_max: u64) {
-        self.held.retain_mut(|held| {
-            let Some(buffer) = Rc::get_mut(held) else { return true };
+        for mut buffer in self.held.extract_if(.., |buffer| Rc::strong_count(buffer) == 1) {
+            Rc::get_mut(&mut buffer).into_iter().for_each(ReceiveBuffer::clear);
             self.held_bytes -= buffer.capacity();
-            if self.spare.len() < SPARE_BUFFERS_MAX && ((self.spare_bytes + buffer.capacity()) as u64) < spare_bytes_max
-            {
-                buffer.clear();
-                self.spare_bytes += buffer.capacity();
-                self.spare.push(Rc::clone(held));
-            }
-            false
-        });
+            self.spare_bytes += buffer.capacity();
+            self.spare.push(buffer);
+        }
+        while self.spare_bytes as u64 >= spare_bytes_max.min(SPARE_BYTES_MAX)
+            && let Some(buffer) = self.spare.pop()
+        {
+            self.spare_bytes -= buffer.capacity();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Holds a write of each of `count` connections, and ends them all. Returns the buffers that had to be allocated.
+    fn round(buffers: &mut RequestBuffers, count: usize, spare_bytes_max: u64) -> u64 {
+        let mut counters = Counters::default();
+        let write = |_| {
+            let mut buffer = buffers.take(&mut counters);
+            let unshared = Rc::get_mut(&mut buffer).unwrap();
+            assert!(unshared.filled().is_empty());
+            unshared.spare(32 << 10);
+            unshared.fill(100);
+            buffers.hold(Rc::clone(&buffer));
+            buffer
+        };
+        let writes: Vec<_> = (0..count).map(write).collect();
+        buffers.reclaim(spare_bytes_max);
+        assert_eq!(buffers.held_bytes(), count as u64 * (32 << 10));
+        drop(writes);
+        buffers.reclaim(spare_bytes_max);
+        assert_eq!(buffers.held_bytes(), 0);
+        counters.buffers_allocated
+    }
+
+    #[test]
+    fn the_buffers_of_many_connections_are_reused_within_a_bound() {
+        let mut buffers = RequestBuffers::default();
+        assert_eq!([round(&mut buffers, 1_000, u64::MAX), round(&mut buffers, 1_000, u64::MAX)], [1_000, 0]);
+        round(&mut buffers, 2_000, u64::MAX);
+        assert!(buffers.bytes() as u64 <= SPARE_BYTES_MAX);
+        round(&mut buffers, 10, 1 << 20);
+        assert!(buffers.bytes() <= 1 << 20);
+    }
+
+    #[test]
+    fn a_buffer_without_a_write_is_free_at_once() {
+        let (mut buffers, mut counters) = (RequestBuffers::default(), Counters::default());
+        for _ in 0..3 {
+            let mut buffer = buffers.take(&mut counters);
+            Rc::get_mut(&mut buffer).unwrap().extend(b"a read");
+            buffers.hold(buffer);
+        }
+        assert_eq!((counters.buffers_allocated, buffers.held_bytes(), buffers.bytes()), (1, 0, 6));
     }
 }

@@ -37,6 +37,7 @@ pub(crate) use self::growth::Growth;
 use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
+pub(crate) use self::store::PREFETCH_KEYS_MAX;
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::stream::SnapshotHead;
 pub(crate) use self::stream::key_reader::LogOffsets;
@@ -231,7 +232,7 @@ impl StateMachine {
         let mut window = PrefetchWindow::of(payload);
         while window.advance() {
             if window.requests().len() > 1 {
-                self.store.prefetch(window.requests().filter_map(|(_, request)| request.operations().next()?.key()));
+                self.prefetch(window.requests().map(|(_, request)| request));
             }
             for (position, request) in window.requests() {
                 self.apply(index, position, request, &mut reply);
@@ -241,6 +242,12 @@ impl StateMachine {
         self.written_bytes += self.entry_written_bytes;
         self.last_applied = EntryId { term, index };
         Ok(())
+    }
+
+    /// Fetches the first key of each request into the CPU caches, for up to [`PREFETCH_KEYS_MAX`] requests together.
+    #[inline]
+    pub(crate) fn prefetch<'a>(&self, requests: impl Iterator<Item = &'a ArchivedRequest>) {
+        self.store.prefetch(requests.filter_map(|request| request.operations().next()?.key()));
     }
 
     /// Applies one request. The result must depend only on the log, so the leader's checks are repeated.

@@ -41,7 +41,7 @@ use super::stream::copy_on_write::Copying;
 use super::{RESERVED, digest};
 
 /// Maximum number of keys that are prefetched together.
-pub(super) const PREFETCH_KEYS_MAX: usize = 16;
+pub(crate) const PREFETCH_KEYS_MAX: usize = 16;
 /// A processor fetches memory in pieces of this size.
 const CACHE_LINE_BYTES: usize = 64;
 

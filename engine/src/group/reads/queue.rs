@@ -63,7 +63,7 @@ pub(super) struct ReadBatch {
 
 impl ReadBatch {
     /// The requesters with their requests, in order of arrival.
-    pub(super) fn requests(&self) -> impl Iterator<Item = (Requester, &[u8])> {
+    pub(super) fn requests(&self) -> impl ExactSizeIterator<Item = (Requester, &[u8])> {
         let mut rest = self.bytes.as_slice();
         self.reads.iter().map(move |&(requester, length)| {
             let request;

@@ -19,6 +19,7 @@ use crate::group::rules;
 use crate::metrics::record::Rejection;
 use crate::ports::clients::Requester;
 use crate::ports::io::{RETRY_AFTER_US, Replies};
+use crate::state_machine::PREFETCH_KEYS_MAX;
 
 const NOT_EXPIRED_YET: &str = "keys have expired by the clock of this node, but the log has not removed them yet; \
                                ask again, and compare the clocks of the nodes if this goes on";
@@ -256,9 +257,15 @@ impl ReadServer<'_> {
     }
 
     fn finish(&mut self, batch: ReadBatch, handle: impl Fn(&mut Self, &[u8], Requester)) {
-        for (requester, request) in batch.requests() {
+        let mut ahead = batch.requests();
+        for (number, (requester, request)) in batch.requests().enumerate() {
+            if number % PREFETCH_KEYS_MAX == 0 && ahead.len() > 1 {
+                let next = ahead.by_ref().take(PREFETCH_KEYS_MAX);
+                self.state.machine().prefetch(next.flat_map(|(_, request)| wire::view_request(request)));
+            }
             handle(self, request, requester);
         }
+        drop(ahead);
         self.reads.queue.recycle(batch);
     }
 

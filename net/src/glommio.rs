@@ -150,6 +150,11 @@ impl Connection {
         socket::configure(&*self.0.stream.borrow(), options)
     }
 
+    /// Lends the descriptor of its socket.
+    pub fn with_descriptor<T>(&self, act: impl FnOnce(BorrowedFd<'_>) -> T) -> T {
+        act(self.0.stream.borrow().descriptor())
+    }
+
     /// Performs the TLS handshake of `session`. On entry, `received` holds the bytes already read. On return, it holds
     /// the plaintext that followed the handshake.
     ///

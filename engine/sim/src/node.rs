@@ -272,6 +272,8 @@ pub(crate) struct SimHost {
     pub(crate) tick_missed: bool,
     /// When the shard wants its next turn, on the node's clock.
     pub(crate) alarm_us: Option<u64>,
+    /// The server has deferred a client. Until it returns them, no client that [rests](InboundLink::rests) is read.
+    pub(crate) is_deferring: bool,
     pub(crate) completions: Vec<DiskCompletion<Buffer>>,
     pub(crate) accepted: BTreeMap<LinkId, InboundLink>,
     pub(crate) dialed: BTreeMap<LinkId, Dialed>,
@@ -295,6 +297,7 @@ impl SimHost {
             turn_scheduled: false,
             tick_missed: false,
             alarm_us: None,
+            is_deferring: false,
             completions: Vec::new(),
             accepted: BTreeMap::new(),
             dialed: BTreeMap::new(),
@@ -331,6 +334,8 @@ pub(crate) struct InboundLink {
     /// Bytes that came since the server last took any.
     pub(crate) unread: usize,
     pub(crate) reading: Reading,
+    /// It was told to rest after its last read, and had sent nothing when the clients were polled.
+    pub(crate) rests: bool,
 }
 
 /// The state of a connection's reader.

@@ -2,14 +2,16 @@
 //!
 //! Data path 1/9 and 9/9 (sockets), 6a/9 (disk completions).
 //! Tasks: one acceptor, one reader and one writer per client, one reader per accepted link, two per link to a peer, one
-//! ticker, one turn task.
+//! for each of the two sets of client sockets, one ticker, one turn task.
 //! Invariants: all tasks run in one queue without preemption; nothing wakes this executor from another thread; the server is
 //! borrowed for one call at a time, never across an await.
 
 mod accept;
 mod peer;
+mod readiness;
 
 use std::cell::{Cell, RefCell};
+use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,6 +22,7 @@ use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
+use self::readiness::SocketSet;
 use super::NodeContext;
 use super::clock::now;
 use super::signal::{Alarm, Signal};
@@ -41,15 +44,15 @@ struct ConnectionEnds {
     writable: Signal,
     /// Raised when queued output was sent, so that requests held by back-pressure may proceed.
     relieved: Signal,
-    /// Raised when a client whose reads are deferred may be read again.
-    looked_at: Signal,
+    /// Raised when a client has sent something that may be read now.
+    readable: Signal,
     ended: Cell<bool>,
 }
 
 impl ConnectionHandle {
     pub(super) fn new(stream: Connection) -> Self {
-        let (writable, relieved, looked_at) = (Signal::default(), Signal::default(), Signal::default());
-        Self(Rc::new(ConnectionEnds { stream, writable, relieved, looked_at, ended: Cell::new(false) }))
+        let (writable, relieved, readable) = (Signal::default(), Signal::default(), Signal::default());
+        Self(Rc::new(ConnectionEnds { stream, writable, relieved, readable, ended: Cell::new(false) }))
     }
 
     pub(super) fn stream(&self) -> &Connection {
@@ -60,7 +63,7 @@ impl ConnectionHandle {
     pub(super) fn hang_up(&self) {
         self.0.ended.set(true);
         self.0.stream.close();
-        for signal in [&self.0.writable, &self.0.relieved, &self.0.looked_at] {
+        for signal in [&self.0.writable, &self.0.relieved, &self.0.readable] {
             signal.raise();
         }
     }
@@ -73,11 +76,6 @@ impl ConnectionHandle {
     pub(super) async fn relieved(&self) {
         self.0.relieved.wait().await;
     }
-
-    /// Waits until the next poll of the clients or until the connection is closed.
-    pub(super) async fn looked_at(&self) {
-        self.0.looked_at.wait().await;
-    }
 }
 
 /// State shared by the tasks of one executor.
@@ -85,6 +83,13 @@ pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
     completions: DiskCompletions,
+    /// The clients that are read at once, and those that were last told to [rest](crate::server::AfterReceive::Rest).
+    prompt: SocketSet,
+    resting: SocketSet,
+    /// Whether the server has deferred a client. Until it returns them, none of `resting` is read.
+    is_deferring: Cell<bool>,
+    /// Raised when that has ended.
+    has_looked: Signal,
     pub(super) failed: RefCell<Option<Fatal>>,
     pub(super) finished: Signal,
     counter: Arc<AtomicU64>,
@@ -100,17 +105,21 @@ impl ShardHost {
         completions: DiskCompletions,
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
-    ) -> Rc<Self> {
-        Rc::new(Self {
+    ) -> io::Result<Rc<Self>> {
+        Ok(Rc::new(Self {
             server: RefCell::new(server),
             work,
             completions,
+            prompt: SocketSet::new()?,
+            resting: SocketSet::new()?,
+            is_deferring: Cell::new(false),
+            has_looked: Signal::default(),
             failed: RefCell::new(None),
             finished: Signal::default(),
             counter,
             disk: Cell::default(),
             node,
-        })
+        }))
     }
 
     /// Exchanges state with the node's other shards through the board.
@@ -189,9 +198,34 @@ impl ShardHost {
 
     /// Wakes the deferred readers if a poll is due. Returns whether it woke any.
     fn wake_resting(&self, now_us: u64) -> bool {
-        let resting = self.server.borrow_mut().clients_to_read(now_us);
-        resting.iter().for_each(|link| link.0.looked_at.raise());
-        !resting.is_empty()
+        if self.server.borrow_mut().clients_to_read(now_us).is_empty() {
+            return false;
+        }
+        self.is_deferring.set(false);
+        let has_woken = self.resting.wake_readers();
+        self.has_looked.raise();
+        has_woken
+    }
+
+    /// Wakes the readers of the clients that are read at once, for as long as the node lives.
+    pub(super) async fn watch_prompt_forever(self: Rc<Self>) {
+        loop {
+            self.prompt.readable().await;
+            self.prompt.wake_readers();
+        }
+    }
+
+    /// The same for resting clients, while the server defers none.
+    pub(super) async fn watch_resting_forever(self: Rc<Self>) {
+        loop {
+            self.resting.readable().await;
+            if !self.is_deferring.get() && self.resting.wake_readers() {
+                futures_lite::future::yield_now().await; // they may be deferred
+            }
+            while self.is_deferring.get() {
+                self.has_looked.wait().await;
+            }
+        }
     }
 
     /// Starts the sends of this turn: one write for each connection.

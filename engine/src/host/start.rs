@@ -133,12 +133,15 @@ async fn run_shard(
         connections_per_address_max: config.connections_per_address_max as usize,
         stop_ticks_max: config.ticks(STOP_MS),
     };
-    let host = ShardHost::new(ShardServer::new(machine, local), work, completions, counter, node);
+    let host = ShardHost::new(ShardServer::new(machine, local), work, completions, counter, node)
+        .map_err(|error| start_error(format!("cannot watch the sockets of clients (epoll): {error}")))?;
     host.exchange(); // the links
     let acceptor = glommio::spawn_local(accept_forever(Rc::clone(&host), listener)).detach();
     let tick = Duration::from_millis(config.tick_ms);
     glommio::spawn_local(Rc::clone(&host).tick_forever(tick)).detach();
     glommio::spawn_local(Rc::clone(&host).turn_forever()).detach();
+    glommio::spawn_local(Rc::clone(&host).watch_prompt_forever()).detach();
+    glommio::spawn_local(Rc::clone(&host).watch_resting_forever()).detach();
     host.node.shards_to_listen.fetch_sub(1, Ordering::Relaxed);
     info!(node = config.id, shard, "serving");
     host.finished.wait().await;

@@ -124,7 +124,7 @@ struct ClientState {
 pub struct Clients {
     slots: Vec<ClientState>,
     free: Vec<u32>,
-    dirty: Vec<ConnectionId>,
+    dirty: VecDeque<ConnectionId>,
     /// Connections whose held reads can be answered, in round-robin order.
     relieved: VecDeque<ConnectionId>,
     /// Connections with refusals for the next tick.
@@ -158,7 +158,7 @@ impl Clients {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
-            dirty: Vec::new(),
+            dirty: VecDeque::new(),
             relieved: VecDeque::new(),
             late: Vec::new(),
             slice_bytes: 0,
@@ -464,14 +464,14 @@ impl Clients {
         let client = &mut self.slots[id.slot as usize];
         if !client.dirty {
             client.dirty = true;
-            self.dirty.push(id);
+            self.dirty.push_back(id);
         }
         &mut client.outgoing
     }
 
-    /// The next connection with unsent bytes since the last call.
+    /// The next connection with unsent bytes since the last call, in the order in which they got them.
     pub fn next_dirty(&mut self) -> Option<ConnectionId> {
-        while let Some(id) = self.dirty.pop() {
+        while let Some(id) = self.dirty.pop_front() {
             if let Some(client) = self.find(id)
                 && client.dirty
             {

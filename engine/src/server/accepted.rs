@@ -39,8 +39,6 @@ pub const READ_BYTES_MIN: usize = 32 << 10;
 const LAST_REPLIES: Duration = Duration::from_millis(20);
 /// For this many ticks after the start, clients wait instead of being refused while the access rights are unknown.
 const USERS_TICKS: u64 = 50;
-/// A client that sends at least this often will probably have sent something by the next poll.
-const OFTEN_US: u64 = 5_000;
 /// Extra connections per address that may handshake, so that peers are not refused because of clients on their machine.
 const HANDSHAKES_PER_ADDRESS_MAX: usize = 64;
 
@@ -83,14 +81,14 @@ pub enum Proof {
 enum RemoteRole {
     Unknown,
     Peer { node: NodeId, number: u64, reported: bool },
-    Client { id: ConnectionId, pattern: ReadPattern },
+    Client { id: ConnectionId },
 }
 
 impl<L> AcceptedConnection<L> {
     /// The client at the other end.
     #[must_use]
     pub fn client(&self) -> Option<To> {
-        if let RemoteRole::Client { id, .. } = self.role { Some(To::Client(id)) } else { None }
+        if let RemoteRole::Client { id } = self.role { Some(To::Client(id)) } else { None }
     }
 
     /// Records the result of authentication.
@@ -134,7 +132,8 @@ pub enum Greeting {
 pub enum AfterReceive {
     /// Read more bytes.
     Read,
-    /// Leave new bytes in the socket until [`ShardServer::clients_to_read`] returns this connection.
+    /// Leave new bytes in the socket until [`ShardServer::clients_to_read`] returns this connection. If it has
+    /// sent nothing by then, the host may go on leaving its bytes there whenever another client rests.
     Rest,
     /// Back-pressure: read nothing until some replies were sent, then call again.
     Full,
@@ -353,7 +352,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.shard.clients().speak_redis(id);
         }
         self.shard.clients().came_from(id, connection.from);
-        connection.role = RemoteRole::Client { id, pattern: ReadPattern::default() };
+        connection.role = RemoteRole::Client { id };
         self.end_handshake(connection);
     }
 
@@ -377,10 +376,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         now: Now,
     ) -> AfterReceive {
         self.shard.observe_time(now);
+        let write_bytes = self.shard.write_buffer_bytes();
         let taken = match connection.role {
             RemoteRole::Unknown => return AfterReceive::Over,
             RemoteRole::Peer { .. } => self.received_of_peer(connection, received, now.clock_us),
-            RemoteRole::Client { id, .. } => self.shard.client_bytes(id, received),
+            RemoteRole::Client { id } => self.shard.client_bytes(id, received),
         };
         if let Err(reason) = taken {
             match connection.role {
@@ -399,14 +399,16 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.tell_refused(from, String::from(reason));
             self.command(HostCommand::Close(link));
         }
-        let RemoteRole::Client { id, pattern } = &mut connection.role else { return AfterReceive::Read };
-        self.note_received(*id, received, count);
-        if self.shard.clients().is_full(*id) {
+        let RemoteRole::Client { id } = connection.role else { return AfterReceive::Read };
+        self.note_received(id, received, count);
+        if self.shard.clients().is_full(id) {
             return AfterReceive::Full;
         }
         connection.has_deferred =
-            waiting > 0 && self.shard.clients().queue(*id).is_some_and(|queue| queue.resume == Resume::AtTick);
-        let may_defer = pattern.note_read(count, READ_BYTES_MIN, waiting, now.clock_us);
+            waiting > 0 && self.shard.clients().queue(id).is_some_and(|queue| queue.resume == Resume::AtTick);
+        // Who has written will probably write again, and then waits for a round anyway. A large request must not wait
+        // a round for each of its parts.
+        let may_defer = self.shard.write_buffer_bytes() > write_bytes && waiting == 0 && count < READ_BYTES_MIN;
         if may_defer && self.shard.next_look_us().is_some() {
             self.deferred.push(connection.link.clone());
             return AfterReceive::Rest;
@@ -435,7 +437,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         Ok(())
     }
 
-    /// Logs why a connection failed before its first frame.
+    /// Logs why the host cannot serve a connection.
     pub fn refused(&mut self, connection: &AcceptedConnection<L>, reason: String) {
         self.tell_refused(connection.from, reason);
     }
@@ -446,7 +448,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         match connection.role {
             RemoteRole::Unknown => self.end_handshake(&connection),
             RemoteRole::Peer { node, number, .. } => self.limits.links.end(node.0, number),
-            RemoteRole::Client { id, .. } => {
+            RemoteRole::Client { id } => {
                 self.shard.clients().close(id);
                 self.clients[id.slot as usize] = None;
             }
@@ -477,39 +479,4 @@ fn may_answer(board: &mut NodeBoard, node: u64, said: Introduction) -> bool {
         return true; // it may be a member that this node does not know yet
     }
     board.introductions_mut().meet(node, said)
-}
-
-/// A client's sending pattern. It decides whether reads may be deferred until the next poll (`Shard::next_look_us`).
-/// They are not deferred in the middle of a frame or after a read that filled the buffer, so that a large request does
-/// not wait a commit round for each part. Nor are they deferred for a client that rarely sends, because empty polls
-/// cost more than wake-ups.
-#[derive(Clone, Copy, Debug, Default)]
-struct ReadPattern {
-    /// When bytes last arrived.
-    last_read_us: u64,
-}
-
-impl ReadPattern {
-    /// Records a read of `count` out of at most `count_max` bytes, which left `rest` bytes of an incomplete frame.
-    /// Returns whether the next read may be deferred.
-    fn note_read(&mut self, count: usize, count_max: usize, rest: usize, now_us: u64) -> bool {
-        let is_often = now_us < std::mem::replace(&mut self.last_read_us, now_us) + OFTEN_US;
-        is_often && count < count_max && rest == 0
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn who_sends_often_and_whole_frames_is_read_later() {
-        let mut pattern = ReadPattern::default();
-        assert!(!pattern.note_read(100, 1_000, 0, 1_000_000), "nothing is known of it");
-        assert!(pattern.note_read(100, 1_000, 0, 1_000_000 + OFTEN_US - 1));
-        assert!(!pattern.note_read(100, 1_000, 7, 1_000_000 + OFTEN_US), "the rest of a frame is on its way");
-        assert!(!pattern.note_read(1_000, 1_000, 0, 1_000_000 + OFTEN_US), "there may be more");
-        assert!(pattern.note_read(999, 1_000, 0, 1_000_000 + OFTEN_US));
-        assert!(!pattern.note_read(100, 1_000, 0, 1_000_000 + 2 * OFTEN_US), "it sends seldom");
-    }
 }

@@ -179,6 +179,12 @@ impl<D: Disk> Shard<D> {
         self.io.room.buffer_bytes_max
     }
 
+    /// The memory of the buffers in which writes wait. Between two turns it only grows.
+    #[inline]
+    pub(crate) fn write_buffer_bytes(&self) -> u64 {
+        self.buffers.held_bytes()
+    }
+
     /// Takes the memory that the client connections have.
     pub(crate) fn set_connection_bytes(&mut self, bytes: u64) {
         self.gauges.connection_bytes = bytes;

@@ -26,6 +26,7 @@ mod load_report;
 mod load_targets;
 mod local_cluster;
 mod machines;
+mod many_connections;
 mod measure;
 mod moved_node;
 mod names;

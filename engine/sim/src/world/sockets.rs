@@ -118,7 +118,7 @@ impl World {
                 let mut connection = host.server.accepted(link, machine(dialer), machine(here));
                 connection.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
-                host.accepted.insert(link, InboundLink { connection, received, unread: 0, reading });
+                host.accepted.insert(link, InboundLink { connection, received, unread: 0, reading, rests: false });
                 let due = self.network.accept(link, here, now_us);
                 self.due(due);
                 self.events.after(HANDSHAKE_PATIENCE_US, Event::Patience { node, incarnation, shard, link });
@@ -163,6 +163,13 @@ impl World {
     /// Passes the input of an accepted connection to the server, unless its reader is suspended.
     fn read(&mut self, node: usize, shard: usize, link: LinkId) -> Checked {
         let (now, incarnation) = (self.clocks(node), self.nodes[node].incarnation);
+        if let Some(host) = self.nodes[node].host(incarnation, shard)
+            && let Some(accepted) = host.accepted.get_mut(&link).filter(|accepted| accepted.reading == Reading::On)
+            && std::mem::take(&mut accepted.rests)
+            && host.is_deferring
+        {
+            accepted.reading = Reading::Resting;
+        }
         let accepted =
             |world: &mut Self| Some(world.nodes[node].host(incarnation, shard)?.accepted.get(&link)?.reading);
         if matches!(accepted(self), Some(Reading::First | Reading::On)) {
@@ -180,7 +187,7 @@ impl World {
         let count = std::mem::take(&mut accepted.unread);
         match host.server.received(&mut accepted.connection, &mut accepted.received, count, now) {
             AfterReceive::Read => {}
-            AfterReceive::Rest => accepted.reading = Reading::Resting,
+            AfterReceive::Rest => (accepted.reading, host.is_deferring) = (Reading::Resting, true),
             AfterReceive::Full => {
                 accepted.reading = Reading::Full;
                 self.statistics.full_connections += 1;
@@ -200,13 +207,18 @@ impl World {
         let (incarnation, now_us) = (self.nodes[node].incarnation, self.now_us());
         let clock_us = self.nodes[node].clock_us(now_us);
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
-        let resting = host.server.clients_to_read(clock_us);
-        self.statistics.looks += u64::from(!resting.is_empty());
+        if host.server.clients_to_read(clock_us).is_empty() {
+            return Ok(());
+        }
+        host.is_deferring = false;
+        let resting = host.accepted.iter().filter(|(_, accepted)| accepted.reading == Reading::Resting);
+        let resting: Vec<LinkId> = resting.map(|(link, _)| *link).collect();
+        self.statistics.looks += 1;
         for link in resting {
             let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
             let Some(accepted) = host.accepted.get_mut(&link) else { continue };
             if accepted.reading == Reading::Resting {
-                accepted.reading = Reading::On;
+                (accepted.reading, accepted.rests) = (Reading::On, accepted.unread == 0);
                 if accepted.unread > 0 {
                     self.read(node, shard, link)?;
                 }

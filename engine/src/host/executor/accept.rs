@@ -16,10 +16,11 @@ use ringraft_net::socket::SocketOptions;
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
+use super::readiness::Member;
 use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
 use crate::host::timers::sleep;
-use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN};
+use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN, To};
 
 /// Polling interval while waiting for an introduction to become durable.
 const KEEPER_PAUSE: Duration = Duration::from_millis(5);
@@ -207,7 +208,7 @@ impl ShardHost {
             }
             glommio::spawn_local(Rc::clone(self).write_forever(link.clone(), client)).detach();
         }
-        let mut count = 0;
+        let (mut count, mut member) = (0, None::<Member<'_>>);
         loop {
             let now = now(); // read the clock after the bytes arrive: lease checks use this time
             let taken = self.server.borrow_mut().received(connection, &mut received, count, now);
@@ -215,6 +216,7 @@ impl ShardHost {
             let read = match taken {
                 // A blocked client is still read, with each tick, so that its end is noticed.
                 AfterReceive::Read if connection.has_deferred && !link.has_ended() => {
+                    member = None;
                     let Some(read) = link.stream().read_now(&mut received, READ_BYTES_MIN).transpose() else {
                         link.relieved().await;
                         count = 0;
@@ -222,11 +224,27 @@ impl ShardHost {
                     };
                     read
                 }
-                AfterReceive::Read => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
-                AfterReceive::Rest => read_rested(link, &mut received).await,
+                AfterReceive::Read | AfterReceive::Rest => match connection.client() {
+                    Some(To::Client(id)) => {
+                        let rests = taken == AfterReceive::Rest;
+                        self.is_deferring.set(self.is_deferring.get() || rests);
+                        let set = if rests { &self.resting } else { &self.prompt };
+                        if !member.as_ref().is_some_and(|member| member.is_of(set)) {
+                            match set.add(link.stream(), id.slot, &link.0.readable) {
+                                Ok(added) => member = Some(added),
+                                Err(error) => {
+                                    break self.server.borrow_mut().refused(connection, format!("epoll: {error}"));
+                                }
+                            }
+                        }
+                        read_client(link, &mut received, !rests && count >= READ_BYTES_MIN / 2).await
+                    }
+                    _ => link.stream().read_some(&mut received, READ_BYTES_MIN).await,
+                },
                 AfterReceive::Full if !link.has_ended() => {
                     // Back-pressure: read no more requests until the client reads its replies. If it never does, the
                     // kernel ends the connection.
+                    member = None;
                     link.relieved().await;
                     continue;
                 }
@@ -237,7 +255,7 @@ impl ShardHost {
                 Ok(read) => count = read,
             }
         }
-        drop(received);
+        drop((received, member));
         let stays_for = connection.stays_for();
         if !stays_for.is_zero() {
             // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
@@ -255,11 +273,16 @@ async fn discard(link: &ConnectionHandle) {
     std::future::pending::<()>().await;
 }
 
-/// Waits for the next poll of the clients, then reads from this one.
-async fn read_rested(link: &ConnectionHandle, received: &mut ReceiveBuffer) -> io::Result<usize> {
-    link.looked_at().await;
-    match link.stream().read_now(received, READ_BYTES_MIN)? {
-        Some(count) => Ok(count),
-        None => link.stream().read_once(received, READ_BYTES_MIN).await,
+/// Reads from a client when its set tells that it has sent something. After a long read it tries at once, because that is
+/// seldom the last.
+async fn read_client(link: &ConnectionHandle, received: &mut ReceiveBuffer, was_long: bool) -> io::Result<usize> {
+    if was_long {
+        link.0.readable.raise();
+    }
+    loop {
+        link.0.readable.wait().await;
+        if let Some(count) = link.stream().read_now(received, READ_BYTES_MIN)? {
+            return Ok(count);
+        }
     }
 }

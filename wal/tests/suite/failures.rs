@@ -24,7 +24,7 @@ fn failed(steps: &[Step], flushes: usize, place: usize, error: &DiskError) -> Tr
     let mut tracked = Tracked::new(config.validate(identity()).unwrap());
     steps.iter().enumerate().for_each(|(number, step)| apply(&mut tracked, step, number as u64 + 1));
     let index = tracked.next_index(1);
-    assert!(tracked.entry(1, 500, index, 100));
+    tracked.surely_entry(1, 500, index, 100);
     tracked.log.submit();
     let writes = |tracked: &Tracked| -> Vec<usize> {
         let pending = tracked.log.disk.pending().iter().enumerate();
@@ -84,7 +84,7 @@ proptest! {
         });
         let mut again = tracked.reopen(disk);
         let index = again.next_index(1);
-        prop_assert!(again.entry(1, 501, index, 100));
+        again.surely_entry(1, 501, index, 100);
         again.log.flush();
         again.check(&again.log.crashed());
     }

@@ -391,6 +391,14 @@ impl Tracked {
         self.took(result, |model| model.entry(group, term, index, bytes))
     }
 
+    /// Appends an entry. If the log has no room, the disk first finishes its work, such as the next segment.
+    pub(crate) fn surely_entry(&mut self, group: u32, term: u64, index: u64, bytes: usize) {
+        if !self.entry(group, term, index, bytes) {
+            self.log.flush();
+            assert!(self.entry(group, term, index, bytes));
+        }
+    }
+
     pub(crate) fn membership(&mut self, group: u32, term: u64, index: u64) {
         let result = self.log.try_membership(group, term, index);
         self.took(result, |model| model.membership(group, term, index));

@@ -36,6 +36,8 @@ use crate::{namespace, process};
 
 /// How long a start waits for the kernel to release a killed node's resources.
 const FREE_PATIENCE: Duration = Duration::from_secs(10);
+/// How long a stop waits for the ports of a node whose process is gone.
+const RELEASE_PATIENCE: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const BUDGET: &str = "RINGRAFT_MEMORY_BYTES_MAX";
 const SHARE_BYTES_MIN: u64 = 64 << 20;
@@ -298,18 +300,23 @@ impl LocalCluster {
         self.file.write(&self.directory)
     }
 
+    /// Waits for the ports and the lock of a node that has ended: the kernel releases them after the process is gone.
+    fn wait_until_free(&mut self, id: u64, patience: Duration) -> Result<()> {
+        let entry = self.entry(id)?.clone();
+        if entry.namespace.is_some() {
+            return Ok(());
+        }
+        let addresses: Vec<&str> = entry.addresses.iter().chain(&entry.http).map(String::as_str).collect();
+        process::wait_until_free(&addresses, &self.data_directory(id), patience)
+    }
+
     fn spawn(&mut self, id: u64, arguments: &[String]) -> Result<()> {
         ensure!(self.running_pid(id).is_none(), "node {id} runs already");
         ensure!(
             self.wait_gone(id, FREE_PATIENCE),
             "node {id} cannot start: its last process was killed and is still there"
         );
-        let entry = self.entry(id)?.clone();
-        if entry.namespace.is_none() {
-            let addresses: Vec<&str> = entry.addresses.iter().chain(&entry.http).map(String::as_str).collect();
-            process::wait_until_free(&addresses, &self.data_directory(id), FREE_PATIENCE)
-                .with_context(|| format!("node {id} cannot start"))?;
-        }
+        self.wait_until_free(id, FREE_PATIENCE).with_context(|| format!("node {id} cannot start"))?;
         fs::create_dir_all(self.node_directory(id))?;
         let path = self.log_path(id);
         let log = OpenOptions::new().create(true).append(true).open(&path);
@@ -386,7 +393,7 @@ impl LocalCluster {
     }
 
     /// Stops every node that runs: SIGTERM, and SIGKILL to those that are still there after `patience`. Returns when no
-    /// process is left, and says which were stopped and which had to be killed.
+    /// process is left and their ports are free, and says which were stopped and which had to be killed.
     ///
     /// # Errors
     /// When a node cannot be signalled.
@@ -406,6 +413,9 @@ impl LocalCluster {
                 }
                 ensure!(self.wait_gone(id, Duration::from_secs(10)), "node {id} does not stop");
             }
+        }
+        for id in &running {
+            _ = self.wait_until_free(*id, RELEASE_PATIENCE); // what is still taken then belongs to another process
         }
         Ok(Stopped { stopped: running, killed })
     }

@@ -17,6 +17,7 @@ mod executor;
 mod keeper;
 mod load;
 mod lookup;
+mod membarrier;
 mod observer;
 mod old_peers;
 pub mod reload;

@@ -28,7 +28,7 @@ use super::signal::Signal;
 use super::timers::sleep;
 use super::wake_timer::WakeTimer;
 use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, environment};
+use super::{HostError, NodeContext, environment, membarrier};
 use crate::config::{FlushMethod as FlushSetting, NodeConfig, ValidNodeConfig};
 use crate::exit;
 use crate::identity::finish_creation;
@@ -135,6 +135,12 @@ async fn run_shard(
     };
     let host = ShardHost::new(ShardServer::new(machine, local), work, completions, counter, node)
         .map_err(|error| start_error(format!("cannot watch the sockets of clients (epoll): {error}")))?;
+    // A lone shard disturbs no other, and before Linux 5.16 a filter switches on costly defences against Spectre.
+    if config.shards > 1
+        && let Err(error) = membarrier::skip_in_this_thread()
+    {
+        warn!(shard, %error, "cannot install a seccomp filter, so this shard interrupts the others whenever it sleeps");
+    }
     host.exchange(); // the links
     let acceptor = glommio::spawn_local(accept_forever(Rc::clone(&host), listener)).detach();
     let tick = Duration::from_millis(config.tick_ms);

@@ -18,11 +18,12 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 6] = [
+const UNSAFE_FILES: [&str; 7] = [
     "bench/src/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/src/host/executor/readiness.rs",
+    "engine/src/host/membarrier.rs",
     "net/src/glommio.rs",
     "wal/src/lock.rs",
 ];

@@ -1,10 +1,10 @@
-//! The gateway: serves HTTP/JSON and gRPC on its own thread, next to the shards of a node.
+//! The gateway: serves HTTP/JSON and gRPC on its own threads, next to the shards of a node.
 //!
 //! It is an ordinary client of the cluster, through `ringraft_client`.
 //!
 //! ```text
 //!   http client ──┐                                            ┌─▶ shard of the leader
-//!   grpc client ──┼─▶ one tokio thread: axum routes ── Client ─┤
+//!   grpc client ──┼─▶ a tokio runtime:  axum routes ── Client ─┤
 //!   prometheus  ──┘        (http/, grpc/)        local node ◀──┴─▶ status of the local node: `view.rs`
 //!                              └── telemetry/: spans ──▶ collector
 //! ```
@@ -44,7 +44,7 @@ mod watching;
 
 pub use errors::{Code, Failure};
 pub use operator::{AdminAnswer, Operator};
-pub use running::{Addresses, Running, StartError, start};
+pub use running::{Addresses, Running, StartError, start, start_on_threads};
 pub use settings::{CpuProfile, Profiler, ReplicaChange, Settings, Sources, Telemetry};
 pub use state::{GatewayState, WriteRoute};
 pub use view::{ClusterView, ElsewhereView, FollowerView, NodeView, ReplicaView};

@@ -1,11 +1,12 @@
 //! Starts and stops the gateway.
 //!
-//! Invariants: everything runs on one thread with one runtime; [`start`] returns a bind failure instead of just logging
+//! Invariants: everything runs in one runtime; [`start`] returns a bind failure instead of just logging
 //! it; [`Running::stop`] waits at most [`DRAIN`] for requests in flight, then sends their spans.
 
 use std::future;
 use std::io;
 use std::net::SocketAddr;
+use std::num::NonZero;
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -117,13 +118,23 @@ impl Drop for Running {
 /// # Errors
 /// [`StartError`].
 pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError> {
+    start_on_threads(settings, sources, NonZero::<usize>::MIN)
+}
+
+/// Like [`start`], but spreads the connections over several threads.
+///
+/// # Errors
+/// [`StartError`].
+pub fn start_on_threads(settings: Settings, sources: Sources, threads: NonZero<usize>) -> Result<Running, StartError> {
     check(&settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
     }
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
-    let serve = move || match Builder::new_current_thread().enable_all().build() {
+    // A runtime with one worker would hand tasks between that and the thread that blocks on it.
+    let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
             runtime.block_on(run(settings, sources, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);

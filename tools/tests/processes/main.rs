@@ -27,6 +27,7 @@ mod load_targets;
 mod local_cluster;
 mod machines;
 mod many_connections;
+mod many_shards;
 mod measure;
 mod moved_node;
 mod names;

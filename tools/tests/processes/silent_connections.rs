@@ -14,8 +14,8 @@ use crate::http;
 /// Many times the places of a listener, but within its backlog and the usual limit of open files.
 const SILENT: usize = 900;
 
-fn start() -> TestCluster {
-    let mut shape = Shape { http: Http::Free, ..shape(1) };
+fn start(shards: u16) -> TestCluster {
+    let mut shape = Shape { http: Http::Free, shards, groups: shards.into(), ..shape(1) };
     shape.node_arguments.extend(["--connections-max=50", "--http-connections-max=50"].map(String::from));
     TestCluster::start_alone(&shape)
 }
@@ -40,7 +40,7 @@ fn expect_line(cluster: &TestCluster, line: &str, count_max: usize) {
 
 #[test]
 fn native_and_redis_clients_get_in() {
-    let cluster = start();
+    let cluster = start(1);
     let address = cluster.address(1);
     let _silent = silent(&address, 1);
     does(&["put", "k", "v", "--timeout-ms=15000", "--addr", &address]);
@@ -52,7 +52,11 @@ fn native_and_redis_clients_get_in() {
 
 #[test]
 fn http_clients_get_in_and_keep_their_connections() {
-    let cluster = start();
+    [1, 2].into_iter().for_each(http_clients_get_in); // the gateway has a thread for each shard
+}
+
+fn http_clients_get_in(shards: u16) {
+    let cluster = start(shards);
     let address = http::http(&cluster, 1);
     let mut kept = http::connect(&address);
     let mut ask = || {

@@ -16,7 +16,7 @@ use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry, start};
+use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry, start_on_threads};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 
@@ -26,6 +26,8 @@ const BODY_FACTOR: usize = 2;
 const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// How long the start waits for the names of other nodes. The gateway learns all nodes from its own one anyway.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
+/// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
+const THREADS_MAX: usize = 8;
 
 /// Starts the configured services. Returns `None` if there are none.
 pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Result<Option<Running>> {
@@ -33,15 +35,21 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
     if !settings.is_on() {
         return Ok(None);
     }
-    let running = start(settings, sources)?;
+    let threads = threads(config.shards, thread::available_parallelism().map_or(1, NonZero::get));
+    let running = start_on_threads(settings, sources, threads)?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
-    tracing::info!(?http, ?grpc, ?metrics, ?pprof, "the gateway listens");
+    tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");
     if let Some(telemetry) = telemetry(config) {
         let Telemetry { endpoint, service_name, sample_ratio } = telemetry;
         tracing::info!(endpoint, service_name, sample_ratio, "spans are sent to a collector");
     }
     Ok(Some(running))
+}
+
+/// The threads of the gateway: one for each shard, or for every second core if that is more.
+fn threads(shards: u16, cores: usize) -> NonZero<usize> {
+    NonZero::new(usize::from(shards).max(cores / 2).min(THREADS_MAX)).unwrap_or(NonZero::<usize>::MIN)
 }
 
 /// The gateway's data sources, backed by the node's observer.

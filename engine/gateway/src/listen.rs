@@ -26,6 +26,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained, proven};
+use rustix::net::{RecvFlags, recv};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -153,6 +154,10 @@ impl Acceptor {
                 }
             };
             let Some(mut place) = self.places.take(from).await else { continue };
+            // Its task may wait for a thread while others are accepted, and it must not count as silent meanwhile.
+            if recv(&stream, &mut [0], RecvFlags::PEEK | RecvFlags::DONTWAIT).is_ok_and(|(count, _)| count > 0) {
+                place.ticket().begin();
+            }
             let (routes, watcher) = (self.routes.clone(), self.graceful.watcher());
             let (settings, tls) = (Arc::clone(&self.settings), self.tls.clone());
             let (mut stopped, for_watchers) = (self.stopped.clone(), self.for_watchers);

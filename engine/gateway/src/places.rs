@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -42,6 +43,13 @@ struct PlaceHolders {
     logged_us: BTreeMap<&'static str, u64>,
 }
 
+/// Why a connection gets no place at once.
+enum NoPlace {
+    AllTaken,
+    /// Its address has half of all places. With the connection of that address that must make room, if there is one.
+    ShareUsed(Option<PendingConnection<mpsc::Sender<()>>>),
+}
+
 /// The place of one connection. Dropping it frees the place.
 pub(crate) struct ConnectionPlace {
     ticket: PlaceTicket,
@@ -55,6 +63,7 @@ pub(crate) struct ConnectionPlace {
 pub(crate) struct PlaceTicket {
     places: Arc<ConnectionPlaces>,
     number: u64,
+    is_settled: Arc<AtomicBool>,
 }
 
 impl ConnectionPlaces {
@@ -73,23 +82,30 @@ impl ConnectionPlaces {
     /// Waits for a place. Returns `None` if the address has used up its share.
     pub(crate) async fn take(self: &Arc<Self>, from: IpAddr) -> Option<ConnectionPlace> {
         loop {
-            if self.holders().counts.get(&socket::source(from)).is_some_and(|count| *count >= self.max.div_ceil(2)) {
-                let Some(own) = self.holders().pending.take_of(from, self.now_us()) else {
+            match self.try_take(from) {
+                Ok(place) => return Some(place),
+                Err(NoPlace::AllTaken) => self.make_room(from).await,
+                Err(NoPlace::ShareUsed(Some(own))) => self.displace(own).await,
+                Err(NoPlace::ShareUsed(None)) => {
                     self.log(OF_ONE_ADDRESS, from);
                     return None;
-                };
-                self.displace(own).await;
-            } else if let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() {
-                let (link, displaced) = mpsc::channel(1);
-                let mut holders = self.holders();
-                *holders.counts.entry(socket::source(from)).or_insert(0) += 1;
-                let ticket =
-                    PlaceTicket { places: Arc::clone(self), number: holders.pending.add(link, from, self.now_us()) };
-                return Some(ConnectionPlace { ticket, from, _permit: permit, displaced });
-            } else {
-                self.make_room(from).await;
+                }
             }
         }
+    }
+
+    /// Checks and counts under one lock, because several listeners accept at once.
+    fn try_take(self: &Arc<Self>, from: IpAddr) -> Result<ConnectionPlace, NoPlace> {
+        let mut holders = self.holders();
+        if holders.counts.get(&socket::source(from)).is_some_and(|count| *count >= self.max.div_ceil(2)) {
+            return Err(NoPlace::ShareUsed(holders.pending.take_of(from, self.now_us())));
+        }
+        let permit = Arc::clone(&self.permits).try_acquire_owned().map_err(|_| NoPlace::AllTaken)?;
+        let (link, displaced) = mpsc::channel(1);
+        *holders.counts.entry(socket::source(from)).or_insert(0) += 1;
+        let number = holders.pending.add(link, from, self.now_us());
+        let ticket = PlaceTicket { places: Arc::clone(self), number, is_settled: Arc::default() };
+        Ok(ConnectionPlace { ticket, from, _permit: permit, displaced })
     }
 
     /// Closes an overdue connection, or waits a moment for a free place.
@@ -104,12 +120,12 @@ impl ConnectionPlaces {
         let _ = timeout(FULL_PAUSE, self.permits.acquire()).await;
     }
 
-    /// Ends a connection, and waits until its place is free.
+    /// Ends a connection, and waits until its place is free or it has sent a request after all.
     async fn displace(&self, connection: PendingConnection<mpsc::Sender<()>>) {
         self.log(DISPLACED, connection.from);
         let _ = connection.link.try_send(()); // it may have ended
         connection.link.closed().await;
-        yield_now().await; // the runtime polls the sockets, so the others show whether they have sent something
+        yield_now().await; // on a lone thread, this lets the others show whether they have sent something
     }
 
     fn log(&self, line: &'static str, from: IpAddr) {
@@ -128,7 +144,9 @@ impl ConnectionPlace {
 
     /// Returns when the connection must give up its place.
     pub(crate) async fn is_displaced(&mut self) {
-        if self.displaced.recv().await.is_none() {
+        // Another thread may have chosen this connection just before its request came.
+        if self.displaced.recv().await.is_none() || self.ticket.is_settled.load(Ordering::Relaxed) {
+            self.displaced.close();
             std::future::pending::<()>().await;
         }
     }
@@ -155,6 +173,28 @@ impl PlaceTicket {
 
     /// Records that a request has arrived: the connection keeps its place.
     pub(crate) fn settle(self) {
+        self.is_settled.store(true, Ordering::Relaxed);
         self.places.holders().pending.remove(self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake::run;
+
+    #[test]
+    fn a_request_that_comes_while_its_connection_is_displaced_keeps_the_place() {
+        run(async {
+            let (places, from) = (Arc::new(ConnectionPlaces::new(2)), IpAddr::from([10, 0, 0, 1]));
+            let mut place = places.take(from).await.unwrap();
+            let Err(NoPlace::ShareUsed(Some(chosen))) = places.try_take(from) else { panic!("it must make room") };
+            place.ticket().settle();
+            tokio::select! {
+                () = place.is_displaced() => panic!("its request would get no answer"),
+                () = places.displace(chosen) => {}
+            }
+            assert!(places.take(from).await.is_none());
+        });
     }
 }

@@ -7,12 +7,13 @@
 //! Invariant: only glommio's own helper thread, which renames and removes files, wakes a shard. Each pass of the reactor
 //! collects its results, so one whose wake is missed waits until the next tick at most.
 //!
-//! The one `unsafe` line installs the filter. It calls `prctl`, because systemd's `@system-service` may refuse `seccomp`.
+//! The one `unsafe` block installs the filter.
 
 use std::io;
 use std::mem::offset_of;
 
-use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, seccomp_data, sock_filter, sock_fprog};
+use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, c_ulong, seccomp_data, sock_filter, sock_fprog};
+use rustix::thread::{SecureComputingMode, secure_computing_mode, set_no_new_privs};
 
 /// Makes `membarrier` return 0 at once, in this thread and those that it starts. Call it after the executor was built.
 #[allow(unsafe_code)]
@@ -25,10 +26,19 @@ pub(super) fn skip_in_this_thread() -> io::Result<()> {
         step(BPF_RET | BPF_K, libc::SECCOMP_RET_ALLOW, 0),
     ];
     let program = sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
-    rustix::thread::set_no_new_privs(true)?;
-    let mode = libc::c_ulong::from(libc::SECCOMP_MODE_FILTER);
-    // SAFETY: `program` and `filter` outlive the call, which only reads them.
-    let result = unsafe { libc::prctl(libc::PR_SET_SECCOMP, mode, &raw const program) };
+    set_no_new_privs(true)?;
+    // Before Linux 5.16 a filter switches on costly defences against Spectre, and only `seccomp` can decline them. But
+    // an earlier filter, such as systemd's, may punish that call, and has made the choice already.
+    let is_first = matches!(secure_computing_mode(), Ok(SecureComputingMode::Disabled));
+    // SAFETY: `program` and `filter` outlive the calls, which only read them.
+    let result = unsafe {
+        if is_first {
+            let (mode, flags) = (c_ulong::from(libc::SECCOMP_SET_MODE_FILTER), libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW);
+            libc::syscall(libc::SYS_seccomp, mode, flags, &raw const program)
+        } else {
+            libc::prctl(libc::PR_SET_SECCOMP, c_ulong::from(libc::SECCOMP_MODE_FILTER), &raw const program).into()
+        }
+    };
     if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
@@ -42,6 +52,7 @@ mod tests {
     fn only_the_thread_that_asks_for_it_skips_the_call() {
         let skipping = std::thread::spawn(|| {
             skip_in_this_thread().unwrap();
+            skip_in_this_thread().unwrap(); // as under an earlier filter
             membarrier_query()
         });
         assert!(skipping.join().unwrap().is_empty(), "the kernel was not asked for its commands");

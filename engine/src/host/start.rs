@@ -135,7 +135,6 @@ async fn run_shard(
     };
     let host = ShardHost::new(ShardServer::new(machine, local), work, completions, counter, node)
         .map_err(|error| start_error(format!("cannot watch the sockets of clients (epoll): {error}")))?;
-    // A lone shard disturbs no other, and before Linux 5.16 a filter switches on costly defences against Spectre.
     if config.shards > 1
         && let Err(error) = membarrier::skip_in_this_thread()
     {

@@ -393,7 +393,7 @@ impl LocalCluster {
     }
 
     /// Stops every node that runs: SIGTERM, and SIGKILL to those that are still there after `patience`. Returns when no
-    /// process is left and their ports are free, and says which were stopped and which had to be killed.
+    /// process is left, and says which were stopped and which had to be killed. It also waits a while for their ports.
     ///
     /// # Errors
     /// When a node cannot be signalled.

@@ -19,6 +19,7 @@ use ringraft_engine::host::{self, Observer};
 use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry, start_on_threads};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
+use rustix::thread::{CpuSet, sched_getaffinity};
 
 /// Bodies are longer than the requests in them: values in base64, texts with escapes.
 const BODY_FACTOR: usize = 2;
@@ -35,7 +36,7 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
     if !settings.is_on() {
         return Ok(None);
     }
-    let threads = threads(config.shards, thread::available_parallelism().map_or(1, NonZero::get));
+    let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
     let running = start_on_threads(settings, sources, threads)?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
@@ -47,9 +48,12 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
     Ok(Some(running))
 }
 
-/// The threads of the gateway: one for each shard, or for every second core if that is more.
-fn threads(shards: u16, cores: usize) -> NonZero<usize> {
-    NonZero::new(usize::from(shards).max(cores / 2).min(THREADS_MAX)).unwrap_or(NonZero::<usize>::MIN)
+/// The threads of the gateway: one for each of the `allowed` cores that no shard is pinned to. If the shards are not
+/// pinned, one for each shard, or for every second core if that is more.
+fn threads(shards: u16, pinned: &[u16], allowed: &CpuSet) -> NonZero<usize> {
+    let free = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core) && !pinned.contains(&(*core as u16))).count();
+    let count = if pinned.is_empty() { usize::from(shards).max(free / 2) } else { free };
+    NonZero::new(count.min(THREADS_MAX)).unwrap_or(NonZero::<usize>::MIN)
 }
 
 /// The gateway's data sources, backed by the node's observer.
@@ -139,4 +143,20 @@ fn endpoints(config: &ValidNodeConfig) -> Result<Vec<SocketAddr>> {
         endpoints.extend(lookups.into_iter().filter_map(|lookup| lookup.join().ok()?.ok()).flatten());
     });
     Ok(endpoints)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gateway_leaves_pinned_shards_their_cores() {
+        let count = |shards, pinned: &[u16], cores| {
+            let mut allowed = CpuSet::new();
+            (0..cores).for_each(|core| allowed.set(core));
+            threads(shards, pinned, &allowed).get()
+        };
+        assert_eq!([count(2, &[0, 1], 2), count(2, &[2, 3], 4), count(2, &[6, 7], 3)], [1, 2, 3]);
+        assert_eq!([count(1, &[], 2), count(3, &[], 2), count(1, &[], 8), count(1, &[], 64)], [1, 3, 4, THREADS_MAX]);
+    }
 }

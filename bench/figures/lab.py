@@ -16,7 +16,7 @@ from typing import Any
 CHECKOUT = Path(__file__).resolve().parents[2]
 WAL_BENCH = "cargo bench --quiet --locked -p ringraft-wal --bench device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
-LIMIT_SECONDS = 15 * 60
+LIMIT_SECONDS = 25 * 60
 
 Report = dict[str, Any]
 Command = Sequence[str | Path]
@@ -136,11 +136,12 @@ class Lab:
             self.bench(f"{system} --closed --clients 1024 --warmup 0s --duration {seconds}s")
 
     @contextmanager
-    def cluster(self, nodes: int, groups: int, warm_seconds: int) -> Iterator[Cluster]:
+    def cluster(self, nodes: int, groups: int, warm_seconds: int, shards: int = 1, flags: str = "") -> Iterator[Cluster]:
         """A running cluster. A new one writes each file of its log twice, so it gets full load before it is measured."""
         folder = self.folder / f"cluster-{nodes}-{groups}-{time.monotonic_ns()}"
         try:
-            shape = f"--json --nodes {nodes} --groups {groups} -- --http-proxy on".split()
+            size = f"--nodes {nodes} --groups {groups} --shards {shards}"
+            shape = f"--json {size} --patience-seconds 120 -- --http-proxy on {flags}".split()
             told = self.json([self.binary, "cluster", "start", "--dir", folder, *shape])
             cluster = Cluster(folder, ",".join(told["endpoints"]), ",".join(told["http"]))
             self.warm(cluster.flags, warm_seconds)

@@ -10,6 +10,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
+from . import scaling
 from .lab import (
     CHECKOUT,
     WAL_BENCH,
@@ -39,6 +40,7 @@ REDIS_LOADS = {
     "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
 }
 HEADLINE = "puts, 256 clients"
+SCALED = ("puts, 1,024 clients", "puts, 256 clients with a connection each", "linearizable gets, 256 clients")
 WARM_SECONDS = 5
 VARIANTS = (
     "--nodes 5",
@@ -77,9 +79,15 @@ def measure(lab: Lab) -> dict[str, str]:
                 lab.warm(target(name, rivals), WARM_SECONDS)
             runs = throughput(lab, clusters, rivals)
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
+            name = "valkey" if "valkey" in rivals else "redis"
+            blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
+            blocks["machines"] = scaling.machines(
+                {load: (runs[load]["three nodes, 1 group"], runs[load]["three nodes, 6 groups"]) for load in SCALED}
+            )
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         blocks["variants"] = variants(lab, rivals)
+    blocks["shards"] = scaling.shards(lab)
     blocks |= {"groups": groups(lab), "wal": wal(lab), "restart": restart(lab), "backup": backup(lab)}
     blocks["machine"] = machine(lab, main, [runs[HEADLINE][name].reports[0] for name in rivals])
     blocks["headline"] = headline(main, runs, rivals)

@@ -1,0 +1,120 @@
+"""What more connections, shards and cores cost. Each function returns a table, with the command that it ran."""
+
+import json
+import os
+import re
+import resource
+import shutil
+import statistics
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from .lab import Cluster, Failure, Lab, Report, Runs
+from .pages import number, ratio, table
+
+SHARDS = (1, 2, 8, 32)
+RATE_PER_SHARD = 250
+SMALL_LOG = "--segment-bytes 32MiB --segment-pool 1"
+# The cores of a machine, and the shards that `ringraft cluster prepare` gives it.
+MACHINES = {8: 7, 32: 28}
+
+
+def children_cpu_s() -> float:
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> str:
+    """One node beside the rival `name`, with the share of the time in which the client itself runs."""
+    if address is None or not shutil.which("redis-benchmark"):
+        return "This needs `redis-benchmark`, and Valkey or Redis."
+    lab.say("redis-benchmark")
+    requests, rounds = lab.size(50_000, 2_000), 9
+    command = f"redis-benchmark -t set -d 128 -r 100000 -n {requests}"
+
+    def run(arguments: str) -> Report:
+        before = children_cpu_s()
+        found = re.search(r'"SET","([\d.]+)"', lab.run([*command.split(), "--csv", *arguments.split()]))
+        if not found:
+            raise Failure(f"redis-benchmark {arguments} tells no rate")
+        rate = float(found[1])
+        return {"achieved_ops_s": rate, "busy": (children_cpu_s() - before) * rate / requests}
+
+    ports = {"ours": node.endpoints.rsplit(":", 1)[1], "theirs": address.rsplit(":", 1)[1]}
+    rows = []
+    for connections in (50, 256):
+        runs = lab.in_turns({whose: f"-c {connections} -p {port}" for whose, port in ports.items()}, rounds, run)
+        ours, theirs = runs["ours"], runs["theirs"]
+        busy = " and ".join(f"{of.median('busy'):.0%}" for of in (ours, theirs))
+        rows.append((str(connections), number(ours.rate), number(theirs.rate), ratio(ours.over(theirs)), busy))
+    head = ("connections", "one node", name, "ratio", "the client is busy: with us, and with the rival")
+    return f"`{command} -c N`, {rounds} rounds. Requests per second:\n\n{table(head, rows)}"
+
+
+def busiest_node_us(runs: Runs) -> float:
+    each = [[node["cpu_us_per_op"] for node in report["per_node"] or []] for report in runs.reports]
+    if not all(costs and None not in costs for costs in each):
+        raise Failure("this machine does not tell the CPU of each node")
+    return statistics.median(float(max(costs)) for costs in each)
+
+
+def machines(loads: dict[str, tuple[Runs, Runs]]) -> str:
+    """`loads` has the runs of each load on three nodes: with one leader, and with leaders on all of them."""
+    rows = []
+    for load, (one_leader, spread) in loads.items():
+        cost_us = busiest_node_us(spread)
+        rates = (number(float(f"{shards * 1e6 / cost_us:.2g}")) for shards in MACHINES.values())
+        rows.append((load, number(busiest_node_us(one_leader)), number(cost_us), *rates))
+    sizes = (f"calculated: {cores} cores, {shards} shards" for cores, shards in MACHINES.items())
+    return table(("load for each shard", "busiest node with 1 group, us", "with 6 groups, us", *sizes), rows)
+
+
+def interrupts() -> int:
+    """The interrupts that the cores of this machine have sent to each other."""
+    lines = Path("/proc/interrupts").read_text().splitlines()
+    between_cores = (line for line in lines if re.search("Rescheduling|Function call", line))
+    return sum(int(word) for line in between_cores for word in line.split() if word.isdigit())
+
+
+def use_of(node: Cluster) -> tuple[float, int]:
+    """The seconds of CPU that a node has used, and its resident bytes."""
+    pid = json.loads((node.folder / "cluster.json").read_text())["nodes"][0]["pid"]
+    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
+
+
+def shards(lab: Lab) -> str:
+    lab.say("many shards")
+    cores = sorted(os.sched_getaffinity(0))
+    load, idle_s = f"--warmup 0s --duration {lab.size(2000, 200)}ms", lab.size(5, 1)
+
+    def counted(arguments: str) -> Report:
+        """Leaves out the interrupts that the machine has without the load."""
+        first, began = interrupts(), time.monotonic()
+        report = lab.bench(arguments)
+        loaded, seconds = interrupts(), time.monotonic() - began
+        time.sleep(seconds / 2)
+        idle = 2 * (interrupts() - loaded)
+        return report | {"interrupts": (loaded - first - idle) / report["operations"]}
+
+    with ExitStack() as running:
+        nodes, loads = {}, {}
+        for count in SHARDS[:2] if lab.is_check else SHARDS:
+            pins = f"--cpus {','.join(map(str, cores[:count]))}" if count <= len(cores) else ""
+            name = f"{count}, {'pinned' if pins else 'not pinned'}"
+            nodes[name] = running.enter_context(lab.cluster(1, 6 * count, 0, count, f"{SMALL_LOG} {pins}"))
+            loads[name] = f"{nodes[name].flags} {load} --rate {RATE_PER_SHARD * count}"
+        runs = lab.in_turns(loads, 3, counted)
+        before = {name: use_of(node) for name, node in nodes.items()}
+        time.sleep(idle_s)
+        rows = []
+        for name, node in nodes.items():
+            cpu_s, resident = use_of(node)
+            costs = (number(runs[name].median(path)) for path in ("server_cpu_us_per_op", "interrupts"))
+            rows.append((name, *costs, f"{(cpu_s - before[name][0]) / idle_s:.1%}", number(resident / 2**20)))
+    head = ("shards", "CPU per put, us", "interrupts between cores per put", "idle: share of a core", "memory, MiB")
+    return (
+        f"One node; each shard has 6 groups and gets {RATE_PER_SHARD} puts/s. `ringraft bench --endpoints NODE --keep-keys "
+        f"{load} --rate N`, 3 rounds:\n\n{table(head, rows)}"
+    )

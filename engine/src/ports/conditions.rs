@@ -14,7 +14,7 @@ use ringraft_raft::NodeId;
 
 use super::rules::{self, MajorityClocks};
 
-/// A peer's room and speed count for this long.
+/// A peer's room and speed count for this long after it may have sent them.
 const FRESH_US: u64 = 3_000_000;
 /// A peer's clock counts, with widening bounds, until another one is this much fresher.
 const CLOCK_US: u64 = 20_000_000;
@@ -32,10 +32,15 @@ struct PeerCondition {
 }
 
 impl PeerCondition {
+    /// The longest that the frame can have been on its way.
+    fn delay_us(&self) -> u64 {
+        let echo_us = self.condition.echo_us;
+        self.at_us.checked_sub(echo_us).filter(|_| echo_us > 0).unwrap_or(DELAY_US)
+    }
+
     /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
     fn clock_ms(&self, now_us: u64) -> (u64, u64) {
-        let Condition { unix_ms, echo_us, .. } = self.condition;
-        let delay_us = self.at_us.checked_sub(echo_us).filter(|_| echo_us > 0).unwrap_or(DELAY_US);
+        let (unix_ms, delay_us) = (self.condition.unix_ms, self.delay_us());
         let age_us = now_us.saturating_sub(self.at_us);
         let drift_us = age_us.saturating_sub(FRESH_US / 2) / 8;
         let after = |us: u64| unix_ms.saturating_add(us / 1_000);
@@ -70,7 +75,7 @@ impl Conditions {
 
     /// The condition of `node`; `None` if it is silent, or of a release that tells none.
     pub(crate) fn of(&self, node: NodeId) -> Option<&Condition> {
-        let is_fresh = |peer: &&PeerCondition| peer.is_linked && self.now_us < peer.at_us + FRESH_US;
+        let is_fresh = |peer: &&PeerCondition| peer.is_linked && self.now_us + peer.delay_us() < peer.at_us + FRESH_US;
         self.latest.get(&node).filter(is_fresh).map(|peer| &peer.condition)
     }
 
@@ -141,6 +146,15 @@ mod tests {
         }
         conditions.observe(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
             - (NOON_MS + 1_000).cast_signed()
+    }
+
+    #[test]
+    fn a_condition_that_was_long_on_its_way_does_not_count() {
+        let mut conditions = Conditions::default();
+        conditions.observe(100_000_000, NOON_MS);
+        conditions.record(NodeId(2), Condition { echo_us: 99_000_000, ..Condition::UNBOUNDED });
+        conditions.record(NodeId(3), Condition { echo_us: 96_000_000, ..Condition::UNBOUNDED });
+        assert!(conditions.of(NodeId(2)).is_some() && conditions.of(NodeId(3)).is_none());
     }
 
     #[test]

@@ -260,6 +260,9 @@ impl World {
                 CallOutcome::Unknown => self.statistics.unknown += 1,
             }
             let is_done = matches!(outcome, CallOutcome::Done { .. });
+            if outcome == CallOutcome::Failed && self.active_faults.over {
+                self.trace.line(now_us, format_args!("a call of client {client} fails: {error}"));
+            }
             self.trace.event(now_us, 7, tag, position.index << 2 | outcome_code(&outcome));
             call.ended = Some(Ended { returned: now_us, outcome });
             if is_done && client == GUEST && !is_command {

@@ -15,6 +15,7 @@ mod opening;
 pub mod payload;
 pub mod ports;
 pub mod recover;
+pub mod repair;
 mod rounds;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;

@@ -68,6 +68,12 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
     problems.extend(listed(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
     problems.extend(listed(status.full_nodes().into_iter().collect(), "has a full disk"));
     problems.extend(listed(stalled.map(|shard| shard.node).collect(), "has a disk that does not answer"));
+    let with = |key: &str, holds: fn(&Value) -> bool| {
+        status.shards.iter().filter(|shard| shard.rest.get(key).is_some_and(holds)).map(|shard| shard.node).collect()
+    };
+    problems.extend(listed(with("repair", Value::is_object), "repairs a damaged log"));
+    problems.extend(listed(with("damaged_files", |files| files.get(0).is_some()), "replaces a damaged file"));
+    problems.dedup();
     problems
 }
 

@@ -295,7 +295,7 @@ impl<D: Disk> Wal<D> {
         if self.segments.log().front().is_some_and(|first| first.id > 1) {
             self.stats.segments_recycled += 1;
         }
-        self.segments.begin(place, next);
+        self.segments.begin(place, next, self.next_sequence);
         self.segment_submit_after = next.submit_after;
         Ok(())
     }

@@ -129,6 +129,10 @@ impl<D: Disk> Wal<D> {
             }
             return self.check_poison().map(|()| None);
         }
+        if self.scrub.reading.take_if(|reading| *reading == ticket).is_some() {
+            self.scrubbed(result);
+            return Ok(None);
+        }
         if self.reader.knows(ticket) {
             let buffer = match result {
                 Ok(Done::Read(buffer)) => Ok(buffer),
@@ -210,11 +214,12 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Handles one tick: retries segment creation a few ticks after the disk was full, removes a file that is not
-    /// needed, and marks an idle log.
+    /// needed, leaves a damaged one, and marks an idle log.
     pub fn tick(&mut self, disk: &mut D) {
         self.segments.tick();
         self.make_segments(disk);
         self.shrink(disk);
+        self.go_on_retiring(disk);
         self.mark_when_idle(disk);
     }
 

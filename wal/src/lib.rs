@@ -48,6 +48,7 @@ pub mod record;
 pub mod recovery;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
+mod scrub;
 mod segments;
 pub mod snapshots;
 mod wal;

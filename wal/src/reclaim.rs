@@ -56,7 +56,7 @@ impl<D: Disk> Wal<D> {
     /// Removes the last file if it is not needed, or leaves it if it is the active one.
     pub(crate) fn shrink(&mut self, disk: &mut D) {
         // Until the first flush the log on the disk may end with a seal that names any free file.
-        if self.poison.is_some() || self.stats.flushes == 0 || self.reader.under_way() > 0 {
+        if self.poison.is_some() || self.stats.flushes == 0 || self.reader.under_way() > 0 || self.is_scrubbing() {
             return;
         }
         if let Some(file) = self.segments.take_surplus(&self.config) {

@@ -16,13 +16,15 @@ use std::collections::VecDeque;
 
 use crate::config::ValidConfig;
 use crate::disk::{FileNumber, Ticket};
-use crate::recovery::{Recovered, WriteCursor};
+use crate::recovery::{Recovered, RecoveredSegment, WriteCursor};
 
 /// A segment of the log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Segment {
     pub(crate) id: u64,
     pub(crate) file: FileNumber,
+    /// The sequence of its first batch.
+    pub(crate) first_sequence: u64,
     pub(crate) live_entries: u64,
 }
 
@@ -74,7 +76,14 @@ impl Segments {
     pub(crate) fn new(config: &ValidConfig, recovered: &Recovered) -> Self {
         let log = recovered.segments.iter();
         let segments = Self {
-            log: log.map(|segment| Segment { id: segment.id, file: segment.file, live_entries: 0 }).collect(),
+            log: log
+                .map(|&RecoveredSegment { id, file, first_sequence }| Segment {
+                    id,
+                    file,
+                    first_sequence,
+                    live_entries: 0,
+                })
+                .collect(),
             free: recovered.free_files.iter().map(|file| (*file, Reusable::Now)).collect(),
             next_id: recovered.next_segment_id,
             file_count: recovered.file_count,
@@ -266,12 +275,12 @@ impl Segments {
     }
 
     /// Makes the picked segment the active one.
-    pub(crate) fn begin(&mut self, place: usize, next: NextSegment) {
+    pub(crate) fn begin(&mut self, place: usize, next: NextSegment, first_sequence: u64) {
         assert!(self.free[place].1 != Reusable::Undeclared, "no batch declares the segment in {} dead", next.file);
         let taken = self.free.remove(place).map(|(file, _)| file);
         assert!(taken == Some(next.file) && next.id == self.next_id, "another segment was picked");
         self.next_id += 1;
-        self.log.push_back(Segment { id: next.id, file: next.file, live_entries: 0 });
+        self.log.push_back(Segment { id: next.id, file: next.file, first_sequence, live_entries: 0 });
         self.cursor = Some(WriteCursor { segment_id: next.id, file: next.file, next_block: 0 });
         self.check();
     }

@@ -23,6 +23,7 @@ use crate::packed::Packs;
 use crate::reader::{self, EntryReader, ReadTicket};
 use crate::record::{Beginning, HardState, SnapshotMark};
 use crate::recovery::Recovered;
+use crate::scrub::SegmentScrub;
 use crate::segments::Segments;
 use crate::snapshots::files::SnapshotFiles;
 
@@ -136,6 +137,7 @@ pub struct Wal<D: Disk> {
     pub(crate) idle: (u64, u32),
     pub(crate) poison: Option<DiskError>,
     pub(crate) reader: EntryReader,
+    pub(crate) scrub: SegmentScrub,
     pub(crate) snapshot_files: SnapshotFiles,
     pub(crate) spare_durables: Vec<Vec<Durable>>,
     pub(crate) stats: Stats,
@@ -182,6 +184,7 @@ impl<D: Disk> Wal<D> {
             idle: (0, 0),
             poison: None,
             reader: EntryReader::default(),
+            scrub: SegmentScrub::default(),
             snapshot_files: SnapshotFiles::default(),
             spare_durables: Vec::new(),
             stats: Stats::default(),

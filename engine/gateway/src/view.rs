@@ -120,6 +120,8 @@ pub(crate) struct ShardView {
     #[serde(default)]
     pub(crate) disk_slow: bool,
     #[serde(default)]
+    pub(crate) repair: Option<serde::de::IgnoredAny>,
+    #[serde(default)]
     pub(crate) http_address: String,
     #[serde(default)]
     pub(crate) grpc_address: String,
@@ -144,6 +146,8 @@ pub struct ClusterView {
     pub disk_stalled: bool,
     /// Whether flushes of one of its shards are far slower than those of the other nodes.
     pub disk_slow: bool,
+    /// Whether one of its shards repairs a damaged log.
+    pub repairing: bool,
 }
 
 impl ClusterView {
@@ -165,6 +169,7 @@ impl ClusterView {
             }
             view.disk_stalled |= shard.disk_stalled;
             view.disk_slow |= shard.disk_slow;
+            view.repairing |= shard.repair.is_some();
             view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica)));
             view.elsewhere.extend(shard.elsewhere.into_iter().map(|group| (group.group, group)));
         }

@@ -120,6 +120,11 @@ mutants! {
     SlowLeaderStays, "slow-leader-stays", "a leader whose disk is far slower than the others goes on leading";
     SlowWithoutComparison, "slow-without-comparison", "a leader hands over because its disk is slow, although all disks are";
     UnfitNodePreferred, "unfit-node-preferred", "the balance of leaders gives groups back to a node that is slow";
+    RepairByMajority, "repair-by-majority", "a repair goes on when a majority of the nodes has answered";
+    RepairByOldAnswer, "repair-by-old-answer", "a repair counts an answer to an earlier incarnation or round";
+    RepairVotesAgain, "repair-votes-again", "a repaired replica may vote in the highest term that the others know";
+    RepairWithoutFloor, "repair-without-floor", "a repaired replica votes before it holds what it may have acknowledged";
+    RepairEndsEarly, "repair-ends-early", "the new log replaces the damaged one before its bounds are durable";
 }
 
 const NONE: u32 = u32::MAX;

@@ -25,7 +25,7 @@
 
 use crate::{
     core::RaftCore,
-    ids::{EntryId, Index},
+    ids::{EntryId, Index, NodeId},
     ready::Loss,
     role::{Follower, RoleState},
 };
@@ -45,6 +45,16 @@ impl RaftCore {
         self.outbox.losses.push(loss);
         self.lost = Some(loss);
         true
+    }
+
+    /// `peer` has given up its log, and keeps its promises by other means. None of its acknowledgements counts any more.
+    pub fn forget_log_of(&mut self, peer: NodeId) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(progress) = leader.peers.iter_mut().find(|progress| progress.id == peer)
+        {
+            progress.forget_log(self.log.last().index + 1, self.now);
+        }
+        self.check();
     }
 
     /// This node's latest loss since it started. It may have received the entries again.

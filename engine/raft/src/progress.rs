@@ -16,7 +16,7 @@
 //! ```
 //!
 //! Relations: `match_index < next_index <= last.index + 1`; `match_index` falls only when the member has lost
-//! acknowledged entries and has been notified (`loss.rs`); in Probe `next_index` only falls; outside Snapshot and a
+//! acknowledged entries and knows it (`loss.rs`); in Probe `next_index` only falls; outside Snapshot and a
 //! waiting Probe `next_index` is above the base.
 //!
 //! Deliberately absent: any notion of a link. Loss shows as silence.
@@ -321,6 +321,13 @@ impl Progress {
             self.match_index = 0;
             self.probe_from(last_index + 1, now);
         }
+    }
+
+    /// The member has given up its log. Probing starts over at `next_index` when it answers a heartbeat.
+    pub(crate) fn forget_log(&mut self, next_index: Index, now: u64) {
+        (self.match_index, self.suspected_loss) = (0, None);
+        self.unreachable(now);
+        self.next_index = next_index;
     }
 
     /// Starts over at `next_index`, at once.

@@ -84,9 +84,21 @@ pub(crate) enum Deferred {
     Event(Event),
 }
 
+/// How far a repair has got with the folders of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RepairFolders {
+    None,
+    /// The medium holds the new log, which no start trusts.
+    GivenUp,
+    /// The new log has replaced the damaged one, which is still kept.
+    Replaced,
+}
+
 /// One node.
 pub(crate) struct SimNode {
     pub(crate) media: Vec<Medium>,
+    /// The state of a repair on the disk, by shard.
+    pub(crate) repairs: Vec<RepairFolders>,
     pub(crate) trouble: DiskTrouble,
     pub(crate) state: SimNodeState,
     pub(crate) incarnation: u32,
@@ -152,6 +164,7 @@ impl SimNode {
             kept,
             access: None,
             removed: false,
+            repairs: vec![RepairFolders::None; media.len()],
             media,
             trouble: DiskTrouble::default(),
             state: SimNodeState::Down,

@@ -146,6 +146,8 @@ pub(crate) struct RunPlan {
     pub(crate) commands_per_million: u32,
     /// Clients have certificates, and one of them has rights that change.
     pub(crate) users: bool,
+    /// Whether damaged nodes repair themselves, and shards scrub their files.
+    pub(crate) repairs: bool,
     /// Weight of each class of [`Fault::ALL`]; 0 is off.
     pub(crate) faults: Vec<u32>,
     /// Pause between two faults, on average.
@@ -217,6 +219,9 @@ impl RunPlan {
         if plan.nodes >= 3 && Random::stream(seed, "answers").chance(200_000) {
             plan.set_weight(Fault::LateAnswers, 12);
         }
+        if plan.founders >= 3 && Random::stream(seed, "repairs").chance(300_000) {
+            plan.let_nodes_repair();
+        }
         shortage::draw(&mut plan);
         plan
     }
@@ -280,6 +285,7 @@ impl RunPlan {
             resources: Resources::default(),
             commands_per_million: 0,
             users: false,
+            repairs: false,
             faults: vec![0; Fault::ALL.len()],
             fault_pause_us: SECOND_US,
             faults_from_us: 2 * SECOND_US,

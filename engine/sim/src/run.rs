@@ -145,6 +145,12 @@ impl World {
     /// Why the replicas do not agree yet, if they do not.
     fn why_not_converged(&self, written: bool) -> Option<String> {
         for (place, node) in self.nodes.iter().enumerate() {
+            if self.plan.repairs && node.lost == Some(Lost::Damaged) && node.may_start() {
+                let shards = node.process.iter().flat_map(Process::shards).map(Shard::status);
+                let states: Vec<_> =
+                    shards.map(|status| (status.repair, status.damaged_files, status.warnings)).collect();
+                return Some(format!("node {} is not healed: {states:?}", place + 1));
+            }
             let excused = node.lost.is_some() || !node.may_start();
             if !node.is_well() && !excused {
                 return Some(format!("node {} does not run: {:?}", place + 1, node.state));

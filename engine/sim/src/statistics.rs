@@ -44,6 +44,8 @@ impl Statistics {
         self.memberships_proposed += counters.memberships_proposed;
         self.replicas_created += counters.replicas_created;
         self.replicas_dropped += counters.replicas_dropped;
+        self.damages_found += counters.damages_found;
+        self.repairs += counters.repairs;
         self.snapshots_installed += counters.snapshots_installed;
     }
 }
@@ -115,6 +117,14 @@ counters! {
     losses_told;
     /// Injected silent corruptions.
     damages;
+    /// Damaged files that a running shard found.
+    damages_found;
+    /// Repairs that were completed.
+    repairs;
+    /// Crashes that were aimed at a repair.
+    crashes_in_repairs;
+    /// Damaged nodes that became sound again.
+    nodes_healed;
     /// Links established between nodes.
     links;
     /// Links closed because of damaged or foreign frames.

@@ -31,7 +31,7 @@ pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
 use values::SettingText;
-pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, ServiceName, Switch};
+pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, Repair, ServiceName, Switch};
 
 use ringraft_net::tls::Mode;
 
@@ -161,6 +161,11 @@ settings! {
         watches_max: u32 = 1_024, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
         /// A leader steps down when its own flushes make no progress for this long.
         disk_stall_ms: u64 = 2_000, 10..=600_000, "milliseconds", "RINGRAFT_DISK_STALL_MS", own + reload;
+        /// Time between two passes in which a shard reads its snapshots and its log back, to find and replace damaged files.
+        /// 0: never.
+        scrub_interval_ms: u64 = 3_600_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_SCRUB_INTERVAL_MS", own;
+        /// With repair = auto, a shard that is damaged again this soon after a repair stops the node: its disk is failing.
+        repair_pause_ms: u64 = 86_400_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_REPAIR_PAUSE_MS", own;
         /// The node stops when one of its shards makes no progress for this long.
         watchdog_ms: u64 = 10_000, 100..=3_600_000, "milliseconds", "RINGRAFT_WATCHDOG_MS", own;
         /// Largest number of HTTP and gRPC connections; further ones wait until one ends. The node lowers it if the
@@ -245,6 +250,9 @@ settings! {
         /// How log writes are made durable. auto measures both methods at the start, and uses dsync, which needs less CPU,
         /// unless fdatasync is clearly faster.
         flush_method: FlushMethod = "auto", "auto, fdatasync or dsync", "RINGRAFT_FLUSH_METHOD", own;
+        /// What a start does with a damaged log. off: it stops with exit code 65, and waits for `ringraft repair`. auto: the
+        /// shard gives the log up, and gets its data from the other nodes.
+        repair: Repair = "off", "off or auto", "RINGRAFT_REPAIR", own;
         /// CPU core of each shard. none: the kernel decides.
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;
         /// How much the node logs to standard error.

@@ -199,6 +199,31 @@ impl SettingText for FlushMethod {
     }
 }
 
+/// What a start does with a damaged log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Repair {
+    /// The node stops.
+    #[default]
+    Off,
+    /// The shard gets its data from the other nodes.
+    Auto,
+}
+
+impl SettingText for Repair {
+    fn read(text: &str) -> Result<Self, String> {
+        match text {
+            "off" | "false" => Ok(Self::Off),
+            "auto" => Ok(Self::Auto),
+            _ => Err(String::from("it is neither `off` nor `auto`")),
+        }
+    }
+
+    fn show(&self) -> String {
+        String::from(if *self == Self::Auto { "auto" } else { "off" })
+    }
+}
+
 /// A setting that is on or off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Switch {

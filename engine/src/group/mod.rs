@@ -27,7 +27,7 @@ pub(crate) mod watches;
 pub(crate) mod writes;
 
 use ringraft_net::wire::{AdminReply, SnapshotAnswer, SnapshotPiece};
-use ringraft_raft::{GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Role};
+use ringraft_raft::{EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Role};
 use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
 
 use self::apply::AppliedState;
@@ -125,6 +125,13 @@ impl Group {
     /// Whether this replica leads and has applied everything that was committed before its term.
     pub(crate) fn has_taken_over(&self) -> bool {
         self.is_leader() && self.state.has_caught_up()
+    }
+
+    /// Whether this replica serves, and its disk holds all that an earlier log of it may have acknowledged.
+    pub(crate) fn is_whole(&self) -> bool {
+        let (core, index) = (self.core(), self.replication.durable_index());
+        self.state.is_serving()
+            && core.term_at(index).is_some_and(|term| EntryId { term, index } >= core.votes_withheld_until())
     }
 
     /// Whether every node is known to run this release, so that the log may hold what older ones do not understand.
@@ -318,6 +325,12 @@ impl Group {
         self.advance(Input::Nothing, io);
     }
 
+    /// Handles a peer that has given up its log.
+    pub(crate) fn on_log_given_up<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+        self.on_unreachable(peer, io);
+        self.replication.core.forget_log_of(peer);
+    }
+
     /// Handles the flush of a WAL batch that holds records of this group.
     pub(crate) fn on_durable<D: Disk>(&mut self, durable: &Durable, io: &mut Io<D>) {
         if !self.replication.on_durable(durable, &io.storage) {
@@ -364,6 +377,7 @@ impl Group {
                     self.advance(Input::Nothing, io);
                 }
             }
+            FileOwner::Scrub => {}
             FileOwner::Backup => snapshots.on_backup_done(done, &mut io.replies(&mut stats.tally)),
             FileOwner::Sender => {
                 if snapshots.on_sender_done(done, &mut replication.core, &mut io.snapshot_port()) {

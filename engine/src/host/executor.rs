@@ -23,11 +23,11 @@ use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
 use self::readiness::SocketSet;
-use super::NodeContext;
 use super::clock::now;
+use super::repair::HostRepair;
 use super::signal::{Alarm, Signal};
 use super::timers::{between_slices, sleep};
-use crate::ports::fatal::Fatal;
+use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
 use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, To};
@@ -90,7 +90,8 @@ pub(super) struct ShardHost {
     is_deferring: Cell<bool>,
     /// Raised when that has ended.
     has_looked: Signal,
-    pub(super) failed: RefCell<Option<Fatal>>,
+    repair: HostRepair,
+    pub(super) failed: RefCell<Option<HostError>>,
     pub(super) finished: Signal,
     counter: Arc<AtomicU64>,
     /// Whether the disk was full, and whether it was stalled, at the last tick.
@@ -101,6 +102,7 @@ pub(super) struct ShardHost {
 impl ShardHost {
     pub(super) fn new(
         server: ShardServer<GlommioDisk, ConnectionHandle>,
+        repair: HostRepair,
         work: Signal,
         completions: DiskCompletions,
         counter: Arc<AtomicU64>,
@@ -114,6 +116,7 @@ impl ShardHost {
             resting: SocketSet::new()?,
             is_deferring: Cell::new(false),
             has_looked: Signal::default(),
+            repair,
             failed: RefCell::new(None),
             finished: Signal::default(),
             counter,
@@ -169,11 +172,7 @@ impl ShardHost {
                 Ok(until_us) => {
                     alarm.set(until_us.map(|until_us| Duration::from_micros(until_us.saturating_sub(now.clock_us))));
                 }
-                Err(fatal) => {
-                    self.failed.borrow_mut().get_or_insert(fatal);
-                    self.finished.raise();
-                    return;
-                }
+                Err(fatal) => return self.fail(HostError::Fatal { shard: self.repair.shard, fatal }),
             }
             self.wake_resting(now.clock_us);
             self.send_all().await;
@@ -183,6 +182,11 @@ impl ShardHost {
                 self.work.raise();
             }
         }
+    }
+
+    fn fail(&self, error: HostError) {
+        self.failed.borrow_mut().get_or_insert(error);
+        self.finished.raise();
     }
 
     /// If a poll of the clients is due, runs their deferred reads before the turn. Returns the time for that turn.
@@ -286,6 +290,9 @@ impl ShardHost {
                     text.map_or_else(|| info!(topic, "the warning has ended"), |text| warn!(topic, "{text}"));
                 }
                 self.tell_of_disk(shard.is_disk_full(), shard.is_disk_stalled());
+                if let Err(error) = self.repair.follow(shard) {
+                    return self.fail(error);
+                }
             }
             self.exchange();
             self.work.raise();

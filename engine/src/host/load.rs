@@ -11,10 +11,8 @@ use std::time::Instant;
 use ringraft_wal::Recovered;
 use tracing::{info, warn};
 
-use super::HostError;
 use super::watchdog::TurnCounter;
 use crate::config::ValidNodeConfig;
-use crate::exit;
 use crate::snapshot::{FileLoader, Loaded, load_newest};
 
 const READ_BYTES: usize = 1 << 20;
@@ -25,14 +23,14 @@ pub(super) fn gigabytes_per_second(bytes: u64, seconds: f64) -> f64 {
 }
 
 /// Loads the snapshots that the marks in the recovered log name. If `stop` is set, it returns early with a meaningless
-/// result.
+/// result. The error says what is damaged.
 pub(super) fn load_snapshots(
     shard: u16,
     config: &ValidNodeConfig,
     recovered: &Recovered,
     counter: &TurnCounter,
     stop: &AtomicBool,
-) -> Result<BTreeMap<u32, Loaded>, HostError> {
+) -> Result<BTreeMap<u32, Loaded>, String> {
     let directory = config.wal_directory().join(format!("shard-{shard}"));
     let mut buffer = vec![0; READ_BYTES];
     let (started, mut bytes) = (Instant::now(), 0);
@@ -58,10 +56,7 @@ pub(super) fn load_snapshots(
         |name, loader| read(&directory.join(name.to_string()), loader),
         |name, reason| warn!(shard, %name, reason, "a snapshot cannot be used; trying the one before it"),
     );
-    let loaded = loaded.map_err(|error| {
-        let reason = format!("{}: {error}", directory.display());
-        HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }
-    })?;
+    let loaded = loaded.map_err(|error| format!("{}: {error}", directory.display()))?;
     for (group, loaded) in &loaded {
         let (index, keys) = (loaded.head.state.last.index, loaded.machine.key_count());
         info!(shard, group, index, keys, "a snapshot is loaded");

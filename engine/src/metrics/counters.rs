@@ -62,6 +62,12 @@ pub struct Counters {
     pub snapshots_installed: u64,
     /// Snapshots sent completely.
     pub snapshots_sent: u64,
+    /// Finished passes of the scrub.
+    pub scrubs: u64,
+    /// Damaged files that were found while the shard ran.
+    pub damages_found: u64,
+    /// Repairs that were completed.
+    pub repairs: u64,
     /// Bytes of changes scanned for watches, plus the overhead charged for visiting the watches.
     pub watch_bytes: u64,
 }

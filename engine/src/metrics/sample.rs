@@ -152,6 +152,10 @@ pub struct ShardSample {
     pub disk_slow: bool,
     /// The room of the shard and its node.
     pub room: RoomStatus,
+    /// Its damaged files that are not replaced yet.
+    pub damaged_files: u64,
+    /// The progress of its repair: the nodes that it waits for, and the groups that have not caught up.
+    pub repair: Option<(u64, u64)>,
     /// The number of its warnings.
     pub warnings: u64,
 }

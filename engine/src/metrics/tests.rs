@@ -50,6 +50,8 @@ fn shard(number: u16, groups: &[GroupSample], recorder: &Recorder) -> Arc<ShardS
         peer_messages_dropped: 0,
         topology_epoch: 1,
         disk_stalled: false,
+        damaged_files: 0,
+        repair: None,
         disk_slow: false,
         room: super::counters::RoomStatus::default(),
         warnings: 0,

@@ -234,9 +234,14 @@ impl Peers {
 
     /// Queues this shard's condition for a peer that understands it.
     pub(crate) fn send_condition(&mut self, to: NodeId, condition: wire::Condition) {
+        let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
+        self.send_newest(to, |out| condition.append_frame(out));
+    }
+
+    /// Queues a frame that older releases do not understand, unless the peer may run one.
+    pub(crate) fn send_newest(&mut self, to: NodeId, append_frame: impl FnOnce(&mut Vec<u8>) -> usize) {
         if self.speaks_newest(to) {
-            let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
-            self.push(to, |out| _ = condition.append_frame(out));
+            self.push(to, |out| _ = append_frame(out));
         }
     }
 

@@ -56,6 +56,8 @@ pub(crate) enum PeerError {
     UnknownGroup { from: NodeId, group: u32 },
     #[error("node {from} reports impossible members of group {group}")]
     Members { from: NodeId, group: u32 },
+    #[error("node {from} answers for {groups} groups, which is not the number of this shard")]
+    RepairAnswer { from: NodeId, groups: usize },
     #[error("node {from} sent a topology that cannot be used: {error}")]
     Topology { from: NodeId, error: UnusableTopology },
 }

@@ -35,6 +35,8 @@ pub(crate) enum FileOwner {
     Loader,
     /// It reads a snapshot for an operator.
     Backup,
+    /// The shard reads a snapshot to check it.
+    Scrub,
 }
 
 /// The durable storage of a shard.

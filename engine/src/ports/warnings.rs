@@ -45,6 +45,12 @@ impl Warnings {
         self.raise(topic, text, STATE_US);
     }
 
+    /// Reports a state that is logged even if its topic was a moment ago.
+    pub(crate) fn news(&mut self, topic: &'static str, text: String) {
+        self.open.remove(topic);
+        self.state(topic, text);
+    }
+
     /// Reports an error after which the caller tries again.
     pub(crate) fn error(&mut self, topic: &'static str, text: String) {
         self.raise(topic, text, ERROR_US);

@@ -6,8 +6,7 @@
 //! This needs as much memory as the node did.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
@@ -18,6 +17,7 @@ use super::{FolderReport, MemberReport, RecoverError, RecoveryPlan, ReplicaRepor
 use crate::config::NodeConfig;
 use crate::group::membership::encode::{self, membership_of};
 use crate::identity::{NodeIdentity, give_away, is_of_one_node};
+use crate::repair::read_file;
 use crate::shard::restore::{first_members, floor, is_held};
 use crate::snapshot::{
     BackupHead, BackupPart, ChunkBytes, ChunkWriter, FileHead, FileLoader, SnapshotMembers, load_group,
@@ -212,7 +212,7 @@ impl Shard {
         }
         let mut buffer = vec![0; READ_BYTES];
         let mut read = |name: SnapshotName, loader: &mut FileLoader| {
-            read_snapshot(&folder.join(name.to_string()), loader, &mut buffer)
+            read_file(&folder.join(name.to_string()), loader, &mut buffer)
         };
         let (mut states, mut members, mut damage) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (group, found) in &log.recovered().groups {
@@ -258,16 +258,6 @@ fn begin(
         None => base,
     };
     Ok((machine, members))
-}
-
-fn read_snapshot(path: &Path, loader: &mut FileLoader, buffer: &mut [u8]) -> Result<(), String> {
-    let mut file = File::open(path).map_err(|error| error.to_string())?;
-    loop {
-        match file.read(buffer).map_err(|error| error.to_string())? {
-            0 => return Ok(()),
-            count => loader.push(&buffer[..count]).map_err(|error| error.to_string())?,
-        }
-    }
 }
 
 /// Applies the whole log. Removes the groups that fail from `states`, and returns their errors.

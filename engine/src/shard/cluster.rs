@@ -71,7 +71,7 @@ impl<D: Disk> Shard<D> {
     }
 
     fn follow_topology(&mut self) {
-        if !self.is_removed() {
+        if !self.is_removed() && self.repair.has_log() {
             self.replicas.follow_topology(&self.control.leaders, &mut port!(self));
         }
     }
@@ -150,6 +150,9 @@ impl<D: Disk> Shard<D> {
     /// # Errors
     /// The replica exists, does not belong to this shard, or cannot be created now.
     pub fn create_replica(&mut self, group: u32) -> Result<(), ReplicaError> {
+        if !self.repair.has_log() {
+            return Err(ReplicaError::Busy(group));
+        }
         self.replicas.create(group, &mut port!(self))
     }
 

@@ -4,7 +4,7 @@
 
 use ringraft_wal::Disk;
 
-use super::Shard;
+use super::{Shard, scrub};
 use crate::metrics::counters::Counters;
 use crate::metrics::sample::{GROUPS_MAX, GroupSums, ShardSample};
 
@@ -46,6 +46,8 @@ impl<D: Disk> Shard<D> {
             disk_stalled: self.stalled,
             disk_slow: self.fitness.is_slow(),
             room: self.room_status(),
+            damaged_files: scrub::damaged_files(&io.storage).count() as u64,
+            repair: self.repair_status().map(|repair| (repair.waits_for.len() as u64, repair.groups_left.len() as u64)),
             warnings: io.warnings.texts().count() as u64,
         }
     }

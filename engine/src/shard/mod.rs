@@ -27,12 +27,14 @@ mod peer_input;
 mod port;
 mod redis;
 pub mod reload;
+mod repair;
 mod replica_start;
 pub mod replicas;
 pub mod restore;
 mod room;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
+mod scrub;
 mod settings;
 pub mod shutdown;
 pub mod status;
@@ -41,7 +43,7 @@ pub(crate) mod unpin;
 mod watches;
 
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, Wal};
+use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, ReadDone, ReadError, Wal};
 
 use self::buffers::RequestBuffers;
 use self::changes::{Changes, GroupChange};
@@ -52,8 +54,10 @@ use self::groups::Groups;
 use self::port::port;
 use self::redis::Redis;
 use self::reload::Reloads;
+use self::repair::Repair;
 use self::replicas::Replicas;
 use self::room::Gauges;
+use self::scrub::Scrub;
 use self::unpin::Shrinking;
 use crate::group::leadership::LeaderChange;
 use crate::metrics::counters::Counters;
@@ -64,12 +68,13 @@ use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::room::Room;
-use crate::ports::storage::Storage;
+use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
 use crate::rounds::Rounds;
 
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
+pub use repair::{RepairStatus, RepairStep};
 pub use settings::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
 pub use {reload as live, shutdown as life};
 
@@ -87,6 +92,8 @@ pub struct Shard<D: Disk> {
     gauges: Gauges,
     shrinking: Shrinking,
     fitness: Fitness,
+    repair: Repair,
+    scrub: Scrub,
     ticks: u64,
     /// Tick at which the WAL last made progress while something was in flight.
     flush_progress_tick: u64,
@@ -136,6 +143,8 @@ impl<D: Disk> Shard<D> {
             gauges: Gauges::default(),
             shrinking: Shrinking::default(),
             fitness: Fitness::default(),
+            repair: Repair::default(),
+            scrub: Scrub::default(),
             ticks: 0,
             flush_progress_tick: 0,
             read_progress_tick: 0,
@@ -221,12 +230,14 @@ impl<D: Disk> Shard<D> {
             self.gauges.warn_of_room_and_time(&mut port!(self));
             self.gauges.tell_condition(&mut port!(self));
         }
+        self.repair.tick(self.control.reported_topology(&self.settings), &mut port!(self));
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
             // No heartbeats and no candidacy while the local disk is stalled, or before this node participates.
             return self.groups.for_each(|group| group.read_server(io).tick_follower_reads());
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
+        self.scrub.tick(&mut port!(self));
         self.shrinking.unpin_log(&mut self.gauges, &mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
@@ -298,13 +309,16 @@ impl<D: Disk> Shard<D> {
                     let text = format!("{} takes space until the node restarts: {error}", done.snapshot);
                     self.io.warnings.error("removing snapshots", text);
                 }
-                if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(done.snapshot.group)), owner) {
+                if owner == Some(FileOwner::Scrub) {
+                    self.scrub.on_read(&done, &mut port!(self));
+                } else if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(done.snapshot.group)), owner) {
                     group.on_file_done(owner, &done, &mut self.io);
                 }
             }
             Ok(None) => {}
             Err(error) => self.io.storage.fail(Fatal::Wal(error.to_string())),
         }
+        self.scrub.on_completion(&self.io.storage, self.io.now_us);
         if !durables.is_empty() {
             self.flush_progress_tick = self.ticks;
         }
@@ -318,15 +332,20 @@ impl<D: Disk> Shard<D> {
         self.durables = durables;
     }
 
-    fn read_done(&mut self, read: &ringraft_wal::ReadDone) {
+    fn read_done(&mut self, read: &ReadDone) {
         let owner = self.io.storage.take_read_owner(read.ticket);
-        match &read.result {
-            Ok(records) => {
-                if let (Some(group), Some(owner)) = (self.groups.get_mut(GroupId(read.group)), owner) {
-                    group.on_log_read(owner, read.ticket, records, &mut self.io);
-                }
+        match (&read.result, self.groups.get_mut(GroupId(read.group)), owner) {
+            (Ok(records), Some(group), Some(owner)) => group.on_log_read(owner, read.ticket, records, &mut self.io),
+            (Ok(_), ..) => {}
+            // The state has what the follower lacks, so it gets a snapshot.
+            (Err(error), Some(group), Some(ReadOwner::Follower(node)))
+                if unread_index(read, error) <= group.state.last_applied() =>
+            {
+                self.io.storage.wal.retire_entry(read.group, read.first_index, error.to_string());
+                group.snapshots.release(unread_index(read, error));
+                group.on_unreachable(node, &mut self.io);
             }
-            Err(error) => self.io.storage.fail(Fatal::Wal(error.to_string())),
+            (Err(error), ..) => self.io.storage.fail(Fatal::Wal(error.to_string())),
         }
     }
 
@@ -399,4 +418,9 @@ impl<D: Disk> Shard<D> {
     pub fn wants_turn(&self) -> bool {
         self.io.more_work || self.io.clients.has_relieved()
     }
+}
+
+/// The first entry that a failed read is known not to have got.
+fn unread_index(read: &ReadDone, error: &ReadError) -> u64 {
+    if let ReadError::Damaged { index, .. } = error { *index } else { read.first_index }
 }

@@ -46,6 +46,16 @@ impl<D: Disk> Shard<D> {
                 FrameKind::Report if parsed.correlation == wire::CONDITION => {
                     self.gauges.on_condition(from, head, shard)
                 }
+                // A new node may stand in for one that has lost its data, so it is no witness.
+                FrameKind::Report if parsed.correlation == wire::REPAIR_QUESTION && self.founding.is_newcomer() => {
+                    Ok(())
+                }
+                FrameKind::Report if parsed.correlation == wire::REPAIR_QUESTION => {
+                    self.repair.on_question(from, head, shard)
+                }
+                FrameKind::Report if parsed.correlation == wire::REPAIR_ANSWER => {
+                    self.repair.on_answer(from, head, shard)
+                }
                 FrameKind::Report => self.control.gossip.on_report(from, head, shard),
                 FrameKind::TransferWish => self.control.gossip.on_transfer_request(head, shard),
                 _ => replica_frame(from, &parsed, shard),

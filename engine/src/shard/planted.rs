@@ -5,7 +5,7 @@ mod sound;
 
 use ringraft_access::Access;
 use ringraft_mutants::{Mutant, is_active};
-use ringraft_net::wire::Condition;
+use ringraft_net::wire::{Condition, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
 use crate::group::Group;
@@ -61,4 +61,24 @@ pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
 
 pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
+}
+
+pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
+    sound::round_is_complete(answered, others) || is_active(Mutant::RepairByMajority) && 2 * (answered + 1) > others + 1
+}
+
+pub(crate) fn answer_counts(answered: RepairQuestion, asked: RepairQuestion) -> bool {
+    is_active(Mutant::RepairByOldAnswer) || sound::answer_counts(answered, asked)
+}
+
+pub(crate) fn vote_after_repair(me: NodeId) -> Option<NodeId> {
+    sound::vote_after_repair(me).filter(|_| !is_active(Mutant::RepairVotesAgain))
+}
+
+pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
+    if is_active(Mutant::RepairWithoutFloor) { EntryId::ZERO } else { sound::floor_after_repair(highest) }
+}
+
+pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
+    is_active(Mutant::RepairEndsEarly) || sound::may_replace_log(bounds_are_durable)
 }

@@ -120,19 +120,7 @@ impl Replicas {
         let before = floor(shard.io.storage.wal.beginning(group));
         let beginning = Beginning { held: true, term: before.term, index: before.index, is_first: false };
         let sequence = begin_anew(group, beginning, &mut shard.io.storage)?;
-        let mut found = RecoveredGroup::default();
-        found.hard_state = shard.io.storage.wal.hard_state(group);
-        found.beginning = Some(beginning);
-        let made = make_group(shard.settings, id, &found, None, Vec::new());
-        match made {
-            Ok(mut made) => {
-                made.replication.start(sequence, shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks));
-                shard.groups.insert(made);
-                shard.io.counters.replicas_created += 1;
-            }
-            // Not expected: the other replicas were created with the same settings.
-            Err(error) => shard.io.storage.fail(Fatal::Unreadable { group, index: 0, error: error.to_string() }),
-        }
+        start_empty(id, sequence, shard);
         Ok(())
     }
 
@@ -191,6 +179,21 @@ impl Replicas {
             }
             true
         });
+    }
+}
+
+/// Starts a replica whose log has begun anew in the WAL batch `sequence`.
+pub(super) fn start_empty<D: Disk>(id: GroupId, sequence: u64, shard: &mut ShardPort<'_, D>) {
+    let (wal, mut found) = (&shard.io.storage.wal, RecoveredGroup::default());
+    (found.hard_state, found.beginning) = (wal.hard_state(id.0), wal.beginning(id.0));
+    match make_group(shard.settings, id, &found, None, Vec::new()) {
+        Ok(mut made) => {
+            made.replication.start(sequence, shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks));
+            shard.groups.insert(made);
+            shard.io.counters.replicas_created += 1;
+        }
+        // Not expected: the other replicas were created with the same settings.
+        Err(error) => shard.io.storage.fail(Fatal::Unreadable { group: id.0, index: 0, error: error.to_string() }),
     }
 }
 

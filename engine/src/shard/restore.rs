@@ -1,4 +1,4 @@
-//! Builds a shard from the recovered WAL.
+//! Builds a shard from the recovered WAL, or over a new one if that is damaged.
 //!
 //! Invariants: the whole recovered log is durable, so each Raft core starts with all of it. A replica restarts as a
 //! follower. No entry is applied before a leader supplies the commit index; the entries are then read back from the
@@ -9,10 +9,12 @@ use std::collections::BTreeMap;
 use ringraft_wal::{Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
 
 use super::groups::Groups;
+use super::port::port;
+use super::repair::Repair;
 pub use super::replica_start::RestoreError;
 use super::replica_start::make_group;
 pub(crate) use super::replica_start::{first_members, floor, is_held};
-use super::{Shard, ShardSettings};
+use super::{RepairStep, Shard, ShardSettings};
 use crate::snapshot::Loaded;
 
 impl<D: Disk> Shard<D> {
@@ -45,5 +47,34 @@ impl<D: Disk> Shard<D> {
         let mut shard = Self::new(settings, groups, wal, disk);
         shard.replicas.note_leftovers(files.into_iter(), &shard.groups);
         Ok(shard)
+    }
+
+    /// Builds a shard that has given up its damaged log. `recovered` is a new, empty one.
+    #[must_use]
+    pub fn repairing(settings: ShardSettings, wal_config: ValidWalConfig, recovered: Recovered, mut disk: D) -> Self {
+        let (groups, repair) =
+            (Groups::new(settings.shard, settings.shards, settings.groups), Repair::begin(settings.incarnation));
+        let wal = Wal::new(wal_config, recovered, &mut disk);
+        Self { repair, ..Self::new(settings, groups, wal, disk) }
+    }
+
+    /// Tells a restored shard that the host still keeps a damaged log of it.
+    pub fn resume_repair(&mut self) {
+        self.repair = Repair::resume();
+    }
+
+    /// What the host must do for the repair. It asks after every tick.
+    pub fn repair_step(&mut self) -> Option<RepairStep> {
+        self.repair.step(&port!(self))
+    }
+
+    /// The host has done the [`Self::repair_step`].
+    pub fn advance_repair(&mut self) {
+        self.repair.advance(&mut port!(self));
+    }
+
+    /// Sets the ticks between two passes of the scrub. With 0, as at first, there are none.
+    pub fn scrub_every(&mut self, ticks: u64) {
+        self.scrub.interval_ticks = ticks;
     }
 }

@@ -1,7 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
-use ringraft_net::wire::Condition;
+use ringraft_net::wire::{Condition, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
 use crate::group::Group;
@@ -70,4 +70,30 @@ pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
 pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
     let volume_bytes = volume_bytes.unwrap_or(u64::MAX / 4);
     (volume_bytes - (volume_bytes / 32).min(1 << 30)).cast_signed()
+}
+
+/// A repair needs the answers of all other nodes. A majority need not know of a vote that this node has granted.
+pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
+    answered == others
+}
+
+/// An answer bounds only what was promised before its question.
+pub(crate) fn answer_counts(answered: RepairQuestion, asked: RepairQuestion) -> bool {
+    answered == asked
+}
+
+/// A repaired replica may have voted in the highest term that others know, so it grants no other vote in it.
+#[expect(clippy::unnecessary_wraps, reason = "it is the field of a hard state")]
+pub(crate) fn vote_after_repair(me: NodeId) -> Option<NodeId> {
+    Some(me)
+}
+
+/// A repaired replica may have acknowledged up to the highest entry that others have.
+pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
+    highest
+}
+
+/// The new log replaces the damaged one only when its bounds are durable. Else a crash would leave an empty log.
+pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
+    bounds_are_durable
 }

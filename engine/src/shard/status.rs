@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ringraft_wal::Disk;
 
-use super::Shard;
 use super::control::{ElsewhereStatus, NodeStatus};
+use super::{RepairStatus, Shard, scrub};
 use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
@@ -69,6 +69,10 @@ pub struct ShardStatus {
     pub disk_slow: bool,
     /// The room of this shard and its node.
     pub room: RoomStatus,
+    /// The files that were found damaged while the shard ran, and are not replaced yet.
+    pub damaged_files: Vec<String>,
+    /// The repair of its log, if one is in progress.
+    pub repair: Option<RepairStatus>,
     /// What is wrong now, with the remedies.
     pub warnings: Vec<String>,
     /// From the proposal of an entry until it is committed, applied and answered by the leader that proposed it.
@@ -129,6 +133,8 @@ impl<D: Disk> Shard<D> {
             disk_stalled: self.stalled,
             disk_slow: self.fitness.is_slow(),
             room: self.room_status(),
+            damaged_files: scrub::damaged_files(&self.io.storage).collect(),
+            repair: self.repair_status(),
             warnings: self.io.warnings.texts().map(String::from).collect(),
             commit_latency: LatencyStatus::of(&self.io.metrics.latencies.commit),
             wal: self.wal_status(),
@@ -165,6 +171,12 @@ impl<D: Disk> Shard<D> {
             clock_off_ms: self.gauges.clock_off_ms,
             log_time_ahead_ms: self.gauges.ahead_ms,
         }
+    }
+
+    /// The repair of its log, if one is in progress.
+    #[must_use]
+    pub fn repair_status(&self) -> Option<RepairStatus> {
+        self.repair.status(&self.groups)
     }
 
     /// The warnings that have begun or ended since the last call, for the node's log.

@@ -3,7 +3,7 @@
 //! | when | what |
 //! |---|---|
 //! | the log is longer than the settings allow, or has half of the files that it should keep | the groups in its oldest segment take snapshots |
-//! | the log has too many files, or the disk is full | they also cut their logs up to their newest snapshots |
+//! | the log has too many files or a damaged one, or the disk is full | they also cut their logs up to their newest snapshots |
 //! | the next snapshot has no space | all groups do that, which removes their older snapshots; it waits for that |
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
 //!
@@ -51,7 +51,10 @@ impl Shrinking {
     /// On each tick: tells the groups what they must release.
     pub(super) fn unpin_log<D: Disk>(&mut self, gauges: &mut Gauges, shard: &mut ShardPort<'_, D>) {
         let (log, limits) = (shard.io.storage.wal.stats(), gauges.log);
-        let is_urgent = log.disk_full || log.files > limits.files_kept || shard.io.room.log_bytes <= 0;
+        let is_urgent = log.disk_full
+            || log.files > limits.files_kept
+            || shard.io.room.log_bytes <= 0
+            || shard.io.storage.wal.retiring().is_some();
         let is_long =
             log.segments as u32 > limits.files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
         if log.segments > 1

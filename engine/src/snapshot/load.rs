@@ -39,10 +39,7 @@ pub enum LoadFailure {
 
 /// A group cannot start: its log was compacted, and it has no usable snapshot.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error(
-    "group {group} has no snapshot that is whole, and its log begins at entry {first_index}: {reason}. Replace this \
-     replica, or bring the file back"
-)]
+#[error("group {group} has no snapshot that is whole, and its log begins at entry {first_index}: {reason}")]
 pub struct NoBeginning {
     /// The group.
     pub group: u32,
@@ -108,6 +105,7 @@ pub struct FileLoader {
     limits: Limits,
     reader: ChunkReader,
     content: Option<(FileHead, StateLoader)>,
+    builds_state: bool,
     /// The bytes of an incomplete chunk.
     partial: Vec<u8>,
 }
@@ -117,7 +115,24 @@ impl FileLoader {
     #[must_use]
     pub fn new(group: GroupId, identity: u32, limits: Limits) -> Self {
         let expected = Expected { group, identity, limits_digest: limits.digest() };
-        Self { group, limits, reader: ChunkReader::new(expected), content: None, partial: Vec::new() }
+        Self {
+            group,
+            limits,
+            reader: ChunkReader::new(expected),
+            content: None,
+            builds_state: true,
+            partial: Vec::new(),
+        }
+    }
+
+    /// A loader that only checks the chunks. [`Self::is_complete`] gives its result.
+    pub(crate) fn checking(group: GroupId, identity: u32, limits: Limits) -> Self {
+        Self { builds_state: false, ..Self::new(group, identity, limits) }
+    }
+
+    /// Whether the bytes so far are a whole file.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.reader.is_complete() && self.partial.is_empty()
     }
 
     /// Consumes the next bytes of the file.
@@ -145,7 +160,7 @@ impl FileLoader {
 
     fn take(&mut self, chunk: &[u8]) -> Result<(), LoadFailure> {
         match self.reader.take(chunk)? {
-            Chunk::Head(head) => {
+            Chunk::Head(head) if self.builds_state => {
                 let loader = StateLoader::new(self.group, self.limits, head.state);
                 self.content = Some((head, loader));
             }
@@ -154,7 +169,7 @@ impl FileLoader {
                     loader.push(bytes)?;
                 }
             }
-            Chunk::End => {}
+            Chunk::Head(_) | Chunk::End => {}
         }
         Ok(())
     }
@@ -164,7 +179,7 @@ impl FileLoader {
     /// # Errors
     /// The file is incomplete, or the state does not match the head.
     pub fn finish(self) -> Result<Loaded, LoadFailure> {
-        let whole = self.reader.is_complete() && self.partial.is_empty();
+        let whole = self.is_complete();
         match self.content {
             Some((head, loader)) if whole => Ok(Loaded { head, machine: loader.finish()? }),
             _ => Err(LoadFailure::Short(self.reader.offset())),

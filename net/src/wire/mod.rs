@@ -37,6 +37,7 @@ pub mod items;
 #[cfg(test)]
 mod mirror_tests;
 mod peer;
+mod repair;
 mod reply;
 mod report;
 mod request;
@@ -58,6 +59,10 @@ pub use peer::{
     DIGEST_BYTES, Digest, PEER_MESSAGE_BYTES, PeerBody, PeerMessage, SNAPSHOT_ANSWER_BYTES, SNAPSHOT_PIECE_BYTES,
     SnapshotAnswer, SnapshotPiece, begin_append, begin_snapshot_piece, view_digest, view_peer_message,
     view_snapshot_answer, view_snapshot_piece,
+};
+pub use repair::{
+    GroupWitness, REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer,
+    view_repair_question,
 };
 pub use reply::{
     ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, OUT_OF_MEMORY,

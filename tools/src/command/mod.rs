@@ -35,7 +35,7 @@ use self::client::{batch, cas, delete, get, list, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
 use self::help::{completions, man};
 use self::machine::{doctor, tune};
-use self::server::{cluster, format, join, node, recover, restore, wal};
+use self::server::{cluster, format, join, node, recover, repair, restore, wal};
 use self::shared::outcome::exit_code;
 
 const EXAMPLES: &str = "\
@@ -120,6 +120,7 @@ enum CliCommand {
     Backup(Box<backup::Backup>),
     Restore(Box<restore::Restore>),
     Format(Box<format::Format>),
+    Repair(repair::Repair),
     #[command(subcommand)]
     Recover(recover::Recover),
     #[command(subcommand)]
@@ -171,7 +172,7 @@ impl CliCommand {
             Self::Config(command) => command.makes_a_change(),
             Self::Tune(command) => command.makes_a_change(),
             Self::Node(command) => command.members.as_ref().is_some_and(members::MembersCommand::makes_a_change),
-            Self::Backup(_) | Self::Restore(_) | Self::Format(_) | Self::Recover(_) => false,
+            Self::Backup(_) | Self::Restore(_) | Self::Format(_) | Self::Repair(_) | Self::Recover(_) => false,
             Self::Join(command) => command.makes_a_change(),
             Self::Bench(_) | Self::Profile(_) | Self::Chaos(_) | Self::Sim(_) | Self::SimMatrix(_) => false,
             Self::Get(_) | Self::GetBatch(_) | Self::List(_) | Self::Watch(_) | Self::Status(_) | Self::Wait(_) => {
@@ -202,6 +203,7 @@ fn execute(command: CliCommand) -> ExitCode {
         CliCommand::Backup(arguments) => backup::run(&arguments),
         CliCommand::Restore(arguments) => return restore::run(&arguments),
         CliCommand::Format(arguments) => return format::run(&arguments),
+        CliCommand::Repair(arguments) => repair::run(&arguments),
         CliCommand::Recover(arguments) => recover::run(&arguments),
         CliCommand::Bench(arguments) => bench::run(&arguments),
         CliCommand::Profile(arguments) => profile::run(&arguments),

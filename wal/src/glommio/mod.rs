@@ -159,6 +159,21 @@ impl GlommioDisk {
         }
     }
 
+    /// Renames the folder, durably, once `make_way` has run. Does neither and returns `false` while an operation is in
+    /// flight. It blocks the thread.
+    ///
+    /// # Errors
+    /// `make_way`, the rename or the flush failed.
+    pub fn rename(&mut self, to: &Path, make_way: impl FnOnce() -> io::Result<()>) -> io::Result<bool> {
+        let Some(folder) = Rc::get_mut(&mut self.folder) else { return Ok(false) };
+        make_way()?;
+        fs::rename(&folder.path, to)?;
+        folder.path = to.canonicalize()?;
+        folder.snapshots = SnapshotFolder::new(folder.path.clone(), Rc::clone(&folder.handle));
+        folder.path.parent().map_or(Ok(()), |parent| File::open(parent)?.sync_all())?;
+        Ok(true)
+    }
+
     /// The queue that receives this disk's completions.
     #[must_use]
     pub fn completions(&self) -> DiskCompletions {

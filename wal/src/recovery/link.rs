@@ -264,7 +264,8 @@ fn assemble(
     let mut recovered = Recovered::empty(config, file_count);
     for part in parts.iter().rev() {
         let scan = &scans[part.place];
-        recovered.segments.push(RecoveredSegment { id: scan.segment_id.unwrap_or(0), file: scan.file });
+        let (id, first_sequence) = (scan.segment_id.unwrap_or(0), scan.first_sequence());
+        recovered.segments.push(RecoveredSegment { id, file: scan.file, first_sequence });
         recovered.notes.extend(scan.notes.iter().cloned());
         scan.records_up_to(part.last_sequence).iter().try_for_each(|record| recovered.apply(record))?;
     }

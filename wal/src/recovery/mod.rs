@@ -13,6 +13,7 @@ pub(crate) mod scan;
 use std::collections::BTreeMap;
 use std::fmt;
 
+pub(crate) use recovered::RecoveredSegment;
 pub(crate) use recovered::WriteCursor;
 pub use recovered::{Recovered, RecoveredEntry, RecoveredGroup};
 pub use scan::{Scan, StopReason};
@@ -137,14 +138,13 @@ pub enum RecoveryError {
     /// Something that may have been acknowledged is damaged.
     #[error(
         "the write-ahead log is damaged: {0}. Acknowledged entries are lost on this disk, so this node must not vote \
-         or acknowledge from it. Keep a copy of the folder, check the disk, and replace this replica: remove the \
-         node's data folder and let it join again under a new node id"
+         or acknowledge from it. Check the disk"
     )]
     Corruption(Box<LogDamage>),
     /// A group's log lacks entries that no snapshot covers.
     #[error(
         "the write-ahead log is damaged: the log of group {group} has entry {last_index} and then entry {index}, and its \
-         snapshots cover only up to entry {covered}. Keep a copy of the folder and replace this replica"
+         snapshots cover only up to entry {covered}"
     )]
     Gap {
         /// The group.
@@ -158,8 +158,7 @@ pub enum RecoveryError {
     },
     /// A group's log continues a snapshot whose file is not there.
     #[error(
-        "{snapshot} {}, and without it the log of group {} has no beginning: put the file back from where it was moved \
-         to, or replace this replica",
+        "{snapshot} {}, and without it the log of group {} has no beginning: if the file was moved, put it back",
         match found {
             Some(found) => format!("has {found} bytes instead of {expected}"),
             None => String::from("is missing"),
@@ -175,9 +174,7 @@ pub enum RecoveryError {
         found: Option<u64>,
     },
     /// A segment file that `wal.meta` counts is not there.
-    #[error(
-        "{file} is missing: {expected} segment files were made. Put the file back from where it was moved to, or replace this replica"
-    )]
+    #[error("{file} is missing: {expected} segment files were made. If the file was moved, put it back")]
     MissingFile {
         /// The file.
         file: FileNumber,
@@ -186,7 +183,7 @@ pub enum RecoveryError {
     },
     /// A segment file beyond those that `wal.meta` counts was written to.
     #[error(
-        "{file} was written to, but wal.meta counts only {counted} segment files: wal.meta is an old copy. Put the right one back, or replace this replica"
+        "{file} was written to, but wal.meta counts only {counted} segment files: wal.meta is an old copy. If you have the right one, put it back"
     )]
     Uncounted {
         /// The file.
@@ -195,9 +192,7 @@ pub enum RecoveryError {
         counted: u32,
     },
     /// A segment file's size has changed since it was created.
-    #[error(
-        "{file} has {found} bytes instead of {expected}: it was cut or extended by something else; replace this replica"
-    )]
+    #[error("{file} has {found} bytes instead of {expected}: it was cut or extended by something else")]
     FileSize {
         /// The file.
         file: FileNumber,
@@ -258,7 +253,7 @@ pub enum RecoveryError {
         configured: Box<WalIdentity>,
     },
     /// Both copies in `wal.meta` are unreadable.
-    #[error("wal.meta is damaged in both copies: restore it, or replace this replica")]
+    #[error("wal.meta is damaged in both copies")]
     Meta,
     /// `wal.meta` was written by another version.
     #[error("wal.meta has version {version}, this program knows versions 1 and 2: use the program that wrote it")]
@@ -267,7 +262,7 @@ pub enum RecoveryError {
         version: u16,
     },
     /// The directory holds segments but no `wal.meta`.
-    #[error("there are segment files but no wal.meta: restore it, or replace this replica")]
+    #[error("there are segment files but no wal.meta: if it was moved, put it back")]
     MetaMissing,
 }
 

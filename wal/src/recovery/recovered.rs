@@ -101,6 +101,7 @@ impl RecoveredGroup {
 pub(crate) struct RecoveredSegment {
     pub(crate) id: u64,
     pub(crate) file: FileNumber,
+    pub(crate) first_sequence: u64,
 }
 
 /// Where the next batch may be written.

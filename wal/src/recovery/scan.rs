@@ -240,6 +240,25 @@ impl Scan {
         assert!((base..=self.read_bytes).contains(&self.from()), "a scan moved back, or beyond what was read");
     }
 
+    /// Like [`Scan::advance`], but keeps no records. Returns whether the batches have reached `last_sequence`.
+    ///
+    /// # Errors
+    /// They end before it, or are not those of this segment.
+    pub(crate) fn verify(&mut self, image: &[u8], segment_id: u64, last_sequence: u64) -> Result<bool, String> {
+        let scanner =
+            Scanner { config: &self.config, image, base: self.from(), identity: self.config.identity().checksum() };
+        let has_ended = scanner.read_batches(&mut self.found);
+        let SegmentScan { batches, records, stop, stop_block, .. } = &mut self.found;
+        records.clear();
+        batches.drain(..batches.len().saturating_sub(1));
+        match batches.last().map(|batch| batch.header) {
+            Some(last) if last.segment_id != segment_id => Err(format!("it holds segment {}", last.segment_id)),
+            Some(last) if last.sequence >= last_sequence => Ok(true),
+            _ if has_ended => Err(format!("at byte {}, {stop}", *stop_block * self.config.block_bytes as u64)),
+            _ => Ok(false),
+        }
+    }
+
     /// Finishes the scan once the whole file is read.
     ///
     /// # Errors

@@ -29,6 +29,8 @@ pub struct SnapshotDone<B> {
 pub(crate) struct SnapshotFiles {
     pending: Vec<Pending>,
     parts: BTreeMap<SnapshotName, PartFile>,
+    /// Finished files that the host has found damaged.
+    pub(super) damaged: Vec<SnapshotName>,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -37,6 +37,7 @@ impl<D: Disk> Wal<D> {
             self.void_log(group, mark.index + 1);
         }
         let known = self.groups.entry(group).or_default();
+        self.snapshot_files.damaged.retain(|name| (name.group, name.index) != (group, mark.index));
         note_mark(&mut known.marks, mark);
         known.check();
         known.mark_sequence = sequence;

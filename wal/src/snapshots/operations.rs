@@ -1,6 +1,6 @@
 //! Submits the host's operations on snapshot files to the disk. [`Wal::complete`] returns their results.
 //!
-//! Invariant: a file that a mark still needs is neither removed nor replaced. A failed operation is not retried and
+//! Invariant: a file that a mark still needs is neither removed nor replaced, unless it is damaged. A failed operation is not retried and
 //! does not poison the WAL.
 
 use std::rc::Rc;
@@ -112,10 +112,28 @@ impl<D: Disk> Wal<D> {
         self.groups.get(&group).is_none_or(|known| known.mark_sequence <= self.durable_sequence)
     }
 
+    /// Records that a marked file is damaged. It may be written again, and its next mark replaces the old one.
+    pub fn note_damaged_snapshot(&mut self, snapshot: SnapshotName) {
+        let mut damaged: Vec<_> = self.damaged_snapshots().filter(|other| *other != snapshot).collect();
+        damaged.push(snapshot);
+        self.snapshot_files.damaged = damaged;
+    }
+
+    /// The damaged files that the log still continues.
+    pub fn damaged_snapshots(&self) -> impl Iterator<Item = SnapshotName> + '_ {
+        let is_continued =
+            |name: &SnapshotName| self.continued_marks(name.group).iter().any(|mark| mark.index == name.index);
+        self.snapshot_files.damaged.iter().copied().filter(is_continued)
+    }
+
     /// Refuses to rewrite a file that a mark names: it must keep the size recorded in the mark.
     fn check_unmarked(&self, snapshot: SnapshotName) -> Result<(), SnapshotError> {
         let marked = self.snapshot_marks(snapshot.group).iter().any(|mark| mark.index == snapshot.index);
-        if marked { Err(SnapshotError::Needed { snapshot }) } else { Ok(()) }
+        if marked && !self.snapshot_files.damaged.contains(&snapshot) {
+            Err(SnapshotError::Needed { snapshot })
+        } else {
+            Ok(())
+        }
     }
 
     fn check_snapshot_piece(&self, snapshot: SnapshotName, offset: u64, bytes: usize) -> Result<(), SnapshotError> {

@@ -38,7 +38,7 @@ impl HealthService {
             return None;
         }
         let view = self.state.view().await;
-        let serves = view.is_some_and(|view| view.replicas.values().all(|replica| replica.serving));
+        let serves = view.is_some_and(|view| !view.repairing && view.replicas.values().all(|replica| replica.serving));
         Some(if serves { ServingStatus::Serving } else { ServingStatus::NotServing })
     }
 }

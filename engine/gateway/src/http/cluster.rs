@@ -51,6 +51,9 @@ fn unready(view: &ClusterView) -> Vec<String> {
     if view.disk_slow {
         reasons.push(String::from("flushes are far slower than on the other nodes"));
     }
+    if view.repairing {
+        reasons.push(String::from("a shard repairs its damaged log"));
+    }
     for replica in view.replicas.values() {
         if !replica.serving {
             reasons.push(format!("group {} has not applied what was committed", replica.group));
@@ -226,6 +229,7 @@ mod tests {
     fn a_node_is_ready_when_it_serves_and_knows_the_leaders() {
         assert_eq!(unready(&view(vec![replica(0, true, Some(2))])), Vec::<String>::new());
         assert_eq!(unready(&view(vec![replica(0, false, None), replica(1, true, None)])).len(), 2);
+        assert_eq!(unready(&ClusterView { repairing: true, ..view(vec![]) }).len(), 2);
         assert_eq!(unready(&ClusterView { disk_stalled: true, ..view(vec![]) }).len(), 2);
         assert_eq!(unready(&ClusterView { disk_slow: true, ..view(vec![]) }).len(), 2);
     }

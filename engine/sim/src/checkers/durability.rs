@@ -1,5 +1,5 @@
 //! Durability: after a crash a replica has everything that it had reported durable, including its vote. A damaged
-//! replica stops instead.
+//! replica stops instead, or is repaired (`repairs`).
 //!
 //! ```text
 //!   before   known.base | known.base + 1 ......... last durable
@@ -108,6 +108,11 @@ impl Durability {
         let last = known.last();
         known.terms.truncate((first - known.base.index - 1) as usize);
         Some(last)
+    }
+
+    /// Forgets a replica whose log is damaged. Returns its term and vote.
+    pub(crate) fn take_hard_state(&mut self, replica: ReplicaKey) -> HardState {
+        std::mem::take(&mut self.known[replica.node][replica.group as usize]).hard_state
     }
 
     /// The node's disk was emptied on purpose.

@@ -17,6 +17,7 @@
 //! | terms, commits, applied and durable cursors only grow | `cursors` | every turn |
 //! | equal state hash at equal index; a restored state matches the log | `state_hash` | every turn, every start, end |
 //! | durable data survives a crash | `durability` | every start |
+//! | a repaired shard keeps the promises of its old log | `repairs` | every repair |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
@@ -50,6 +51,7 @@ pub(crate) mod losses;
 mod membership;
 mod promises;
 mod readiness;
+mod repairs;
 pub(crate) mod shortage;
 pub(crate) mod staleness;
 mod stalled_leader;
@@ -144,6 +146,7 @@ pub(crate) struct Checkers {
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
     pub(crate) losses: losses::Losses,
+    repairs: repairs::Repairs,
     groups: u32,
     shards: u16,
 }
@@ -164,6 +167,7 @@ impl Checkers {
             commit_rule: commit_rule::CommitRule::new(nodes, groups),
             members: membership::MembershipChecker::new(topology),
             losses: losses::Losses::default(),
+            repairs: repairs::Repairs::default(),
             groups: plan.groups,
             shards: plan.shards,
         }
@@ -232,7 +236,7 @@ impl Checkers {
 
     /// Checks the bytes that a node is about to send to a peer.
     pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard<SimDisk>) -> Checked {
-        promises::check(node, peer, bytes, machine, &mut self.members)
+        promises::check(node, peer, bytes, machine, (&mut self.members, &mut self.repairs))
     }
 
     /// Checks a replica that has changed, and returns whether it has just become leader.
@@ -370,6 +374,36 @@ impl Checkers {
         let groups = (shard as u32..self.groups).step_by(usize::from(self.shards));
         let missing = groups.filter(|group| !held.contains(group)).map(|group| ReplicaKey { node, group });
         missing.into_iter().try_for_each(|replica| self.durability.check_absent(replica))
+    }
+
+    /// A shard has given up its damaged log. Its node knows this topology.
+    pub(crate) fn log_is_given_up(&mut self, node: usize, shard: usize, topology: &Topology) {
+        let nodes: Vec<NodeId> = topology.nodes().iter().map(|node| node.id).collect();
+        for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
+            let (replica, index) = (ReplicaKey { node, group }, self.archive.last_index(group));
+            let committed = EntryId { term: self.archive.term_at(group, index).unwrap_or(0), index };
+            self.repairs.begin(replica, self.durability.take_hard_state(replica), committed, &nodes);
+            self.readiness.forget(replica);
+        }
+    }
+
+    /// The new log in `medium` takes the place of the damaged one. The cluster has these `nodes` now.
+    pub(crate) fn log_is_replaced(
+        &mut self,
+        node: usize,
+        incarnation: u32,
+        shard: usize,
+        medium: &mut Medium,
+        nodes: &[NodeId],
+    ) -> Checked {
+        self.repairs.check_answers(node, shard, u64::from(incarnation), nodes)?;
+        let recovered =
+            medium.recover().map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
+        for group in (shard as u32..self.groups).step_by(usize::from(self.shards)) {
+            let replica = ReplicaKey { node, group };
+            self.members.forgets(replica, self.repairs.check(replica, recovered.groups.get(&group))?);
+        }
+        Ok(())
     }
 
     /// A node's disk was emptied on purpose.

@@ -13,16 +13,18 @@ use ringraft_net::wire::{self, PeerBody, PeerMessage};
 use ringraft_raft::{EntryId, NodeId, Term};
 
 use super::membership::{MembershipChecker, Vote};
+use super::repairs::Repairs;
 use super::{Checked, ReplicaKey, Violation};
 use crate::disk::SimDisk;
 
-/// Checks the frames that `node` sends to `peer`. Passes each vote, and each request for one, on to `members`.
+/// Checks the frames that `node` sends to `peer`. Passes each vote, and each request for one, on to `members`, and each
+/// answer to a repair on to `repairs`.
 pub(crate) fn check(
     node: usize,
     peer: usize,
     bytes: &[u8],
     machine: &Shard<SimDisk>,
-    members: &mut MembershipChecker,
+    (members, repairs): (&mut MembershipChecker, &mut Repairs),
 ) -> Checked {
     let mut start = 0;
     while let Ok(Some(parsed)) = frame::parse(&bytes[start..], &Limits::PEER) {
@@ -49,6 +51,10 @@ pub(crate) fn check(
                 members.vote(voter, message.term, promised, view.last)?;
             }
             FrameKind::Heartbeats | FrameKind::HeartbeatAnswers => check_terms(node, peer, &parsed, machine)?,
+            FrameKind::Report if parsed.correlation == wire::REPAIR_ANSWER => {
+                let Ok(answer) = wire::view_repair_answer(parsed.head) else { continue };
+                repairs.answers(node, peer, usize::from(machine.status().shard), answer.question);
+            }
             _ => {}
         }
     }

@@ -11,6 +11,9 @@ use super::{Block, BlockDamage, Medium, MetaFile, Random};
 impl Medium {
     /// Damages one location and describes it. Returns `None` if there is nothing to damage yet.
     pub(crate) fn damage(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {
+        // The scrub reads neither `wal.meta` nor free files, where a misdirected block may look like a second log.
+        self.needs_start |=
+            !matches!(damage, BlockDamage::BitFlip | BlockDamage::Zeroed | BlockDamage::SnapshotBitFlip);
         match damage {
             BlockDamage::MetaLost => {
                 self.meta = MetaFile::Damaged;
@@ -30,6 +33,17 @@ impl Medium {
             BlockDamage::SnapshotBitFlip => self.damage_snapshot(random),
             BlockDamage::BitFlip | BlockDamage::Zeroed | BlockDamage::Misdirected => self.damage_block(damage, random),
         }
+    }
+
+    /// Whether damage was done that a running shard does not find.
+    pub(crate) fn needs_start(&self) -> bool {
+        self.needs_start
+    }
+
+    /// Whether no damage is left that matters.
+    pub(crate) fn is_whole(&mut self) -> bool {
+        let has_damaged = self.damaged_snapshots.iter().any(|name| self.snapshots.contains_key(name));
+        !self.needs_start && !has_damaged && self.recover().is_ok()
     }
 
     fn damage_block(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {

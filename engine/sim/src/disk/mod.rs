@@ -17,7 +17,7 @@ mod late;
 mod lies;
 mod snapshots;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_engine::snapshot::NoBeginning;
 use ringraft_wal::{
@@ -148,6 +148,10 @@ pub(crate) struct Medium {
     /// In-flight writes of killed processes.
     late: Vec<(u64, DiskOperation<Buffer>)>,
     unflushed: late::Unflushed,
+    /// Damage that only a start finds was done since the last one.
+    needs_start: bool,
+    /// The snapshots that were damaged, and not written again.
+    damaged_snapshots: BTreeSet<SnapshotName>,
     next_operation: u64,
     image: Vec<u8>,
 }
@@ -164,6 +168,8 @@ impl Medium {
             pending: Vec::new(),
             late: Vec::new(),
             unflushed: late::Unflushed::default(),
+            needs_start: false,
+            damaged_snapshots: BTreeSet::new(),
             next_operation: 1,
             image: Vec::new(),
         }
@@ -404,11 +410,12 @@ impl Medium {
             self.create(number);
         }
         self.flush_before_reading();
+        self.needs_start = false;
         self.parts.clear();
         Ok(())
     }
 
-    /// Whether the folder has no log files (`has_log` in `engine/src/host/start.rs`).
+    /// Whether the folder has no log files (`has_log` in `engine/src/host/open.rs`).
     pub(crate) fn is_empty(&self) -> bool {
         matches!(self.meta, MetaFile::Missing) && self.files.is_empty()
     }

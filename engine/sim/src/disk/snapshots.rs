@@ -62,6 +62,7 @@ impl Medium {
         if done != bytes {
             return Err(DiskError::Short { operation: "finish", file, done, expected: bytes });
         }
+        self.damaged_snapshots.remove(&snapshot);
         self.snapshots.insert(snapshot, part);
         Ok(Done::Finished)
     }
@@ -92,6 +93,7 @@ impl Medium {
         let bytes = self.snapshots.get_mut(&name)?;
         let bit = random.below(bytes.len() as u64 * 8) as usize;
         bytes[bit / 8] ^= 1 << (bit % 8);
+        self.damaged_snapshots.insert(name);
         Some(format!("bit {bit} of {name}"))
     }
 }

@@ -3,12 +3,14 @@
 //! The network loses nothing and disk operations complete at once: only the disk contents are under test.
 //! Invariant: the same images give the same run.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ringraft_engine::shard::ShardSettings;
+use ringraft_engine::shard::{RepairStep, Shard, ShardSettings};
+use ringraft_engine::snapshot::{ChunkBytes, FileLoader};
 use ringraft_engine::topology::Topology;
 use ringraft_net::wire::{Operation, OperationResult, Outcome, PROTOCOL_VERSION, Request};
-use ringraft_raft::{Config as ConsensusConfig, NodeId};
+use ringraft_raft::{Config as ConsensusConfig, GroupId, NodeId};
 use ringraft_wal::mem::{MemDisk, Survival};
 use ringraft_wal::meta::Meta;
 use ringraft_wal::{Recovered, ValidConfig, WalConfig, WalIdentity};
@@ -23,6 +25,10 @@ pub(super) const GROUPS: u32 = 2;
 
 /// Ticks after which a majority must have a leader.
 const LEADER_TICKS_MAX: usize = 400;
+/// Ticks after which replicas that are up must be healed, and have the same state.
+const EQUAL_TICKS_MAX: usize = 400;
+/// Ticks after which a cluster without requests has marked its logs.
+pub(super) const IDLE_TICKS: usize = 12;
 /// Rounds of turns and deliveries after which a cluster must be quiet.
 const ROUNDS_MAX: usize = 2_000;
 
@@ -44,7 +50,7 @@ pub fn config(node: usize) -> ValidConfig {
     config.validate(identity).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn settings(node: usize) -> ShardSettings {
+fn settings(node: usize, takes_snapshots: bool) -> ShardSettings {
     let addressed = (1..=NODES as u64).map(|node| (NodeId(node), vec![format!("n{node}:1")]));
     let topology = Topology::initial(addressed, GROUPS, 1, NODES as u32).unwrap_or_else(|error| panic!("{error}"));
     let mut settings = ShardSettings::new(NodeId(node as u64 + 1), 0, Arc::new(topology));
@@ -61,6 +67,10 @@ fn settings(node: usize) -> ShardSettings {
     };
     (settings.entry_bytes_max, settings.first_election_ticks) = (1 << 10, 2);
     settings.live.commit_delay_max_us = 0;
+    if takes_snapshots {
+        let snapshots = &mut settings.live.snapshots;
+        (snapshots.log_entries, snapshots.chunk_bytes) = (8, ChunkBytes::new(4 << 10).expect("one block"));
+    }
     settings
 }
 
@@ -68,6 +78,7 @@ fn settings(node: usize) -> ShardSettings {
 pub(super) struct MatrixCluster {
     nodes: Vec<Option<TestShard>>,
     answers: Answers,
+    takes_snapshots: bool,
 }
 
 fn disk_of(image: &Image, config: &ValidConfig) -> MemDisk {
@@ -79,20 +90,103 @@ fn disk_of(image: &Image, config: &ValidConfig) -> MemDisk {
 impl MatrixCluster {
     /// Starts the nodes whose logs can be recovered.
     pub(super) fn start(images: &[(&Image, Option<Recovered>)]) -> Self {
-        let start = |(node, (image, recovered)): (usize, &(&Image, Option<Recovered>))| {
-            let config = config(node);
-            let started = TestShard::start(settings(node), &config, disk_of(image, &config));
-            recovered.is_some().then(|| started.unwrap_or_else(|error| panic!("{error}")))
+        let disk = |(node, (image, recovered)): (usize, &(&Image, Option<Recovered>))| {
+            recovered.is_some().then(|| disk_of(image, &config(node)))
         };
-        let nodes = images.iter().enumerate().map(start).collect();
-        let mut cluster = Self { nodes, answers: Answers::default() };
-        let up: Vec<usize> = (0..NODES).filter(|node| cluster.nodes[*node].is_some()).collect();
+        Self::of_disks(images.iter().enumerate().map(disk).collect(), false)
+    }
+
+    /// Starts the nodes that have a disk and accept it.
+    pub(super) fn of_disks(disks: Vec<Option<MemDisk>>, takes_snapshots: bool) -> Self {
+        let start = |(node, disk): (usize, Option<MemDisk>)| {
+            TestShard::start(settings(node, takes_snapshots), &config(node), disk?).ok()
+        };
+        let nodes = disks.into_iter().enumerate().map(start).collect();
+        let mut cluster = Self { nodes, answers: Answers::default(), takes_snapshots };
+        cluster.link();
+        cluster
+    }
+
+    /// Starts all nodes.
+    pub(super) fn restart(disks: Vec<MemDisk>, takes_snapshots: bool) -> Result<Self, String> {
+        let cluster = Self::of_disks(disks.into_iter().map(Some).collect(), takes_snapshots);
+        cluster
+            .nodes
+            .iter()
+            .all(Option::is_some)
+            .then_some(cluster)
+            .ok_or_else(|| String::from("a healed node does not start"))
+    }
+
+    fn link(&mut self) {
+        let up: Vec<usize> = (0..NODES).filter(|node| self.nodes[*node].is_some()).collect();
         for from in &up {
             for to in up.iter().filter(|to| *to != from) {
-                cluster.node(*from).shard.peer_connected(NodeId(*to as u64 + 1), PROTOCOL_VERSION);
+                self.node(*from).shard.peer_connected(NodeId(*to as u64 + 1), PROTOCOL_VERSION);
             }
         }
-        cluster
+    }
+
+    /// A loader of the snapshots of this cluster.
+    pub(super) fn loader(group: u32) -> FileLoader {
+        let settings = settings(0, true);
+        FileLoader::new(GroupId(group), settings.live.snapshots.identity, settings.limits)
+    }
+
+    /// Repairs the node that did not start, and lets all nodes scrub their files. Returns whether there was such a node.
+    pub(super) fn heal(&mut self) -> Result<bool, String> {
+        let stopped = self.nodes.iter().position(Option::is_none);
+        if let Some(node) = stopped {
+            let disk = MemDisk::new(&config(node), 3);
+            let recovered = disk.recover(&config(node)).map_err(|error| error.to_string())?;
+            self.nodes[node] = Some(TestShard::of(Shard::repairing(
+                settings(node, self.takes_snapshots),
+                config(node),
+                recovered,
+                disk,
+            ))?);
+            self.link();
+        }
+        self.nodes.iter_mut().flatten().for_each(|node| node.shard.scrub_every(1));
+        for _ in 0..EQUAL_TICKS_MAX {
+            self.tick()?;
+            for TestShard { shard, .. } in self.nodes.iter_mut().flatten() {
+                match shard.repair_step() {
+                    Some(RepairStep::ReplaceLog | RepairStep::DiscardDamaged) => shard.advance_repair(),
+                    Some(other) => return Err(format!("the repair ends with {other:?}")),
+                    None => {}
+                }
+            }
+            let mut states = self.nodes.iter().flatten().map(|node| node.shard.status());
+            if states.all(|state| state.repair.is_none() && state.damaged_files.is_empty() && state.counters.scrubs > 1)
+            {
+                return (0..IDLE_TICKS).try_for_each(|_| self.tick()).map(|()| stopped.is_some());
+            }
+        }
+        Err(format!("it is not healed after {EQUAL_TICKS_MAX} ticks"))
+    }
+
+    /// The acknowledged keys that the cluster does not have any more.
+    pub(super) fn lost_keys(&mut self, acknowledged: &BTreeMap<String, String>) -> Result<Vec<String>, String> {
+        let mut lost = Vec::new();
+        for (key, value) in acknowledged {
+            if self.get(key)?.as_ref() != Some(value) {
+                lost.push(key.clone());
+            }
+        }
+        self.put("written-after-the-restart", "1")?;
+        for _ in 0..EQUAL_TICKS_MAX {
+            if self.states_are_equal() {
+                return Ok(lost);
+            }
+            self.tick()?;
+        }
+        Err(format!("the replicas differ after {EQUAL_TICKS_MAX} ticks"))
+    }
+
+    /// Kills an idle cluster whose nodes all run.
+    pub(super) fn into_disks(mut self) -> Vec<MemDisk> {
+        (0..NODES).map(|node| self.node(node).shard.disk().crash(&mut |_, _| Survival::Kept)).collect()
     }
 
     fn node(&mut self, node: usize) -> &mut TestShard {

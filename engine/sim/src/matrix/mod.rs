@@ -11,7 +11,8 @@
 //!
 //! A case must end in one of these ways:
 //! * All replicas start with all their data.
-//! * Some stop, naming file and byte, or start without their newest batch. The cluster still serves all data.
+//! * One stops, naming file and byte. The cluster serves all data without it, and it is repaired.
+//! * Some start without their newest batch. The cluster still serves all data.
 //! * Too many stop: the cluster is unavailable, but nothing is lost.
 //! * Data is lost: two replicas start without an acknowledged batch that *nothing else on their disks* declares
 //!   durable. This looks like a torn write (row 27 of the WAL's `FORMAT.md`). Every such case is counted.
@@ -21,13 +22,14 @@
 //!
 //! Replicas that start with the same log end behave alike. So the cluster runs once per combination of start states, on
 //! the images of the first such case, and the other cases are only counted. Faults in a running cluster are left to the
-//! simulator.
+//! simulator. `snapshots.rs` adds the damage of snapshot files.
 
 pub mod cluster;
 pub mod image;
 mod judge;
 mod report;
 mod scenario;
+mod snapshots;
 
 use std::collections::BTreeMap;
 
@@ -36,7 +38,8 @@ use ringraft_wal::Recovered;
 use self::cluster::{MatrixCluster, NODES};
 use self::image::{Image, ImageDamage, ImageDamageKind};
 use self::judge::Start;
-pub use self::report::{CaseCounts, CaseOutcome, MatrixReport, MatrixRow};
+pub use self::report::{CaseCounts, CaseOutcome, FullReport, MatrixReport, MatrixRow};
+use self::report::{Ending, VIOLATIONS_MAX};
 pub use self::scenario::ClusterEnding;
 use self::scenario::{CrashScenario, KilledReplica};
 
@@ -48,12 +51,6 @@ pub struct MatrixOptions {
     /// Threads that try them.
     pub threads: usize,
 }
-
-/// Ticks after which replicas that are up must have the same state.
-const EQUAL_TICKS_MAX: usize = 200;
-
-/// Violations kept with their text.
-const VIOLATIONS_MAX: usize = 20;
 
 /// Starts of one replica: how many cases of each kind of damage led to each.
 type Starts = BTreeMap<(String, Start), u64>;
@@ -74,15 +71,24 @@ struct ReplicaFindings {
 /// # Errors
 /// The undamaged cluster does not do what it should.
 pub fn run(options: &MatrixOptions) -> Result<MatrixReport, String> {
-    let mut report = MatrixReport::default();
+    run_full(options).map(|report| report.matrix)
+}
+
+/// Like [`run`], and tells which cases were repaired.
+///
+/// # Errors
+/// The undamaged cluster does not do what it should.
+pub fn run_full(options: &MatrixOptions) -> Result<FullReport, String> {
+    let mut report = FullReport::default();
+    snapshots::run(&mut report)?;
     for ending in ClusterEnding::ALL {
         let scenario = CrashScenario::new(ending)?;
         let found: Vec<ReplicaFindings> =
             scenario.replicas.iter().map(|replica| try_replica(replica, options)).collect();
         for (node, found) in found.iter().enumerate() {
-            report.violation_count += found.violation_count;
+            report.matrix.violation_count += found.violation_count;
             let named = found.violations.iter().map(|text| format!("{}, node {}: {text}", ending.name(), node + 1));
-            report.violations.extend(named.take(VIOLATIONS_MAX));
+            report.matrix.violations.extend(named.take(VIOLATIONS_MAX));
         }
         combine(&scenario, ending, &found, &mut report);
     }
@@ -177,8 +183,8 @@ fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindi
 }
 
 /// Counts the outcomes of damage on one, two and three replicas.
-fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFindings], report: &mut MatrixReport) {
-    let mut known: BTreeMap<Vec<Option<Start>>, Result<CaseOutcome, String>> = BTreeMap::new();
+fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFindings], report: &mut FullReport) {
+    let mut known: BTreeMap<Vec<Option<Start>>, Result<Ending, String>> = BTreeMap::new();
     for set in 1_usize..1 << NODES {
         let damaged = set.count_ones() as usize;
         for pairs in [false, true] {
@@ -201,18 +207,10 @@ fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFind
                 let row = MatrixRow { ending, damage: label.clone(), replicas: damaged };
                 for_each_combination(&choices, &mut |starts, count| {
                     let outcome = known.entry(starts.to_vec()).or_insert_with(|| {
-                        report.cluster_runs += 1;
+                        report.matrix.cluster_runs += 1;
                         run_cluster(scenario, found, starts)
                     });
-                    match outcome {
-                        Ok(outcome) => report.rows.entry(row.clone()).or_default().add(*outcome, count),
-                        Err(reason) => {
-                            report.violation_count += count;
-                            if report.violations.len() < VIOLATIONS_MAX {
-                                report.violations.push(format!("{}, {label} on {damaged}: {reason}", ending.name()));
-                            }
-                        }
-                    }
+                    report.add(&row, outcome, count);
                 });
             }
         }
@@ -241,7 +239,7 @@ fn run_cluster(
     scenario: &CrashScenario,
     found: &[ReplicaFindings],
     starts: &[Option<Start>],
-) -> Result<CaseOutcome, String> {
+) -> Result<Ending, String> {
     let mut opened: Vec<(Image, Option<Recovered>)> = Vec::new();
     for (node, start) in starts.iter().enumerate() {
         let damage = start.as_ref().map_or(&[][..], |start| &found[node].examples[start]);
@@ -254,35 +252,24 @@ fn run_cluster(
     }
     let up = opened.iter().filter(|(_, recovered)| recovered.is_some()).count();
     if up <= NODES / 2 {
-        return Ok(CaseOutcome::Stopped);
+        return Ok(Ending::Of(CaseOutcome::Stopped));
     }
     let borrowed: Vec<(&Image, Option<Recovered>)> =
         opened.iter().map(|(image, recovered)| (image, recovered.clone())).collect();
     let cut = starts.iter().filter(|start| matches!(start, Some(Start::Cut { .. }))).count();
-    let lost = serve(scenario, &borrowed)?;
+    // The cluster must serve without the replica that has stopped, and also with that replica repaired.
+    let mut cluster = MatrixCluster::start(&borrowed);
+    let mut lost = cluster.lost_keys(&scenario.acknowledged)?;
+    if up < NODES && lost.is_empty() {
+        let mut cluster = MatrixCluster::start(&borrowed);
+        cluster.heal()?;
+        lost = MatrixCluster::restart(cluster.into_disks(), false)?.lost_keys(&scenario.acknowledged)?;
+    }
     match (lost.is_empty(), cut) {
-        (true, 0) if up == NODES => Ok(CaseOutcome::Recovered),
-        (true, _) => Ok(CaseOutcome::Serves),
-        (false, 2..) => Ok(CaseOutcome::Lost),
+        (true, _) if up < NODES => Ok(Ending::Repaired),
+        (true, 0) => Ok(Ending::Of(CaseOutcome::Recovered)),
+        (true, _) => Ok(Ending::Of(CaseOutcome::Serves)),
+        (false, 2..) => Ok(Ending::Of(CaseOutcome::Lost)),
         (false, _) => Err(format!("acknowledged writes are lost: {}", lost.join(", "))),
     }
-}
-
-/// The acknowledged keys that the cluster does not have any more.
-fn serve(scenario: &CrashScenario, images: &[(&Image, Option<Recovered>)]) -> Result<Vec<String>, String> {
-    let mut cluster = MatrixCluster::start(images);
-    let mut lost = Vec::new();
-    for (key, value) in &scenario.acknowledged {
-        if cluster.get(key)?.as_ref() != Some(value) {
-            lost.push(key.clone());
-        }
-    }
-    cluster.put("written-after-the-restart", "1")?;
-    for _ in 0..EQUAL_TICKS_MAX {
-        if cluster.states_are_equal() {
-            return Ok(lost);
-        }
-        cluster.tick()?;
-    }
-    Err(format!("the replicas differ after {EQUAL_TICKS_MAX} ticks"))
 }

@@ -20,6 +20,14 @@ pub enum CaseOutcome {
     Lost,
 }
 
+/// How a case ended, with the repairs told apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    Of(CaseOutcome),
+    /// One replica is refused, and gets everything back from the others.
+    Repaired,
+}
+
 /// One line of the table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MatrixRow {
@@ -82,20 +90,66 @@ impl MatrixReport {
     }
 }
 
+/// The results of the matrix, with the repairs.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FullReport {
+    /// The table.
+    pub matrix: MatrixReport,
+    /// The part of [`CaseCounts::serves`] in which the replica that stopped was repaired.
+    pub repaired: BTreeMap<MatrixRow, u64>,
+}
+
+/// Violations kept with their text.
+pub(super) const VIOLATIONS_MAX: usize = 20;
+
+impl FullReport {
+    /// Counts cases that ended alike.
+    pub(super) fn add(&mut self, row: &MatrixRow, ended: &Result<Ending, String>, count: u64) {
+        let outcome = match ended {
+            Ok(Ending::Of(outcome)) => *outcome,
+            Ok(Ending::Repaired) => {
+                *self.repaired.entry(row.clone()).or_default() += count;
+                CaseOutcome::Serves
+            }
+            Err(reason) => {
+                self.matrix.violation_count += count;
+                let text = format!("{}, {} on {}: {reason}", row.ending.name(), row.damage, row.replicas);
+                return self.matrix.violations.extend((self.matrix.violations.len() < VIOLATIONS_MAX).then_some(text));
+            }
+        };
+        self.matrix.rows.entry(row.clone()).or_default().add(outcome, count);
+    }
+}
+
+impl fmt::Display for FullReport {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.matrix.write(&self.repaired, formatter)
+    }
+}
+
 impl fmt::Display for MatrixReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(&BTreeMap::new(), formatter)
+    }
+}
+
+impl MatrixReport {
+    fn write(&self, repaired: &BTreeMap<MatrixRow, u64>, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         for ending in ClusterEnding::ALL {
             writeln!(formatter, "{}", ending.name())?;
             writeln!(
                 formatter,
-                "  {:<32} {:>8} {:>12} {:>14} {:>14} {:>12}",
-                "damage", "replicas", "recovered", "serves", "stopped", "lost"
+                "  {:<32} {:>8} {:>12} {:>14} {:>14} {:>14} {:>12}",
+                "damage", "replicas", "recovered", "repaired", "serves", "stopped", "lost"
             )?;
             for (row, counts) in self.rows.iter().filter(|(row, _)| row.ending == ending) {
                 let CaseCounts { recovered, serves, stopped, lost } = counts;
+                let repaired = repaired.get(row).copied().unwrap_or(0);
+                let serves = serves - repaired;
                 writeln!(
                     formatter,
-                    "  {:<32} {:>8} {recovered:>12} {serves:>14} {stopped:>14} {lost:>12}",
+                    "  {:<32} {:>8} {recovered:>12} {repaired:>14} {serves:>14} {stopped:>14} {lost:>12}",
                     row.damage, row.replicas
                 )?;
             }

@@ -12,7 +12,7 @@ use ringraft_wal::meta::Meta;
 use ringraft_wal::record::RecordView;
 use ringraft_wal::{FileNumber, HardState, Recovered, ValidConfig, Wal};
 
-use super::cluster::{GROUPS, MatrixCluster, NODES, config};
+use super::cluster::{GROUPS, IDLE_TICKS, MatrixCluster, NODES, config};
 use super::image::{Image, ImageDamage, ImageDamageKind};
 
 /// A group that no node hosts: its log only fills the files with old data.
@@ -21,9 +21,6 @@ const EARLIER_GROUP: u32 = 99;
 const EARLIER_BATCHES: u64 = 150;
 /// Acknowledged writes of the cluster.
 const WRITES: usize = 48;
-
-/// Ticks after the last write, if the cluster is killed when idle.
-const IDLE_TICKS: usize = 12;
 
 /// How the cluster ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -89,12 +86,7 @@ impl CrashScenario {
         });
         let opened: Vec<(&Image, Option<Recovered>)> = opened.collect::<Result<_, _>>()?;
         let mut cluster = MatrixCluster::start(&opened);
-        let mut acknowledged = BTreeMap::new();
-        for number in 0..WRITES {
-            let (key, value) = (format!("key-{}", number % 40), format!("{number}-{}", "v".repeat(number * 13 % 300)));
-            cluster.put(&key, &value)?;
-            acknowledged.insert(key, value);
-        }
+        let acknowledged = write_keys(|key, value| cluster.put(key, value))?;
         match ending {
             ClusterEnding::Idle => (0..IDLE_TICKS).try_for_each(|_| cluster.tick())?,
             ClusterEnding::AtOnce => {}
@@ -105,6 +97,17 @@ impl CrashScenario {
         let replicas = replicas.map(|(node, (image, before))| KilledReplica::new(config(node), image, before));
         Ok(Self { replicas: replicas.collect::<Result<_, _>>()?, acknowledged })
     }
+}
+
+/// Makes the writes of a scenario with `put`. Returns what the keys hold afterwards.
+pub(super) fn write_keys(
+    mut put: impl FnMut(&str, &str) -> Result<(), String>,
+) -> Result<BTreeMap<String, String>, String> {
+    let write = |number: usize| {
+        let (key, value) = (format!("key-{}", number % 40), format!("{number}-{}", "v".repeat(number * 13 % 300)));
+        put(&key, &value).map(|()| (key, value))
+    };
+    (0..WRITES).map(write).collect()
 }
 
 /// A disk whose files the production WAL has written and recycled several times.

@@ -2,7 +2,7 @@
 //!
 //! Invariants: only a minority of the nodes is ever lost for good (damaged, wiped, dead or permanently stalled disks),
 //! so that an intact majority preserves every acknowledged write. After [`World::heal`] no fault begins or recurs, but
-//! lost nodes stay lost.
+//! lost nodes stay lost, unless the plan lets them repair themselves (`repair.rs`).
 
 use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::NodeState;
@@ -402,7 +402,14 @@ impl World {
             }
             FaultAction::Damage { damage, .. } => {
                 let shard = self.streams.crash.below(u64::from(self.plan.shards)) as usize;
-                let Some(where_) = place.media[shard].damage(damage, &mut self.streams.crash) else { return Ok(()) };
+                if self.plan.repairs && !self.may_damage(node, shard) {
+                    return Ok(());
+                }
+                let medium = &mut self.nodes[node].media[shard];
+                let Some(where_) = medium.damage(damage, &mut self.streams.crash) else { return Ok(()) };
+                if self.plan.repairs {
+                    self.restart_after_damage(node);
+                }
                 self.statistics.damages += 1;
                 self.note(format_args!("n{} shard {shard}: {where_}", node + 1));
             }

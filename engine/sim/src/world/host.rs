@@ -58,6 +58,7 @@ impl World {
             return Ok(());
         }
         host.server.tick(now);
+        self.follow_repair(node, incarnation, shard)?;
         self.exchange(node, shard)?;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         self.checkers.tick(node, shard, host.server.shard())?;

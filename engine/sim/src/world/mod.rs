@@ -20,6 +20,7 @@ pub(crate) mod load;
 mod operator;
 mod peers;
 mod process;
+mod repair;
 mod settle;
 mod sockets;
 mod users;

@@ -1,6 +1,6 @@
 //! The life of a node's process: start, recovery, pause, graceful stop.
 //!
-//! It is the counterpart of `engine/src/host/start.rs`. Invariants:
+//! It is the counterpart of `engine/src/host/start.rs` and `open.rs`. Invariants:
 //! - A shard serves nothing before the production recovery has accepted its disk.
 //! - Shards open one by one, so one may serve while another recovers or fails. The shards of a new node start together.
 //! - A node that refuses its disk stays down. That is a violation unless the disk was damaged.
@@ -25,7 +25,7 @@ use crate::disk::{OpenError, SimDisk};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::{Delivery, LinkId, Side};
-use crate::node::{Deferred, Keeper, Lost, Process, SimHost, SimNodeState};
+use crate::node::{Deferred, Keeper, Lost, Process, RepairFolders, SimHost, SimNodeState};
 
 /// Segments a disk has room for while it is not full.
 const SPACE_SEGMENTS: u32 = 1 << 16;
@@ -37,6 +37,8 @@ const STOP_PATIENCE_US: u64 = 3_000_000;
 const FULL_RETRY_US: u64 = 1_000_000;
 /// Time between two comparisons of the replicas' state hashes.
 const DIGEST_US: u64 = 1_000_000;
+/// Time between two passes of the scrub.
+const SCRUB_US: u64 = 2_000_000;
 /// A new member may lag by this many bytes when it becomes a voter.
 const CATCH_UP_BYTES: u64 = 64 << 10;
 /// Connections of clients at one address; more than any client makes.
@@ -99,7 +101,9 @@ impl World {
         if self.nodes[node].state != SimNodeState::Opening {
             return Ok(()); // a trap killed the process
         }
-        if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
+        if self.nodes[node].repairs[shard] == RepairFolders::GivenUp {
+            self.give_up_log(node, shard);
+        } else if !self.nodes[node].makes_logs && self.nodes[node].media[shard].is_empty() {
             return self.refused(node, shard, "the write-ahead log is missing");
         }
         let failing_reads = &mut self.nodes[node].trouble.failing_reads;
@@ -109,12 +113,28 @@ impl World {
             }
             return self.cannot_start(node, shard, "a read failed");
         }
-        match self.open_shard(node, shard)? {
+        let mut opened = self.open_shard(node, shard)?;
+        if let Err(error @ (OpenError::Refused(_) | OpenError::NoBeginning(_))) = &opened
+            && self.plan.repairs
+            && self.nodes[node].lost == Some(Lost::Damaged)
+        {
+            self.note(format_args!("n{} shard {shard} gives up its log: {error:?}", node + 1));
+            self.give_up_log(node, shard);
+            opened = self.open_shard(node, shard)?;
+        }
+        match opened {
             Ok(host) => self.serve(node, shard, host),
             Err(OpenError::NoSpace) => self.cannot_start(node, shard, "no space"),
             Err(OpenError::Refused(error)) => self.refused(node, shard, &error.to_string()),
             Err(OpenError::NoBeginning(error)) => self.refused(node, shard, &error.to_string()),
         }
+    }
+
+    fn give_up_log(&mut self, node: usize, shard: usize) {
+        let place = &mut self.nodes[node];
+        place.media[shard].wipe();
+        place.repairs[shard] = RepairFolders::GivenUp;
+        self.checkers.log_is_given_up(node, shard, &place.kept);
     }
 
     /// Creates the process when its first shard opens. A trap may instead kill it while the shards create their logs.
@@ -182,10 +202,17 @@ impl World {
             Ok(loaded) => loaded,
             Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
         };
-        let restored = Shard::restore(settings, config, recovered, loaded, SimDisk::default());
-        let machine = restored.map_err(|error| {
+        let restored = match place.repairs[shard] {
+            RepairFolders::GivenUp => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
+            _ => Shard::restore(settings, config, recovered, loaded, SimDisk::default()),
+        };
+        let mut machine = restored.map_err(|error| {
             Violation::new("the plan", format!("the consensus settings are out of bounds: {error}"))
         })?;
+        if place.repairs[shard] == RepairFolders::Replaced {
+            machine.resume_repair();
+        }
+        machine.scrub_every(if self.plan.repairs { u64::from(self.plan.ticks(SCRUB_US)) } else { 0 });
         let local = Local {
             cluster: self.plan.cluster(),
             node: node as u64 + 1,

@@ -1,13 +1,20 @@
 //! Runs a sample of the storage fault matrix: every single fault and some of the pairs.
 
-use ringraft_sim::matrix::{ClusterEnding, MatrixOptions, run};
+use ringraft_sim::matrix::{ClusterEnding, MatrixOptions, run_full};
 
 #[test]
 fn storage_faults_are_survived_or_stop_the_node() {
     let all = !cfg!(debug_assertions);
     let options = MatrixOptions { pair_stride: if all { 1 } else { 151 }, threads: 2 };
-    let report = run(&options).expect("the undamaged cluster works");
-    println!("{report}");
+    let full = run_full(&options).expect("the undamaged cluster works");
+    println!("{full}");
+    let report = &full.matrix;
+    for (row, counts) in report.rows.iter().filter(|(row, _)| row.replicas == 1) {
+        assert_eq!(counts.stopped + counts.lost, 0, "{row:?}");
+    }
+    for part in ["block", "file", "wal.meta", "snapshot", "pair"] {
+        assert!(full.repaired.keys().any(|row| row.replicas == 1 && row.damage.starts_with(part)), "{part}");
+    }
     assert_eq!(report.violation_count, 0, "{report}");
     assert!(report.cluster_runs > 20, "{report}");
     for replicas in 1..=3 {

@@ -254,6 +254,11 @@ impl Snapshots {
         }
     }
 
+    /// Takes a snapshot however little the log has grown, unless one is being taken.
+    pub(crate) fn want(&mut self) {
+        self.catalog.wanted |= self.taker.index().is_none();
+    }
+
     /// Frees the log up to the applied entry `index` and the files before it, with a new snapshot if that is needed.
     pub(crate) fn release(&mut self, index: Index) {
         self.catalog.releases = self.catalog.releases.max(Some(index));

@@ -121,7 +121,7 @@ impl SnapshotTaker {
         self.taking.as_ref().map(|taking| taking.name.index)
     }
 
-    /// Starts a snapshot of the applied state, if that has changed and the shard takes no other snapshot.
+    /// Starts a snapshot of the applied state, if that has changed or its file is damaged, and the shard takes no other.
     pub(super) fn start<D: Disk>(
         &mut self,
         catalog: &mut Catalog,
@@ -130,8 +130,10 @@ impl SnapshotTaker {
         port: &mut SnapshotPort<'_, D>,
     ) {
         let index = state.last_applied();
-        let is_new = index > port.storage.snapshot_index(catalog.group) && !catalog.files.contains(&index);
-        if !is_new || port.budget.taking.is_some() || self.taking.is_some() || state.machine.is_hollow() {
+        let newest = port.storage.snapshot_index(catalog.group);
+        let is_new = index > newest && !catalog.files.contains(&index);
+        let replaces = index == newest && port.storage.wal.damaged_snapshots().any(|name| name == catalog.name(index));
+        if !(is_new || replaces) || port.budget.taking.is_some() || self.taking.is_some() || state.machine.is_hollow() {
             return;
         }
         let Ok(members) = members_of(core.memberships().at(index)) else { return };
@@ -208,6 +210,7 @@ impl SnapshotTaker {
                 Ok(TakeStage::Copying)
             }
             _ => {
+                catalog.files.retain(|index| *index != taking.name.index);
                 catalog.files.push(taking.name.index);
                 taking.conclude(FileStage::Durable, port).map_err(|error| error.to_string())
             }

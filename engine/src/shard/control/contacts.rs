@@ -63,6 +63,11 @@ impl PeerTopologies {
         }
     }
 
+    /// The newest one.
+    pub(super) fn newest(&self) -> Option<&Topology> {
+        self.topologies.values().map(|(_, topology)| topology).max_by_key(|topology| topology.epoch())
+    }
+
     /// Forgets the reports that were last repeated before the tick `before`.
     pub(super) fn forget(&mut self, before: u64) {
         self.retain(|tick, _| tick >= before);

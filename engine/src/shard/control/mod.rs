@@ -45,7 +45,7 @@ use super::settings::ShardSettings;
 use crate::group::Group;
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
-use crate::topology::CONTROL_GROUP;
+use crate::topology::{CONTROL_GROUP, Topology};
 
 pub use self::contacts::Contact;
 pub use self::gossip::NodeStatus;
@@ -95,6 +95,11 @@ impl Control {
     /// Whether the topologies reported by other nodes have changed.
     pub(super) fn has_new_contacts(&mut self, settings: &ShardSettings) -> bool {
         self.gossip.topologies.is_news(settings.topology.epoch())
+    }
+
+    /// The newest topology that another node has reported, if this shard has an older one.
+    pub(super) fn reported_topology(&self, settings: &ShardSettings) -> Option<&Topology> {
+        self.gossip.topologies.newest().filter(|reported| reported.epoch() > settings.topology.epoch())
     }
 
     /// Finds the contacts in the topology and in the reports. Returns their nodes if they have changed.

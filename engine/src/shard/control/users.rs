@@ -70,7 +70,9 @@ struct PendingChange {
 impl ShardUsers {
     /// On shard 0's tick, reads the users from group 0, once it has applied all entries committed before this start.
     pub(in crate::shard) fn read<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
-        let Some(replica) = shard.groups.get(CONTROL_GROUP) else { return };
+        let Some(replica) = shard.groups.get(CONTROL_GROUP) else {
+            return self.is_cut_off = shard.ticks > STORED_RIGHTS_TICKS; // a repair waits
+        };
         let read_at = Some(replica.state.last_applied());
         self.is_cut_off =
             !replica.state.is_serving() && !replica.core().has_live_leader() && shard.ticks > STORED_RIGHTS_TICKS;

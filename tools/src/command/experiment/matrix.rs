@@ -4,7 +4,7 @@
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_sim::matrix::{self, MatrixOptions, MatrixReport};
+use ringraft_sim::matrix::{self, FullReport, MatrixOptions};
 use serde_json::{Value, json};
 
 use crate::command::shared::outcome::CommandOutcome;
@@ -15,7 +15,7 @@ Examples:
   ringraft sim-matrix --pairs 100     every hundredth pair
   ringraft sim-matrix --json
 
-Exit code 1: the cluster lost data silently, its replicas diverged, or an error named no file.";
+Exit code 1: the cluster lost data silently, its replicas diverged, a repair failed, or an error named no file. In the JSON, `repaired` is a part of `serves`.";
 
 /// Damages the disks of a small simulated cluster in every possible way and checks what the cluster does.
 #[derive(Debug, Args)]
@@ -36,20 +36,21 @@ pub(crate) fn run(arguments: &Matrix) -> Result<CommandOutcome> {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let threads = arguments.threads.map_or(processors, usize::from);
     let options = MatrixOptions { pair_stride: arguments.pairs as usize, threads };
-    let report = matrix::run(&options).map_err(anyhow::Error::msg)?;
+    let report = matrix::run_full(&options).map_err(anyhow::Error::msg)?;
     if arguments.json {
         println!("{:#}", to_json(&report));
     } else {
         print!("{report}");
     }
-    Ok(CommandOutcome::of(report.violation_count == 0))
+    Ok(CommandOutcome::of(report.matrix.violation_count == 0))
 }
 
-fn to_json(report: &MatrixReport) -> Value {
+fn to_json(FullReport { matrix: report, repaired, .. }: &FullReport) -> Value {
     let rows = report.rows.iter().map(|(row, counts)| {
         json!({
             "ending": row.ending.name(), "damage": row.damage, "replicas": row.replicas,
             "recovered": counts.recovered, "serves": counts.serves, "stopped": counts.stopped, "lost": counts.lost,
+            "repaired": repaired.get(row).copied().unwrap_or(0),
         })
     });
     json!({

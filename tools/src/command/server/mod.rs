@@ -7,6 +7,7 @@ pub(super) mod node;
 mod prepare;
 mod prepared;
 pub(super) mod recover;
+pub(super) mod repair;
 pub(super) mod restore;
 mod services;
 pub(super) mod wal;

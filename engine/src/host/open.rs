@@ -1,0 +1,218 @@
+//! Builds a shard from its folder: recovers the WAL and restores the groups, or begins a repair.
+//!
+//! Invariants:
+//! - A log is created only while the node is being created, or for a repair: a node that lost its log must not come back
+//!   empty.
+//! - A new node listens only when the logs of all its shards are durable.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use ringraft_net::tls::Mode;
+use ringraft_wal::RecoveryError;
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::opening::OpenProgress;
+use tracing::{info, warn};
+
+use super::repair::HostRepair;
+use super::timers::sleep;
+use super::watchdog::TurnCounter;
+use super::{HostError, NodeContext, clock, load};
+use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
+use crate::exit;
+use crate::identity::finish_creation;
+use crate::repair::{is_bad_block, is_damage};
+use crate::shard::{Shard, ShardSettings};
+
+/// Rounds of the start-up test that chooses the flush method.
+const MEASURE_ROUNDS: usize = 64;
+
+/// While a start waits for the previous process's writes, it logs once per this many tries: every ten seconds.
+const TRIES_PER_LINE: u64 = 1_000;
+
+/// Polling interval while waiting for the other shards to create their logs.
+const OTHERS_PAUSE: Duration = Duration::from_millis(5);
+
+/// What a shard needs to open its folder.
+pub(super) struct Opening<'a> {
+    pub(super) shard: u16,
+    pub(super) config: &'a ValidNodeConfig,
+    pub(super) node: &'a NodeContext,
+    pub(super) completions: &'a DiskCompletions,
+    pub(super) counter: &'a TurnCounter,
+}
+
+/// Why a shard cannot run on its log.
+enum Refusal {
+    /// What is damaged, and the exit code if it is not repaired.
+    Damage(String, i32),
+    Other(HostError),
+}
+
+impl Opening<'_> {
+    /// Returns `None` if the node is told to stop first.
+    pub(super) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
+        let folders = &repair.folders;
+        if folders.is_given_up() {
+            info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
+        } else {
+            match self.restore(&folders.log).await {
+                Ok(mut restored) => {
+                    folders.abandon();
+                    restored.iter_mut().filter(|_| folders.damaged.exists()).for_each(Shard::resume_repair);
+                    return Ok(restored);
+                }
+                Err(Refusal::Damage(damage, exit_code)) => repair.allow(&damage, exit_code, self.config)?,
+                Err(Refusal::Other(error)) => return Err(error),
+            }
+        }
+        folders.clear_new().map_err(|error| repair.failed(&error))?;
+        let Opened { disk, recovered } = self.open_wal(&folders.new).await.map_err(|error| self.not_opened(&error))?;
+        let machine = Shard::repairing(self.settings(), self.config.wal(self.shard), recovered, disk);
+        Ok(all_logs_are_made(self.node, self.counter).await?.then_some(machine))
+    }
+
+    async fn restore(&self, directory: &Path) -> Result<Option<Shard<GlommioDisk>>, Refusal> {
+        let Self { shard, config, node, counter, .. } = *self;
+        if node.logs_to_make.load(Ordering::Relaxed) == 0 && !has_log(directory) {
+            return Err(Refusal::Other(log_is_gone(shard, directory)));
+        }
+        let Opened { disk, recovered } = self.open_wal(directory).await.map_err(|error| match &error {
+            OpenError::Recovery { error: cause, .. } if is_damage(cause) => {
+                Refusal::Damage(error.to_string(), exit::DATA_CORRUPT)
+            }
+            OpenError::Io { operation: "read", error: cause, .. } if is_bad_block(cause) => {
+                Refusal::Damage(error.to_string(), exit::CANNOT_START)
+            }
+            _ => Refusal::Other(self.not_opened(&error)),
+        })?;
+        if !all_logs_are_made(node, counter).await.map_err(Refusal::Other)? {
+            return Ok(None);
+        }
+        let loaded = match load::load_snapshots(shard, config, &recovered, counter, &node.stop) {
+            _ if node.stop.load(Ordering::Relaxed) => return Ok(None),
+            Ok(loaded) => loaded,
+            Err(damage) => {
+                disk.close().await;
+                return Err(Refusal::Damage(damage, exit::DATA_CORRUPT));
+            }
+        };
+        Shard::restore(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {
+            Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
+        })
+    }
+
+    fn not_opened(&self, error: &OpenError) -> HostError {
+        let exit_code = match error {
+            OpenError::Recovery { error, .. } => match **error {
+                RecoveryError::Geometry { .. } => exit::USAGE,
+                RecoveryError::Identity { .. } => exit::IDENTITY_MISMATCH,
+                _ => exit::DATA_CORRUPT,
+            },
+            OpenError::Locked { .. } => exit::LOCKED,
+            _ => exit::CANNOT_START,
+        };
+        HostError::Start { shard: self.shard, reason: error.to_string(), exit_code }
+    }
+
+    async fn open_wal(&self, directory: &Path) -> Result<Opened, OpenError> {
+        let Self { shard, config, counter, .. } = *self;
+        let on_progress = |progress: OpenProgress<'_>| {
+            counter.fetch_add(1, Ordering::Relaxed);
+            if let OpenProgress::Waiting { file, tries } = progress
+                && tries % TRIES_PER_LINE == 1
+            {
+                warn!(shard, file, "waiting: the disk has not finished the writes of an earlier process of this node");
+            }
+        };
+        let wal = config.wal(shard);
+        let method = match config.flush_method {
+            FlushSetting::Fdatasync => FlushMethod::Fdatasync,
+            FlushSetting::Dsync => FlushMethod::DsyncWrite,
+            FlushSetting::Auto => {
+                let not_made =
+                    |error| OpenError::Io { operation: "create the folder", path: directory.to_owned(), error };
+                std::fs::create_dir_all(directory).map_err(not_made)?;
+                match ringraft_wal::glommio::measure(directory, wal.block_bytes, MEASURE_ROUNDS, &on_progress).await {
+                    Ok(measured) => measured.better(),
+                    Err(error) if error.is_disk_full() => {
+                        warn!(shard, %error, "flushes are not measured because the disk is full: using fdatasync (flush_method)");
+                        FlushMethod::Fdatasync
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+        };
+        let started = Instant::now();
+        let opened =
+            ringraft_wal::glommio::open(directory, &wal, method, self.completions.clone(), &on_progress).await?;
+        let seconds = started.elapsed().as_secs_f64();
+        let live = || opened.recovered.groups.values().flat_map(|group| &group.entries);
+        let (entries, bytes) = (live().count(), live().map(|entry| u64::from(entry.length)).sum());
+        let rate = load::gigabytes_per_second(bytes, seconds);
+        let directory = directory.display();
+        info!(shard, ?method, entries, bytes, seconds, gigabytes_per_second = rate, %directory, "the write-ahead log is open");
+        for note in &opened.recovered.notes {
+            info!(shard, %note, "recovery");
+        }
+        Ok(opened)
+    }
+
+    fn settings(&self) -> ShardSettings {
+        let Self { shard, config, node, .. } = *self;
+        let (topology, initial) = (Arc::clone(node.board().topology()), node.initial.clone());
+        let mut settings = config.shard_settings(shard, topology, initial, clock::incarnation());
+        settings.shared = Arc::clone(&node.shared);
+        settings.security.random = (config.tls == Mode::Require).then_some(random as fn() -> u64);
+        settings
+    }
+}
+
+/// If the node is being created, waits until every shard has its log. Returns `false` if the node should stop.
+async fn all_logs_are_made(node: &NodeContext, counter: &TurnCounter) -> Result<bool, HostError> {
+    if node.logs_to_make.load(Ordering::Acquire) == 0 {
+        return Ok(true);
+    }
+    if node.logs_to_make.fetch_sub(1, Ordering::AcqRel) == 2 {
+        finish_creation(&node.data_directory)?;
+        node.logs_to_make.store(0, Ordering::Release);
+    }
+    while node.logs_to_make.load(Ordering::Acquire) > 0 {
+        if node.stop.load(Ordering::Relaxed) {
+            return Ok(false);
+        }
+        counter.fetch_add(1, Ordering::Relaxed); // the shard it waits for has a counter of its own
+        sleep(OTHERS_PAUSE).await;
+    }
+    Ok(true)
+}
+
+/// Whether any log file exists. Detecting damage is left to recovery.
+fn has_log(directory: &Path) -> bool {
+    let Ok(mut entries) = std::fs::read_dir(directory) else { return false };
+    entries.any(|entry| {
+        entry.is_ok_and(|entry| {
+            let name = entry.file_name();
+            name == ringraft_wal::meta::FILE_NAME || Path::new(&name).extension().is_some_and(|last| last == "segment")
+        })
+    })
+}
+
+fn log_is_gone(shard: u16, directory: &Path) -> HostError {
+    let reason = format!(
+        "{}: the write-ahead log is missing, but this node was created before. If the node has a wal_dir, add that setting. Else \
+         mount or restore the folder, or replace the node (ringraft join --replace). Only if the cluster has never served, delete the data directories of all its nodes and start them with --init",
+        directory.display()
+    );
+    HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }
+}
+
+/// An unpredictable number from the operating system.
+fn random() -> u64 {
+    let mut bytes = [0; 8];
+    let filled = rustix::rand::getrandom(&mut bytes, rustix::rand::GetRandomFlags::empty());
+    assert_eq!(filled, Ok(bytes.len()), "Linux gives so few at once");
+    u64::from_ne_bytes(bytes)
+}

@@ -1,0 +1,104 @@
+//! The host's part of a repair: it decides whether a damaged log is given up, and moves the folders when the shard asks.
+
+use std::cell::RefCell;
+use std::io;
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use ringraft_wal::glommio::GlommioDisk;
+use tracing::{error, info, warn};
+
+use super::HostError;
+use crate::config::{Repair, ValidNodeConfig};
+use crate::exit;
+use crate::repair::ShardFolders;
+use crate::shard::{RepairStep, Shard};
+
+/// The repair of one shard.
+pub(super) struct HostRepair {
+    pub(super) shard: u16,
+    pub(super) folders: ShardFolders,
+    /// The thread that removes the damaged log.
+    discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
+}
+
+impl HostRepair {
+    pub(super) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
+        Self { shard, folders: ShardFolders::of(&config.wal_directory(), shard), discarding: RefCell::default() }
+    }
+
+    /// Decides about a log that is damaged.
+    ///
+    /// # Errors
+    /// The node stops with `exit_code`, because it may not give the log up by itself.
+    pub(super) fn allow(&self, damage: &str, exit_code: i32, config: &ValidNodeConfig) -> Result<(), HostError> {
+        let wal_dir = config.wal_dir.as_ref().map_or_else(String::new, |path| format!(" --wal-dir {}", path.display()));
+        let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
+        let recent = self.folders.since_repair().filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
+        let remedy = match (config.repair, recent) {
+            (Repair::Auto, None) => {
+                error!(shard = self.shard, damage, "the log is damaged: the shard gets its data from the other nodes");
+                return Ok(());
+            }
+            (Repair::Auto, Some(since)) => format!(
+                "This shard was repaired {} minutes ago (repair_pause_ms), so its disk may be failing. To repair it again, {command}",
+                since.as_secs() / 60
+            ),
+            (Repair::Off, _) => format!("To get this shard's data from the other nodes, {command}"),
+        };
+        Err(HostError::Start { shard: self.shard, reason: format!("{damage}. {remedy}"), exit_code })
+    }
+
+    /// The error for a folder that a repair cannot use.
+    pub(super) fn failed(&self, error: &io::Error) -> HostError {
+        let reason = format!("cannot repair {}: {error}", self.folders.log.display());
+        HostError::Start { shard: self.shard, reason, exit_code: exit::DATA_CORRUPT }
+    }
+
+    /// Does the step that the shard waits for, if there is one.
+    ///
+    /// # Errors
+    /// The node must stop.
+    pub(super) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
+        let (shard, folders) = (self.shard, &self.folders);
+        match machine.repair_step() {
+            Some(RepairStep::ReplaceLog) => {
+                if machine.disk().rename(&folders.log, || folders.set_aside()).map_err(|error| self.failed(&error))? {
+                    let kept = folders.damaged.display();
+                    info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
+                    machine.advance_repair();
+                }
+            }
+            Some(RepairStep::DiscardDamaged) => {
+                if let Some(discarded) = self.discard() {
+                    if let Err(error) = discarded {
+                        warn!(shard, %error, folder = %folders.damaged.display(), "cannot remove the damaged log: remove it yourself");
+                    }
+                    info!(shard, "the repair is complete");
+                    machine.advance_repair();
+                }
+            }
+            Some(RepairStep::GiveUp(group)) => {
+                folders.abandon();
+                return Err(self.failed(&io::Error::other(format!(
+                    "no other node has all of group {group}. The log is unchanged: restore a backup, or see `ringraft recover`"
+                ))));
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Starts to remove the damaged log. Returns the result once that has ended.
+    fn discard(&self) -> Option<io::Result<()>> {
+        let mut discarding = self.discarding.borrow_mut();
+        if discarding.is_none() {
+            let folders = self.folders.clone();
+            match thread::Builder::new().name(String::from("discard")).spawn(move || folders.discard_damaged()) {
+                Ok(thread) => *discarding = Some(thread),
+                Err(error) => return Some(Err(error)),
+            }
+        }
+        discarding.take_if(|thread| thread.is_finished()).and_then(|thread| thread.join().ok())
+    }
+}

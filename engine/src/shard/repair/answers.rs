@@ -1,0 +1,66 @@
+//! Answers the shards of other nodes that have given up their logs.
+//!
+//! Invariants: a leader forgets the asker's acknowledgements before it answers. An answer leaves only when all that it
+//! says is durable, so a log that it names still exists after a crash.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ringraft_net::wire::{GroupWitness, RepairAnswer, RepairQuestion};
+use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::Disk;
+
+use crate::shard::port::ShardPort;
+use crate::shard::replica_start::floor;
+
+/// The answers that wait for a batch of the log, one for each peer at most.
+#[derive(Debug, Default)]
+pub(super) struct Answers(BTreeMap<NodeId, (u64, RepairAnswer)>);
+
+impl Answers {
+    /// Takes a question. A shard that `has_log` is a witness; any other says that it has none.
+    pub(super) fn on_question<D: Disk>(
+        &mut self,
+        from: NodeId,
+        question: RepairQuestion,
+        has_log: bool,
+        shard: &mut ShardPort<'_, D>,
+    ) {
+        if self.0.get(&from).is_some_and(|(_, answer)| answer.question == question) {
+            return;
+        }
+        shard.groups.for_each(|group| group.on_log_given_up(from, shard.io));
+        let members = shard.groups.iter().flat_map(|group| group.core().membership().members());
+        let answer = RepairAnswer {
+            question,
+            epoch: shard.settings.topology.epoch(),
+            members: members.map(|node| node.0).collect::<BTreeSet<_>>().into_iter().collect(),
+            groups: shard.groups.ids().filter(|_| has_log).map(|group| witness(group, from, shard)).collect(),
+        };
+        self.0.insert(from, (shard.io.storage.wal.accepted_sequence(), answer));
+    }
+
+    /// Sends the answers that are durable.
+    pub(super) fn send<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        let durable = shard.io.storage.wal.durable_sequence();
+        for (to, (_, answer)) in self.0.extract_if(.., |_, (sequence, _)| *sequence <= durable) {
+            shard.io.peers.send_newest(to, |out| answer.append_frame(out));
+        }
+    }
+}
+
+fn witness<D: Disk>(group: GroupId, asker: NodeId, shard: &ShardPort<'_, D>) -> GroupWitness {
+    let wal = &shard.io.storage.wal;
+    let (term, floor) = (wal.hard_state(group.0).map_or(0, |state| state.current_term), floor(wal.beginning(group.0)));
+    let stored = GroupWitness { term, floor_term: floor.term, floor_index: floor.index, ..GroupWitness::default() };
+    let Some(core) = shard.groups.get(group).map(|replica| replica.core()) else { return stored };
+    let members = core.membership();
+    GroupWitness {
+        term: term.max(core.term()),
+        last_term: core.last().term,
+        last_index: core.last().index,
+        knows_voters: !members.voters().is_empty(),
+        names_asker: members.contains(asker),
+        asker_votes_alone: members.voters() == [asker] || members.outgoing() == [asker],
+        ..stored
+    }
+}

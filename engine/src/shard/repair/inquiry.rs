@@ -1,0 +1,184 @@
+//! Asks all other nodes for upper bounds of what this shard may have promised.
+//!
+//! - **Term.** A candidate makes its term durable before it asks for votes, so this shard voted in no later term than the
+//!   highest that is named. That takes every node: a candidate outside a majority may still hold the forgotten vote.
+//! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another node too. A leader
+//!   stops counting those acknowledgements when it is asked, but may have used them until then, with a follower that had
+//!   already answered. So the bounds come from a round that began after every node had answered one before.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ringraft_net::wire::{GroupWitness, RepairAnswer, RepairQuestion};
+use ringraft_raft::{EntryId, GroupId, NodeId, Term};
+
+use crate::shard::rules;
+use crate::topology::Topology;
+
+/// What a shard may have promised in one group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Bound {
+    pub(super) group: GroupId,
+    pub(super) term: Term,
+    pub(super) floor: EntryId,
+    /// Another node knows this one as a member.
+    pub(super) is_member: bool,
+}
+
+/// Why the answers give no bound for a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NoBound {
+    /// Only this node held it, or could commit alone.
+    OnlyCopy(GroupId),
+    /// Another node has promised an entry that no log has.
+    Uncovered(GroupId),
+}
+
+/// The rounds of questions of one run of the process.
+#[derive(Debug)]
+pub(super) struct Inquiry {
+    pub(super) question: RepairQuestion,
+    answers: BTreeMap<NodeId, RepairAnswer>,
+    /// The nodes that answered the round before.
+    earlier: BTreeSet<NodeId>,
+    /// The nodes that have given up their own log.
+    pub(super) repairing: BTreeSet<NodeId>,
+}
+
+impl Inquiry {
+    pub(super) fn new(incarnation: u64) -> Self {
+        let question = RepairQuestion { incarnation, round: 0 };
+        Self { question, answers: BTreeMap::new(), earlier: BTreeSet::new(), repairing: BTreeSet::new() }
+    }
+
+    pub(super) fn on_answer(&mut self, from: NodeId, answer: RepairAnswer) {
+        if answer.groups.is_empty() {
+            self.repairing.insert(from);
+        } else if rules::answer_counts(answer.question, self.question) {
+            self.repairing.remove(&from);
+            self.answers.insert(from, answer);
+        }
+    }
+
+    /// The other nodes of `topology`, and the members that the answers name, unless they were removed.
+    fn witnesses(&self, topology: &Topology, me: NodeId) -> BTreeSet<NodeId> {
+        let members = self.answers.values().flat_map(|answer| &answer.members).map(|node| NodeId(*node));
+        let nodes = topology.nodes().iter().map(|node| node.id).chain(members);
+        nodes.filter(|node| *node != me && topology.removed().binary_search(&node.0).is_err()).collect()
+    }
+
+    /// The nodes whose answers are missing in this round.
+    pub(super) fn missing(&self, topology: &Topology, me: NodeId) -> Vec<NodeId> {
+        self.witnesses(topology, me).into_iter().filter(|node| !self.answers.contains_key(node)).collect()
+    }
+
+    /// Ends the round if it is complete, and begins the next. Returns the bounds of `groups` if it was the second for all.
+    /// `topology` is the newest that this shard knows of.
+    pub(super) fn end_round(
+        &mut self,
+        groups: impl Iterator<Item = GroupId>,
+        topology: &Topology,
+        me: NodeId,
+    ) -> Option<Result<Vec<Bound>, NoBound>> {
+        let witnesses = self.witnesses(topology, me);
+        let answered = witnesses.iter().filter(|node| self.answers.contains_key(node)).count();
+        let knows_all_nodes = self.answers.values().all(|answer| answer.epoch <= topology.epoch());
+        if !knows_all_nodes || !rules::round_is_complete(answered, witnesses.len()) {
+            return None;
+        }
+        let mut answers = std::mem::take(&mut self.answers);
+        answers.retain(|node, _| witnesses.contains(node));
+        let earlier = std::mem::replace(&mut self.earlier, answers.keys().copied().collect());
+        self.question.round += 1;
+        let of_group =
+            |(at, group)| bound(group, &answers.values().map(|answer| answer.groups[at]).collect::<Vec<_>>());
+        self.earlier.is_subset(&earlier).then(|| groups.enumerate().map(of_group).collect())
+    }
+}
+
+fn bound(group: GroupId, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
+    let last = |witness: &GroupWitness| EntryId { term: witness.last_term, index: witness.last_index };
+    let best = witnesses.iter().filter(|witness| witness.knows_voters).max_by_key(|witness| last(witness));
+    if best.is_none_or(|best| best.asker_votes_alone) {
+        return Err(NoBound::OnlyCopy(group));
+    }
+    let floor = witnesses.iter().map(last).max().unwrap_or(EntryId::ZERO);
+    if witnesses.iter().any(|witness| EntryId { term: witness.floor_term, index: witness.floor_index } > floor) {
+        return Err(NoBound::Uncovered(group));
+    }
+    let term = witnesses.iter().map(|witness| witness.term).max().unwrap_or(0);
+    Ok(Bound { group, term, floor, is_member: witnesses.iter().any(|witness| witness.names_asker) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GROUP: GroupId = GroupId(0);
+
+    fn holder(term: u64, last_term: u64, last_index: u64) -> GroupWitness {
+        GroupWitness { term, last_term, last_index, knows_voters: true, names_asker: true, ..GroupWitness::default() }
+    }
+
+    fn answer(inquiry: &mut Inquiry, from: u64, members: &[u64], witness: GroupWitness) {
+        let (question, members) = (inquiry.question, members.to_vec());
+        inquiry.on_answer(NodeId(from), RepairAnswer { question, epoch: 1, members, groups: vec![witness] });
+    }
+
+    fn three() -> Topology {
+        Topology::initial((1..=3).map(|node| (NodeId(node), vec![format!("n{node}:1")])), 1, 1, 3).unwrap()
+    }
+
+    fn end(inquiry: &mut Inquiry) -> Option<Result<Vec<Bound>, NoBound>> {
+        inquiry.end_round([GROUP].into_iter(), &three(), NodeId(1))
+    }
+
+    #[test]
+    fn the_bounds_come_from_the_second_round_that_all_have_answered() {
+        let mut inquiry = Inquiry::new(7);
+        let first = inquiry.question;
+        answer(&mut inquiry, 2, &[], holder(4, 4, 10));
+        assert_eq!((end(&mut inquiry), inquiry.missing(&three(), NodeId(1))), (None, vec![NodeId(3)]));
+        answer(&mut inquiry, 3, &[], holder(4, 4, 10));
+        assert_eq!(end(&mut inquiry), None);
+        for question in [first, RepairQuestion { incarnation: 6, ..inquiry.question }] {
+            inquiry
+                .on_answer(NodeId(2), RepairAnswer { question, groups: vec![holder(1, 1, 1)], ..Default::default() });
+        }
+        assert_eq!(inquiry.missing(&three(), NodeId(1)).len(), 2, "answers to other questions");
+        answer(&mut inquiry, 2, &[], holder(4, 4, 11));
+        answer(&mut inquiry, 3, &[], holder(6, 3, 30));
+        let floor = EntryId { term: 4, index: 11 };
+        assert_eq!(end(&mut inquiry), Some(Ok(vec![Bound { group: GROUP, term: 6, floor, is_member: true }])));
+    }
+
+    #[test]
+    fn a_member_that_an_answer_names_is_asked_twice_too() {
+        let mut inquiry = Inquiry::new(7);
+        for (round, nodes) in [&[2, 3][..], &[2, 3, 9], &[2, 3, 9]].into_iter().enumerate() {
+            nodes.iter().for_each(|node| answer(&mut inquiry, *node, nodes, holder(1, 1, 1)));
+            assert_eq!(end(&mut inquiry).is_some(), round == 2);
+        }
+    }
+
+    #[test]
+    fn a_node_that_repairs_too_or_knows_a_newer_topology_holds_the_round_up() {
+        let mut inquiry = Inquiry::new(7);
+        answer(&mut inquiry, 2, &[], holder(1, 1, 1));
+        inquiry.on_answer(NodeId(3), RepairAnswer { question: inquiry.question, ..RepairAnswer::default() });
+        assert_eq!((end(&mut inquiry), inquiry.repairing.len()), (None, 1));
+        let (question, groups) = (inquiry.question, vec![holder(1, 1, 1)]);
+        inquiry.on_answer(NodeId(3), RepairAnswer { question, epoch: 2, members: Vec::new(), groups });
+        assert_eq!((end(&mut inquiry), inquiry.question.round), (None, 0));
+    }
+
+    #[test]
+    fn there_is_no_bound_without_another_copy() {
+        let alone = GroupWitness { asker_votes_alone: true, ..holder(2, 2, 9) };
+        let promised = GroupWitness { floor_term: 2, floor_index: 9, ..GroupWitness::default() };
+        for witnesses in [&[][..], &[promised], &[alone, holder(2, 2, 8)]] {
+            assert_eq!(bound(GROUP, witnesses), Err(NoBound::OnlyCopy(GROUP)));
+        }
+        assert_eq!(bound(GROUP, &[promised, holder(2, 2, 8)]), Err(NoBound::Uncovered(GROUP)));
+        assert!(bound(GROUP, &[promised, alone, holder(2, 2, 10)]).is_ok());
+    }
+}

@@ -1,0 +1,243 @@
+//! The repair of a shard that has given up its damaged log. It runs on a new, empty one.
+//!
+//! ```text
+//!   Asking ----------> Writing ------------------> Filling ----------------> done
+//!   no replicas        the bounds go to the log    leaders fill the replicas
+//!   (`inquiry.rs`)     host: `ReplaceLog`          host: `DiscardDamaged`
+//! ```
+//! Invariants:
+//! - The shard has no replica, so it neither votes nor acknowledges, until the new log has taken the place of the damaged
+//!   one. Until then a start discards the new log, and the shard asks again.
+//! - That happens only when the bounds are durable. Each replica then has voted in the highest term, and neither campaigns
+//!   nor votes for a log below the highest entry (`raft/src/loss.rs`).
+
+mod answers;
+mod inquiry;
+
+use ringraft_net::wire;
+use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::{Beginning, Disk, WalError};
+
+use self::answers::Answers;
+use self::inquiry::{Bound, Inquiry, NoBound};
+use super::port::ShardPort;
+use super::{replicas, rules};
+use crate::ports::protocol_error::PeerError;
+use crate::ports::storage::Storage;
+use crate::topology::{CONTROL_GROUP, Topology};
+
+/// What the host must do for a repair to go on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RepairStep {
+    /// Set the damaged log aside and make this one the log of the shard, durably. Then call `Shard::advance_repair`.
+    ReplaceLog,
+    /// The replicas are whole: remove the damaged log. Then call `Shard::advance_repair`.
+    DiscardDamaged,
+    /// Stop, and keep the damaged log: no other node has all of this group.
+    GiveUp(u32),
+}
+
+/// The progress of a repair.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct RepairStatus {
+    /// `asking` while the shard has no replicas, then `filling`.
+    pub stage: &'static str,
+    /// The nodes whose answers are missing.
+    pub waits_for: Vec<u64>,
+    /// The groups that have not caught up.
+    pub groups_left: Vec<u32>,
+}
+
+#[derive(Debug)]
+enum Stage {
+    Asking {
+        inquiry: Inquiry,
+        missing: Vec<NodeId>,
+        /// The group for which the last round gave no bound.
+        uncovered: Option<GroupId>,
+    },
+    /// The bounds that are not in the log yet.
+    Writing(Vec<Bound>),
+    Filling,
+    Failed(GroupId),
+}
+
+/// A shard's own repair, and its part in those of others.
+#[derive(Debug, Default)]
+pub(super) struct Repair {
+    stage: Option<Stage>,
+    answers: Answers,
+}
+
+impl Repair {
+    /// The repair of a shard with an empty log.
+    pub(super) fn begin(incarnation: u64) -> Self {
+        let stage = Stage::Asking { inquiry: Inquiry::new(incarnation), missing: Vec::new(), uncovered: None };
+        Self { stage: Some(stage), ..Self::default() }
+    }
+
+    /// The repair of a shard whose log was replaced before this start.
+    pub(super) fn resume() -> Self {
+        Self { stage: Some(Stage::Filling), ..Self::default() }
+    }
+
+    /// Whether the shard's log is the one that its next start would open.
+    pub(super) fn has_log(&self) -> bool {
+        matches!(self.stage, None | Some(Stage::Filling))
+    }
+
+    pub(super) fn on_question<D: Disk>(
+        &mut self,
+        from: NodeId,
+        head: &[u8],
+        shard: &mut ShardPort<'_, D>,
+    ) -> Result<(), PeerError> {
+        let has_log = self.has_log();
+        self.answers.on_question(from, wire::view_repair_question(head)?, has_log, shard);
+        Ok(())
+    }
+
+    pub(super) fn on_answer<D: Disk>(
+        &mut self,
+        from: NodeId,
+        head: &[u8],
+        shard: &ShardPort<'_, D>,
+    ) -> Result<(), PeerError> {
+        let answer = wire::view_repair_answer(head)?;
+        if ![0, shard.groups.ids().count()].contains(&answer.groups.len()) {
+            return Err(PeerError::RepairAnswer { from, groups: answer.groups.len() });
+        }
+        if let Some(Stage::Asking { inquiry, .. }) = &mut self.stage {
+            inquiry.on_answer(from, answer);
+        }
+        Ok(())
+    }
+
+    /// Once per tick. `reported` is a topology that another node has and this shard has not adopted yet.
+    pub(super) fn tick<D: Disk>(&mut self, reported: Option<&Topology>, shard: &mut ShardPort<'_, D>) {
+        self.answers.send(shard);
+        match &mut self.stage {
+            Some(Stage::Asking { inquiry, missing, uncovered }) => {
+                let (topology, me) = (reported.unwrap_or(&shard.settings.topology), shard.settings.node);
+                let ended = inquiry.end_round(shard.groups.ids(), topology, me);
+                *missing = inquiry.missing(topology, me);
+                match ended {
+                    Some(Ok(bounds)) => self.stage = Some(Stage::Writing(bounds)),
+                    Some(Err(NoBound::OnlyCopy(group))) => self.stage = Some(Stage::Failed(group)),
+                    Some(Err(NoBound::Uncovered(group))) => *uncovered = Some(group),
+                    None if shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks) > 0 => {}
+                    None => {
+                        for node in missing {
+                            shard.io.peers.send_newest(*node, |out| inquiry.question.append_frame(out));
+                        }
+                    }
+                }
+            }
+            Some(Stage::Writing(bounds)) => {
+                // A full log has room at a later tick, and a poisoned one stops the shard.
+                while bounds.last().is_some_and(|bound| write(bound, shard).is_ok()) {
+                    bounds.pop();
+                }
+            }
+            Some(Stage::Filling | Stage::Failed(_)) | None => {}
+        }
+        if shard.settings.is_report_due(shard.ticks) {
+            self.warn(shard);
+        }
+    }
+
+    pub(super) fn step<D: Disk>(&self, shard: &ShardPort<'_, D>) -> Option<RepairStep> {
+        match self.stage.as_ref()? {
+            Stage::Asking { .. } => None,
+            Stage::Writing(left) => rules::may_replace_log(left.is_empty() && is_settled(&shard.io.storage))
+                .then_some(RepairStep::ReplaceLog),
+            Stage::Filling => shard.groups.iter().all(|group| group.is_whole()).then_some(RepairStep::DiscardDamaged),
+            Stage::Failed(group) => Some(RepairStep::GiveUp(group.0)),
+        }
+    }
+
+    /// The host has done the step.
+    pub(super) fn advance<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        if let Some(Stage::Writing(_)) = self.stage.take() {
+            self.stage = Some(Stage::Filling);
+            for group in shard.groups.ids() {
+                if shard.io.storage.wal.beginning(group.0).is_some_and(|beginning| beginning.held) {
+                    replicas::start_empty(group, shard.io.storage.wal.accepted_sequence(), shard);
+                }
+            }
+        } else {
+            shard.io.counters.repairs += 1;
+        }
+    }
+
+    pub(super) fn status(&self, groups: &super::groups::Groups) -> Option<RepairStatus> {
+        let waits_for = match self.stage.as_ref()? {
+            Stage::Asking { missing, .. } => missing.iter().map(|node| node.0).collect(),
+            Stage::Writing(_) | Stage::Failed(_) => Vec::new(),
+            Stage::Filling => {
+                let groups_left = groups.iter().filter(|group| !group.is_whole()).map(|group| group.id().0).collect();
+                return Some(RepairStatus { stage: "filling", waits_for: Vec::new(), groups_left });
+            }
+        };
+        Some(RepairStatus { stage: "asking", waits_for, groups_left: groups.ids().map(|group| group.0).collect() })
+    }
+
+    /// Tells the operator what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
+    fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        let Some(status) = self.status(shard.groups) else { return };
+        let (topic, cause) = match &self.stage {
+            Some(Stage::Asking { inquiry, missing, uncovered }) => {
+                let old: Vec<_> = missing.iter().copied().filter(|node| shard.io.peers.speaks_older(*node)).collect();
+                let repairing: Vec<_> =
+                    missing.iter().copied().filter(|node| inquiry.repairing.contains(node)).collect();
+                if let Some(GroupId(group)) = uncovered {
+                    ("repair: entries", format!("entries of group {group} that no other node has. {TROUBLESHOOT}"))
+                } else if !repairing.is_empty() {
+                    ("repair: other damage", format!("{}, whose log is damaged too. {TROUBLESHOOT}", named(&repairing)))
+                } else if !old.is_empty() {
+                    ("repair: release", format!("{}, whose release cannot help with a repair: upgrade it", named(&old)))
+                } else if !missing.is_empty() {
+                    (
+                        "repair: answers",
+                        format!("{}. Every node must answer: start one that is down, or remove it", named(missing)),
+                    )
+                } else {
+                    ("repair: topology", String::from("the newest list of nodes"))
+                }
+            }
+            Some(Stage::Filling) => {
+                let (left, all) = (status.groups_left.len(), shard.groups.iter().count());
+                ("repair: filling", format!("the leaders to fill {left} of its {all} replicas"))
+            }
+            _ => ("repair: writing", String::from("its disk")),
+        };
+        let text = format!("shard {} repairs its damaged log, and waits for {cause}", shard.settings.shard);
+        shard.io.warnings.state(topic, text);
+    }
+}
+
+const TROUBLESHOOT: &str = "See \"The log is damaged\" in troubleshoot.md";
+
+fn named(nodes: &[NodeId]) -> String {
+    nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(" and ")
+}
+
+/// Whether all records are durable, and marked so: else damage to the last one would look like a torn write.
+fn is_settled<D: Disk>(Storage { wal, .. }: &Storage<D>) -> bool {
+    wal.durable_sequence() == wal.accepted_sequence() && !wal.wants_mark()
+}
+
+fn write<D: Disk>(bound: &Bound, shard: &mut ShardPort<'_, D>) -> Result<(), WalError> {
+    let (Bound { group, term, floor, is_member }, me) = (*bound, shard.settings.node);
+    let Storage { wal, disk, .. } = &mut shard.io.storage;
+    if term > 0 {
+        wal.append_hard_state(group.0, term, rules::vote_after_repair(me).map(|node| node.0), disk)?;
+    }
+    let held = is_member || group == CONTROL_GROUP || shard.settings.topology.replicas(group).contains(&me);
+    // A leader may send its log from entry 1, which does not name the founders.
+    let floor = rules::floor_after_repair(floor);
+    wal.append_beginning(group.0, Beginning { held, term: floor.term, index: floor.index, is_first: true }, disk)
+        .map(|_| ())
+}

@@ -1,0 +1,167 @@
+//! Reads the snapshots and the log of a running shard back, and heals what is damaged from the state in memory.
+//!
+//! | damaged | healed by |
+//! |---|---|
+//! | the newest snapshot of a group | a new one, under the same index if the group is idle |
+//! | the older snapshot | cutting the log up to the newest, which removes the older |
+//! | a segment | snapshots of the groups in it and before it (`unpin.rs`), so that it leaves the log |
+//!
+//! Invariant: at most one read of [`READ_BYTES`] begins per tick, and reads are in flight for a twentieth of the time at
+//! most.
+
+use ringraft_raft::GroupId;
+use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, SnapshotMark, SnapshotName};
+
+use super::port::ShardPort;
+use crate::ports::storage::{FileOwner, Storage};
+use crate::snapshot::FileLoader;
+
+const READ_BYTES: usize = 256 << 10;
+/// The pause after a read, as a multiple of its duration.
+const PAUSE_FACTOR: u64 = 19;
+const TOPIC: &str = "damaged files";
+
+/// The check of one snapshot file.
+#[derive(Debug)]
+struct FileCheck {
+    name: SnapshotName,
+    mark: SnapshotMark,
+    file: FileLoader,
+    offset: u64,
+    is_reading: bool,
+}
+
+impl FileCheck {
+    /// Whether the log still needs this file, and it is not known to be damaged.
+    fn matters<D: Disk>(&self, Storage { wal, .. }: &Storage<D>) -> bool {
+        wal.continued_marks(self.name.group).contains(&self.mark)
+            && wal.damaged_snapshots().all(|name| name != self.name)
+    }
+}
+
+/// The scrub of a shard.
+#[derive(Debug, Default)]
+pub(super) struct Scrub {
+    /// The ticks from the end of one pass to the beginning of the next; 0 if there are none.
+    pub(super) interval_ticks: u64,
+    /// The snapshots that this pass has left, the next one last. The log follows them. `None` between passes.
+    left: Option<Vec<(u32, SnapshotMark)>>,
+    check: Option<Box<FileCheck>>,
+    ended_tick: u64,
+    /// The number of failed snapshots when the last pass began.
+    failures: u64,
+    /// When the read in flight began.
+    began_us: Option<u64>,
+    pause_until_us: u64,
+    /// The latest finding, for the operator.
+    finding: String,
+}
+
+impl Scrub {
+    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        if let Some(problem) = shard.io.storage.wal.take_damage() {
+            self.found(problem, shard);
+        }
+        self.heal(shard);
+        // A snapshot that could not be sent may be damaged, and a follower waits for it.
+        let (failures, wal) = (shard.io.counters.snapshots_failed, &mut shard.io.storage.wal);
+        let is_due = shard.ticks - self.ended_tick >= self.interval_ticks || failures > self.failures;
+        if self.left.is_none() && self.interval_ticks > 0 && is_due {
+            let marks = |group: GroupId| wal.continued_marks(group.0).iter().map(move |mark| (group.0, *mark));
+            (self.left, self.failures) = (Some(shard.groups.ids().flat_map(marks).collect()), failures);
+            wal.begin_scrub();
+        }
+        if self.left.is_some() && self.began_us.is_none() && shard.io.now_us >= self.pause_until_us {
+            self.read(shard);
+        }
+    }
+
+    fn read<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        let (storage, settings) = (&mut shard.io.storage, shard.settings);
+        let next = std::iter::from_fn(|| self.left.as_mut()?.pop()).map(|(group, mark)| {
+            let file = FileLoader::checking(GroupId(group), settings.live.snapshots.identity, settings.limits);
+            Box::new(FileCheck {
+                name: SnapshotName { group, index: mark.index },
+                mark,
+                file,
+                offset: 0,
+                is_reading: false,
+            })
+        });
+        self.check = self.check.take().into_iter().chain(next).find(|check| check.matters(storage));
+        let has_begun = if let Some(check) = &mut self.check {
+            let length = (check.mark.file_bytes - check.offset).min(READ_BYTES as u64) as usize;
+            let read = |wal: &mut ringraft_wal::Wal<D>, disk: &mut D| {
+                wal.read_snapshot(check.name, check.offset, length, disk)
+            };
+            check.is_reading = storage.start_file_operation(FileOwner::Scrub, read).is_ok();
+            check.is_reading
+        } else {
+            storage.wal.scrub(READ_BYTES, &mut storage.disk)
+        };
+        self.began_us = has_begun.then_some(shard.io.now_us);
+        if !has_begun && self.check.is_none() {
+            (self.left, self.ended_tick) = (None, shard.ticks);
+            shard.io.counters.scrubs += 1;
+        }
+    }
+
+    /// Takes a piece of a snapshot.
+    pub(super) fn on_read<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, shard: &mut ShardPort<'_, D>) {
+        let Some(mut check) = self.check.take().filter(|check| check.matters(&shard.io.storage)) else { return };
+        check.is_reading = false;
+        let pushed = match &done.result {
+            Ok(Done::Read(buffer)) => {
+                check.offset += buffer.as_ref().len() as u64;
+                check.file.push(buffer.as_ref()).map_err(|error| error.to_string())
+            }
+            Ok(_) | Err(DiskError::NoDescriptors) => Ok(()),
+            Err(error) => Err(error.to_string()),
+        };
+        let problem = match pushed {
+            Ok(()) if check.offset < check.mark.file_bytes => return self.check = Some(check),
+            Ok(()) if check.file.is_complete() => return,
+            Ok(()) => String::from("it has no end"),
+            Err(problem) => problem,
+        };
+        shard.io.storage.wal.note_damaged_snapshot(check.name);
+        self.found(format!("{}: {problem}", check.name), shard);
+    }
+
+    /// After every completion of the disk: begins the pause if it was the scrub's.
+    pub(super) fn on_completion<D: Disk>(&mut self, storage: &Storage<D>, now_us: u64) {
+        let has_ended =
+            |_: &mut u64| !storage.wal.is_scrubbing() && !self.check.as_ref().is_some_and(|check| check.is_reading);
+        if let Some(began_us) = self.began_us.take_if(has_ended) {
+            self.pause_until_us = now_us + PAUSE_FACTOR * (now_us - began_us);
+        }
+    }
+
+    fn found<D: Disk>(&mut self, problem: String, shard: &mut ShardPort<'_, D>) {
+        shard.io.counters.damages_found += 1;
+        let at = shard.settings.shard;
+        self.finding = format!(
+            "a file of shard {at} is damaged ({problem}). The node replaces it from its memory: check the disk"
+        );
+        shard.io.warnings.news(TOPIC, self.finding.clone());
+    }
+
+    fn heal<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        let storage = &shard.io.storage;
+        for name in storage.wal.damaged_snapshots() {
+            let Some(group) = shard.groups.get_mut(GroupId(name.group)) else { continue };
+            match storage.snapshot_index(group.id()) {
+                newest if newest == name.index => group.snapshots.want(),
+                newest => group.snapshots.release(newest.min(group.state.last_applied())),
+            }
+        }
+        if shard.settings.is_report_due(shard.ticks) && damaged_files(storage).next().is_some() {
+            shard.io.warnings.state(TOPIC, self.finding.clone());
+        }
+    }
+}
+
+/// The names of the damaged files that are not replaced yet.
+pub(super) fn damaged_files<D: Disk>(Storage { wal, .. }: &Storage<D>) -> impl Iterator<Item = String> {
+    wal.damaged_snapshots().map(|name| name.to_string()).chain(wal.retiring().map(|file| file.to_string()))
+}

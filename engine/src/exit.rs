@@ -6,7 +6,7 @@
 //! |---|---|---|---|
 //! | 0 | `OK` | a graceful stop was asked for and is done | nothing |
 //! | 64 | `USAGE` | a flag, an environment variable or the configuration file is wrong | the message names the key, the value and the bounds |
-//! | 65 | `DATA_CORRUPT` | the log or an entry in it is damaged, and may have been acknowledged | the message names file and offset; replace the replica |
+//! | 65 | `DATA_CORRUPT` | the log or an entry in it is damaged, and may have been acknowledged | the message names file and offset; `ringraft repair` |
 //! | 66 | `IDENTITY_MISMATCH` | the data directory belongs to another cluster, node or configuration, or to none | correct the configuration or the directory |
 //! | 70 | `WAL_POISONED` | a write or a flush failed | check the disk, then restart: the node reads back what the disk holds |
 //! | 71 | `SHARD_STALLED` | a shard did not turn for `watchdog_ms` | restart; report it with the log |

@@ -69,6 +69,17 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} does not complete flushes."
+      - alert: RingraftDiskDamaged
+        expr: increase(ringraft_damages_found_total[1h]) > 0 or max_over_time(ringraft_repairing_shards[1h]) > 0 or increase(ringraft_repairs_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged files. Check its disk."
+      - alert: RingraftRepairWaits
+        expr: ringraft_repairing_shards > 0 or ringraft_damaged_files > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has not healed its damaged files. `ringraft status` says what it waits for."
       - alert: RingraftSnapshotsFail
         expr: increase(ringraft_snapshots_failed_total[10m]) > 3
         labels: { severity: warning }

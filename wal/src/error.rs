@@ -119,7 +119,7 @@ pub enum ReadError {
     #[error("{0}")]
     Disk(#[from] DiskError),
     /// The bytes read differ from the bytes written.
-    #[error("entry {index} of group {group} in {file} at byte {offset} is damaged: {error}; replace this replica")]
+    #[error("entry {index} of group {group} in {file} at byte {offset} is damaged: {error}")]
     Damaged {
         /// The group.
         group: u32,

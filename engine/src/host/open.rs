@@ -23,7 +23,7 @@ use super::{HostError, NodeContext, clock, load};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};
 use crate::exit;
 use crate::identity::finish_creation;
-use crate::repair::{is_bad_block, is_damage};
+use crate::repair::{Unloaded, is_bad_block, is_damage};
 use crate::shard::{Shard, ShardSettings};
 
 /// Rounds of the start-up test that chooses the flush method.
@@ -55,6 +55,7 @@ impl Opening<'_> {
     /// Returns `None` if the node is told to stop first.
     pub(super) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
         let folders = &repair.folders;
+        folders.finish_replacing().map_err(|error| repair.failed(&error))?;
         if folders.is_given_up() {
             info!(shard = self.shard, "the log was given up: the shard gets its data from the other nodes");
         } else {
@@ -94,9 +95,12 @@ impl Opening<'_> {
         let loaded = match load::load_snapshots(shard, config, &recovered, counter, &node.stop) {
             _ if node.stop.load(Ordering::Relaxed) => return Ok(None),
             Ok(loaded) => loaded,
-            Err(damage) => {
+            Err(Unloaded { text, is_damage: true }) => {
                 disk.close().await;
-                return Err(Refusal::Damage(damage, exit::DATA_CORRUPT));
+                return Err(Refusal::Damage(text, exit::DATA_CORRUPT));
+            }
+            Err(Unloaded { text: reason, .. }) => {
+                return Err(Refusal::Other(HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }));
             }
         };
         Shard::restore(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {

@@ -63,7 +63,7 @@ impl HostRepair {
         let (shard, folders) = (self.shard, &self.folders);
         match machine.repair_step() {
             Some(RepairStep::ReplaceLog) => {
-                if machine.disk().rename(&folders.log, || folders.set_aside()).map_err(|error| self.failed(&error))? {
+                if self.replace_log(machine.disk()).map_err(|error| self.failed(&error))? {
                     let kept = folders.damaged.display();
                     info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
                     machine.advance_repair();
@@ -87,6 +87,12 @@ impl HostRepair {
             None => {}
         }
         Ok(())
+    }
+
+    /// Returns `false` if the disk is busy.
+    fn replace_log(&self, disk: &mut GlommioDisk) -> io::Result<bool> {
+        Ok(disk.rename(&self.folders.next)?
+            && self.folders.set_aside().and_then(|()| disk.rename(&self.folders.log))?)
     }
 
     /// Starts to remove the damaged log. Returns the result once that has ended.

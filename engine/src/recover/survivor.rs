@@ -25,7 +25,6 @@ use crate::snapshot::{
 use crate::state_machine::StateMachine;
 use crate::topology::Topology;
 
-const READ_BYTES: usize = 1 << 20;
 /// Bytes per snapshot slice.
 const SLICE_BYTES: usize = 1 << 20;
 
@@ -210,9 +209,8 @@ impl Shard {
         if log.identity() != expected {
             return Err(Problem::Damage(format!("this is the log of {}", log.identity())));
         }
-        let mut buffer = vec![0; READ_BYTES];
         let mut read = |name: SnapshotName, loader: &mut FileLoader| {
-            read_file(&folder.join(name.to_string()), loader, &mut buffer)
+            read_file(&folder.join(name.to_string()), loader, |_| true).map_err(|unloaded| unloaded.text)
         };
         let (mut states, mut members, mut damage) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         for (group, found) in &log.recovered().groups {

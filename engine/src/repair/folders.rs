@@ -3,6 +3,7 @@
 //! ```text
 //!   shard-0            the log. With a file REPAIRING in it, the next start gives it up
 //!   shard-0.new        the new log, until its bounds are durable. No start trusts it
+//!   shard-0.next       the same once they are, until it has taken the place of shard-0
 //!   shard-0.damaged/1  the log that was given up, until the replicas are whole
 //!   shard-0.repaired   an empty file with the time of the last repair
 //! ```
@@ -27,6 +28,7 @@ const FREE_PAUSE: Duration = Duration::from_millis(4);
 pub(crate) struct ShardFolders {
     pub(crate) log: PathBuf,
     pub(crate) new: PathBuf,
+    pub(crate) next: PathBuf,
     pub(crate) damaged: PathBuf,
     stamp: PathBuf,
 }
@@ -35,12 +37,13 @@ impl ShardFolders {
     /// If the folder of the log is a link, the others lie beside its target.
     pub(crate) fn of(wal_directory: &Path, shard: u16) -> Self {
         let log = wal_directory.join(format!("shard-{shard}"));
-        let log = fs::read_link(&log).map_or(log, |target| wal_directory.join(target));
-        let [new, damaged, stamp] = ["new", "damaged", "repaired"].map(|ending| log.with_added_extension(ending));
-        Self { log, new, damaged, stamp }
+        let log = fs::read_link(&log).map_or(log, |target| wal_directory.join(target.components()));
+        let [new, next, damaged, stamp] =
+            ["new", "next", "damaged", "repaired"].map(|ending| log.with_added_extension(ending));
+        Self { log, new, next, damaged, stamp }
     }
 
-    /// Whether an operator has given the log up, or a crash came between the two renames.
+    /// Whether an operator has given the log up, or has removed it during a repair.
     pub(crate) fn is_given_up(&self) -> bool {
         self.log.join(MARKER).exists() || (!self.log.exists() && self.new.exists())
     }
@@ -90,7 +93,22 @@ impl ShardFolders {
         fs::create_dir_all(&self.damaged)?;
         let free = (1..u32::MAX).map(|number| self.damaged.join(number.to_string())).find(|path| !path.exists());
         fs::rename(&self.log, free.ok_or(io::ErrorKind::AlreadyExists)?)?;
-        File::open(&self.damaged)?.sync_all()
+        File::open(&self.damaged)?.sync_all()?;
+        self.flush_parent()
+    }
+
+    /// Finishes the renames that a crash has interrupted.
+    pub(crate) fn finish_replacing(&self) -> io::Result<()> {
+        if self.next.exists() {
+            self.set_aside()?;
+            fs::rename(&self.next, &self.log)?;
+            self.flush_parent()?;
+        }
+        Ok(())
+    }
+
+    fn flush_parent(&self) -> io::Result<()> {
+        File::open(self.damaged.join(".."))?.sync_all()
     }
 
     /// Removes the logs that were set aside. It takes about a second per gigabyte.
@@ -108,5 +126,50 @@ impl ShardFolders {
             }
         }
         if self.damaged.exists() { fs::remove_dir_all(&self.damaged) } else { Ok(()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn log_in(folder: &Path, text: &str) {
+        fs::create_dir_all(folder).unwrap();
+        fs::write(folder.join("wal.meta"), text).unwrap();
+    }
+
+    #[test]
+    fn a_start_finishes_the_renames_wherever_a_crash_has_ended_them() {
+        for (is_set_aside, is_link) in [(false, false), (true, false), (true, true)] {
+            let wal = tempfile::tempdir().unwrap();
+            if is_link {
+                fs::create_dir(wal.path().join("disk")).unwrap();
+                std::os::unix::fs::symlink("disk/log/", wal.path().join("shard-0")).unwrap();
+            }
+            let folders = ShardFolders::of(wal.path(), 0);
+            log_in(&folders.log, "old");
+            folders.give_up().unwrap();
+            log_in(&folders.next, "new");
+            if is_set_aside {
+                folders.set_aside().unwrap();
+            }
+            ShardFolders::of(wal.path(), 0).finish_replacing().unwrap();
+            assert_eq!(fs::read_to_string(wal.path().join("shard-0/wal.meta")).unwrap(), "new");
+            assert_eq!(fs::read_to_string(folders.damaged.join("1/wal.meta")).unwrap(), "old");
+            assert!(!folders.is_given_up() && folders.since_repair().is_some());
+            folders.discard_damaged().unwrap();
+            assert!(!folders.damaged.exists());
+        }
+    }
+
+    #[test]
+    fn a_missing_log_is_not_given_up_unless_a_repair_has_begun() {
+        let wal = tempfile::tempdir().unwrap();
+        let folders = ShardFolders::of(wal.path(), 0);
+        assert!(!folders.is_given_up());
+        log_in(&folders.new, "untrusted");
+        folders.clear_new().unwrap();
+        folders.abandon();
+        assert!(folders.is_given_up() && !folders.new.join("wal.meta").exists());
     }
 }

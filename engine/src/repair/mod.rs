@@ -3,18 +3,18 @@
 //! Invariant: a log counts as damaged only if a start would refuse it, and not because it belongs elsewhere or is missing.
 
 mod folders;
+mod snapshots;
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use ringraft_wal::inspect::{InspectError, Log};
-use ringraft_wal::{RecoveryError, SnapshotName, WalIdentity};
+use ringraft_wal::{RecoveryError, WalIdentity};
 
 pub(crate) use self::folders::ShardFolders;
+pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_folder, read_file};
 use crate::config::NodeConfig;
 use crate::identity::{IdentityError, NodeIdentity, is_of_one_node};
-use crate::snapshot::{FileLoader, load_newest};
 
 /// Why a node cannot be prepared for a repair.
 #[derive(Debug, thiserror::Error)]
@@ -41,13 +41,11 @@ fn refused(path: &Path, problem: &(impl ToString + ?Sized)) -> RepairError {
 pub(crate) fn is_damage(error: &RecoveryError) -> bool {
     !matches!(
         error,
-        RecoveryError::Geometry { .. } | RecoveryError::Identity { .. } | RecoveryError::MetaVersion { .. }
+        RecoveryError::Version { .. }
+            | RecoveryError::Geometry { .. }
+            | RecoveryError::Identity { .. }
+            | RecoveryError::MetaVersion { .. }
     )
-}
-
-/// Whether an error of the system means that the disk cannot read a block.
-pub(crate) fn is_bad_block(error: &io::Error) -> bool {
-    [libc::EIO, libc::EBADMSG, libc::ENODATA].map(Some).contains(&error.raw_os_error())
 }
 
 /// A stopped node, locked until this value is dropped.
@@ -92,7 +90,9 @@ impl StoppedNode {
     pub fn damage(&self, shard: u16) -> Result<Option<String>, RepairError> {
         let folders = ShardFolders::of(&self.wal_directory, shard);
         let log = match Log::open(&folders.log) {
-            _ if folders.is_given_up() => return Ok(Some(String::from("it was given up before"))),
+            _ if folders.is_given_up() || folders.next.exists() => {
+                return Ok(Some(String::from("it was given up before")));
+            }
             Ok(log) => log,
             Err(InspectError::Recovery(error)) if is_damage(&error) => return Ok(Some(error.to_string())),
             Err(InspectError::Io { what, error }) if is_bad_block(&error) => {
@@ -110,14 +110,15 @@ impl StoppedNode {
         if log.identity() != (WalIdentity { cluster, node: self.identity.node(), shard: u32::from(shard) }) {
             return Err(refused(&folders.log, &format!("this is the log of {}", log.identity())));
         }
-        let mut buffer = vec![0; 1 << 20];
-        let read = |name: SnapshotName, loader: &mut FileLoader| {
-            read_file(&folders.log.join(name.to_string()), loader, &mut buffer)
-        };
         let recovered = log.recovered();
-        let missing = recovered.groups.keys().find_map(|group| recovered.check_snapshots(*group).err());
-        let unloaded = || load_newest(recovered, crc32c::crc32c(&cluster), self.config.limits(), read, |_, _| {}).err();
-        Ok(missing.map(|error| error.to_string()).or_else(|| unloaded().map(|error| error.to_string())))
+        if let Some(missing) = recovered.groups.keys().find_map(|group| recovered.check_snapshots(*group).err()) {
+            return Ok(Some(missing.to_string()));
+        }
+        match load_folder(&folders.log, recovered, &self.config, |_| true, |_, _| {}) {
+            Ok(_) => Ok(None),
+            Err(Unloaded { text, is_damage: true }) => Ok(Some(text)),
+            Err(Unloaded { text, .. }) => Err(refused(&folders.log, &text)),
+        }
     }
 
     /// Makes the next start give up the log of a shard, and repair it.
@@ -126,17 +127,10 @@ impl StoppedNode {
     /// Its folder cannot be written, or could not be renamed.
     pub fn give_up(&self, shard: u16) -> Result<(), RepairError> {
         let folders = ShardFolders::of(&self.wal_directory, shard);
-        if folders.is_given_up() { Ok(()) } else { folders.give_up().map_err(|error| refused(&folders.log, &error)) }
-    }
-}
-
-/// Feeds a snapshot file to its loader.
-pub(crate) fn read_file(path: &Path, loader: &mut FileLoader, buffer: &mut [u8]) -> Result<(), String> {
-    let mut file = File::open(path).map_err(|error| error.to_string())?;
-    loop {
-        match file.read(buffer).map_err(|error| error.to_string())? {
-            0 => return Ok(()),
-            count => loader.push(&buffer[..count]).map_err(|error| error.to_string())?,
+        if folders.is_given_up() || folders.next.exists() {
+            Ok(())
+        } else {
+            folders.give_up().map_err(|error| refused(&folders.log, &error))
         }
     }
 }

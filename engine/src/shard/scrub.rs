@@ -19,6 +19,8 @@ use crate::snapshot::FileLoader;
 const READ_BYTES: usize = 256 << 10;
 /// The pause after a read, as a multiple of its duration.
 const PAUSE_FACTOR: u64 = 19;
+/// After a snapshot has failed, the next pass begins this many times sooner.
+const HASTE_FACTOR: u64 = 60;
 const TOPIC: &str = "damaged files";
 
 /// The check of one snapshot file.
@@ -65,7 +67,8 @@ impl Scrub {
         self.heal(shard);
         // A snapshot that could not be sent may be damaged, and a follower waits for it.
         let (failures, wal) = (shard.io.counters.snapshots_failed, &mut shard.io.storage.wal);
-        let is_due = shard.ticks - self.ended_tick >= self.interval_ticks || failures > self.failures;
+        let interval_ticks = self.interval_ticks / if failures > self.failures { HASTE_FACTOR } else { 1 };
+        let is_due = shard.ticks - self.ended_tick >= interval_ticks;
         if self.left.is_none() && self.interval_ticks > 0 && is_due {
             let marks = |group: GroupId| wal.continued_marks(group.0).iter().map(move |mark| (group.0, *mark));
             (self.left, self.failures) = (Some(shard.groups.ids().flat_map(marks).collect()), failures);

@@ -18,6 +18,7 @@
 //! | `Snapshot` | archive, 44 bytes | chunk | [`view_snapshot_piece`] | [`begin_snapshot_piece`] |
 //! | `SnapshotAnswer` | archive, 28 bytes | | [`view_snapshot_answer`] | [`SnapshotAnswer::append_frame`] |
 //! | `Report` | archive | | [`view_report`] | [`Report::append_frame`] |
+//! | `Report` of a repair | archive | | [`view_repair_question`], [`view_repair_answer`] | [`RepairQuestion::append_frame`], [`RepairAnswer::append_frame`] |
 //! | `Report` with correlation 1 | archive, 73 bytes | | [`view_condition`] | [`Condition::append_frame`] |
 //! | `TransferWish` | archive, 12 bytes | | [`view_transfer_wish`] | [`TransferWish::append_frame`] |
 //! | `Heartbeats` | archive | | [`view_heartbeats`] | [`HeartbeatsRef::append_frame`] |

@@ -40,6 +40,8 @@ pub struct GroupWitness {
     pub floor_index: u64,
     /// It has a replica that knows the voters.
     pub knows_voters: bool,
+    /// It is one of them.
+    pub is_voter: bool,
     /// The asking node is a member there.
     pub names_asker: bool,
     /// The asking node is the only voter there, or the only one of a half of a joint configuration.

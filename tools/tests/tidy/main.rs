@@ -30,6 +30,7 @@ const UNSAFE_FILES: [&str; 7] = [
 /// The layers of the engine, from the top. Each module imports only from lower layers.
 const ENGINE_LAYERS: [&[&str]; 10] = [
     &["host", "recover"],
+    &["repair"],
     &["identity"],
     &["config"],
     &["server"],

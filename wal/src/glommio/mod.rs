@@ -159,14 +159,12 @@ impl GlommioDisk {
         }
     }
 
-    /// Renames the folder, durably, once `make_way` has run. Does neither and returns `false` while an operation is in
-    /// flight. It blocks the thread.
+    /// Renames the folder durably, which blocks the thread. Returns `false` instead while an operation is in flight.
     ///
     /// # Errors
-    /// `make_way`, the rename or the flush failed.
-    pub fn rename(&mut self, to: &Path, make_way: impl FnOnce() -> io::Result<()>) -> io::Result<bool> {
+    /// The rename or the flush failed.
+    pub fn rename(&mut self, to: &Path) -> io::Result<bool> {
         let Some(folder) = Rc::get_mut(&mut self.folder) else { return Ok(false) };
-        make_way()?;
         fs::rename(&folder.path, to)?;
         folder.path = to.canonicalize()?;
         folder.snapshots = SnapshotFolder::new(folder.path.clone(), Rc::clone(&folder.handle));

@@ -264,7 +264,7 @@ fn missing_short_and_damaged_files_are_refused_and_nothing_is_changed() {
     damaged[5 * 4096 + 70] ^= 1;
     fs::write(&segment, &damaged).unwrap();
     let (_, text) = refused(folder.path(), config());
-    assert!(text.contains("0000.segment at byte 20480") && text.contains("replace this replica"), "{text}");
+    assert!(text.contains("0000.segment at byte 20480") && text.contains("Check the disk"), "{text}");
     assert!(matches!(inspect::verify(folder.path()).unwrap().error, Some(RecoveryError::Corruption(_))));
     assert_eq!(fs::read(&segment).unwrap(), damaged);
     fs::write(&segment, &image).unwrap();

@@ -150,7 +150,7 @@ fn the_error_for_corruption_names_the_position_the_loss_and_the_remedy() {
     assert!(open_ended.contains("0000.segment at byte 1024: batch 3 was durable (all up to 5 were)"), "{open_ended}");
     assert!(open_ended.contains("group 4 may have lost entries from 3 on"), "{open_ended}");
     let bounded = writer.entries(4, [6]).recover().unwrap_err().to_string();
-    assert!(bounded.contains("group 4 lost entries 3 to 5") && bounded.contains("replace this replica"), "{bounded}");
+    assert!(bounded.contains("group 4 lost entries 3 to 5") && bounded.contains("Check the disk"), "{bounded}");
 }
 
 #[test]

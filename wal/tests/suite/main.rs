@@ -38,6 +38,7 @@ mod recovery_table;
 mod reference;
 mod room;
 mod salt;
+mod scrub;
 mod segment_pool;
 mod snapshot_files;
 mod snapshot_limits;

@@ -26,7 +26,7 @@ fn gap(log: &Log, place: u64, index: u64) -> RecoveryError {
     let mut disk = log.crashed();
     patch_record(&mut disk, place, INDEX_AT, &index.to_le_bytes());
     let error = refused(&log.config, &disk);
-    assert!(error.to_string().contains("replace this replica"), "{error}");
+    assert!(error.to_string().contains("is damaged"), "{error}");
     error
 }
 

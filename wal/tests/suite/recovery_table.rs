@@ -22,7 +22,7 @@ fn damage(config: &ValidConfig, disk: &MemDisk) -> Box<LogDamage> {
     match disk.recover(config) {
         Err(RecoveryError::Corruption(damage)) => {
             let text = RecoveryError::Corruption(damage.clone()).to_string();
-            assert!(text.contains("replace this replica") && text.contains("segment at byte"), "{text}");
+            assert!(text.contains("Check the disk") && text.contains("segment at byte"), "{text}");
             damage
         }
         other => panic!("corruption was expected, not {other:?}"),

@@ -59,6 +59,7 @@ fn witness<D: Disk>(group: GroupId, asker: NodeId, shard: &ShardPort<'_, D>) -> 
         last_term: core.last().term,
         last_index: core.last().index,
         knows_voters: !members.voters().is_empty(),
+        is_voter: members.is_voter(shard.settings.node),
         names_asker: members.contains(asker),
         asker_votes_alone: members.voters() == [asker] || members.outgoing() == [asker],
         ..stored

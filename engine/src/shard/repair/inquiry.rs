@@ -2,7 +2,7 @@
 //!
 //! - **Term.** A candidate makes its term durable before it asks for votes, so this shard voted in no later term than the
 //!   highest that is named. That takes every node: a candidate outside a majority may still hold the forgotten vote.
-//! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another node too. A leader
+//! - **Entry.** An entry that was committed with this shard's acknowledgement is durable on another voter too. A leader
 //!   stops counting those acknowledgements when it is asked, but may have used them until then, with a follower that had
 //!   already answered. So the bounds come from a round that began after every node had answered one before.
 
@@ -98,10 +98,9 @@ impl Inquiry {
 fn bound(group: GroupId, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
     let last = |witness: &GroupWitness| EntryId { term: witness.last_term, index: witness.last_index };
     let best = witnesses.iter().filter(|witness| witness.knows_voters).max_by_key(|witness| last(witness));
-    if best.is_none_or(|best| best.asker_votes_alone) {
-        return Err(NoBound::OnlyCopy(group));
-    }
-    let floor = witnesses.iter().map(last).max().unwrap_or(EntryId::ZERO);
+    // A learner may be ahead of all voters, and nobody could be elected with its last entry as the floor.
+    let highest = witnesses.iter().filter(|witness| witness.is_voter).map(last).max();
+    let floor = highest.filter(|_| !best.is_some_and(|best| best.asker_votes_alone)).ok_or(NoBound::OnlyCopy(group))?;
     if witnesses.iter().any(|witness| EntryId { term: witness.floor_term, index: witness.floor_index } > floor) {
         return Err(NoBound::Uncovered(group));
     }
@@ -116,7 +115,15 @@ mod tests {
     const GROUP: GroupId = GroupId(0);
 
     fn holder(term: u64, last_term: u64, last_index: u64) -> GroupWitness {
-        GroupWitness { term, last_term, last_index, knows_voters: true, names_asker: true, ..GroupWitness::default() }
+        GroupWitness {
+            term,
+            last_term,
+            last_index,
+            knows_voters: true,
+            is_voter: true,
+            names_asker: true,
+            ..GroupWitness::default()
+        }
     }
 
     fn answer(inquiry: &mut Inquiry, from: u64, members: &[u64], witness: GroupWitness) {
@@ -169,6 +176,13 @@ mod tests {
         let (question, groups) = (inquiry.question, vec![holder(1, 1, 1)]);
         inquiry.on_answer(NodeId(3), RepairAnswer { question, epoch: 2, members: Vec::new(), groups });
         assert_eq!((end(&mut inquiry), inquiry.question.round), (None, 0));
+    }
+
+    #[test]
+    fn a_learner_does_not_raise_the_floor() {
+        let learner = GroupWitness { is_voter: false, ..holder(5, 5, 11) };
+        assert_eq!(bound(GROUP, &[learner, holder(5, 5, 10)]).map(|bound| bound.floor.index), Ok(10));
+        assert_eq!(bound(GROUP, &[learner]), Err(NoBound::OnlyCopy(GROUP)));
     }
 
     #[test]

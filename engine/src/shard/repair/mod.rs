@@ -187,25 +187,27 @@ impl Repair {
     /// Tells the operator what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
     fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
         let Some(status) = self.status(shard.groups) else { return };
+        let (at, peers) = (shard.settings.shard, &shard.io.peers);
         let (topic, cause) = match &self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
-                let old: Vec<_> = missing.iter().copied().filter(|node| shard.io.peers.speaks_older(*node)).collect();
-                let repairing: Vec<_> =
-                    missing.iter().copied().filter(|node| inquiry.repairing.contains(node)).collect();
-                if let Some(GroupId(group)) = uncovered {
-                    ("repair: entries", format!("entries of group {group} that no other node has. {TROUBLESHOOT}"))
-                } else if !repairing.is_empty() {
-                    ("repair: other damage", format!("{}, whose log is damaged too. {TROUBLESHOOT}", named(&repairing)))
-                } else if !old.is_empty() {
-                    ("repair: release", format!("{}, whose release cannot help with a repair: upgrade it", named(&old)))
-                } else if !missing.is_empty() {
+                let those = |holds: &dyn Fn(NodeId) -> bool| named(missing.iter().copied().filter(|node| holds(*node)));
+                if let Some(nodes) = those(&|node| !peers.is_connected(node)) {
                     (
-                        "repair: answers",
-                        format!("{}. Every node must answer: start one that is down, or remove it", named(missing)),
+                        "repair: links",
+                        format!("{nodes}. Every node must answer: start one that is down. {TROUBLESHOOT}"),
                     )
+                } else if let Some(nodes) = those(&|node| peers.speaks_older(node)) {
+                    ("repair: release", format!("{nodes}, whose release cannot help with a repair: upgrade it"))
+                } else if let Some(nodes) = those(&|node| inquiry.repairing.contains(&node)) {
+                    ("repair: other damage", format!("{nodes}, whose log is damaged too. {TROUBLESHOOT}"))
+                } else if let Some(GroupId(group)) = uncovered {
+                    ("repair: entries", format!("entries of group {group} that no other node has. {TROUBLESHOOT}"))
                 } else {
-                    ("repair: topology", String::from("the newest list of nodes"))
+                    ("repair: answers", those(&|_| true).unwrap_or_else(|| String::from("the newest list of nodes")))
                 }
+            }
+            Some(Stage::Filling) if shard.io.room.own.disk_room_bytes <= 0 => {
+                ("repair: space", format!("space on its disk: free some, if need be by removing shard-{at}.damaged"))
             }
             Some(Stage::Filling) => {
                 let (left, all) = (status.groups_left.len(), shard.groups.iter().count());
@@ -213,15 +215,14 @@ impl Repair {
             }
             _ => ("repair: writing", String::from("its disk")),
         };
-        let text = format!("shard {} repairs its damaged log, and waits for {cause}", shard.settings.shard);
-        shard.io.warnings.state(topic, text);
+        shard.io.warnings.state(topic, format!("shard {at} repairs its damaged log, and waits for {cause}"));
     }
 }
 
 const TROUBLESHOOT: &str = "See \"The log is damaged\" in troubleshoot.md";
 
-fn named(nodes: &[NodeId]) -> String {
-    nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(" and ")
+fn named(nodes: impl Iterator<Item = NodeId>) -> Option<String> {
+    nodes.map(|NodeId(node)| format!("node {node}")).reduce(|earlier, node| format!("{earlier} and {node}"))
 }
 
 /// Whether all records are durable, and marked so: else damage to the last one would look like a torn write.

@@ -1,7 +1,7 @@
-//! Golden bytes of node reports and leadership transfer requests.
+//! Golden bytes of node reports, repairs and leadership transfer requests.
 
 use ringraft_net::frame;
-use ringraft_net::wire::{self, Report, ReportedGroup, TransferWish};
+use ringraft_net::wire::{self, GroupWitness, RepairAnswer, RepairQuestion, Report, ReportedGroup, TransferWish};
 
 use super::check;
 
@@ -65,5 +65,59 @@ fn reports() {
         let (http_address, grpc_address) = ("x".repeat(http), "x".repeat(grpc));
         Report { http_address, grpc_address, ..Report::default() }.append_frame(&mut bytes);
         assert!(wire::view_report(&head(&bytes)).is_err(), "and so are addresses");
+    }
+}
+
+fn repair_answer() -> RepairAnswer {
+    let witness = GroupWitness {
+        term: 4,
+        last_term: 5,
+        last_index: 6,
+        floor_term: 7,
+        floor_index: 8,
+        knows_voters: true,
+        is_voter: false,
+        names_asker: true,
+        asker_votes_alone: false,
+    };
+    RepairAnswer {
+        question: RepairQuestion { incarnation: 1, round: 2 },
+        epoch: 3,
+        members: vec![9],
+        groups: vec![witness],
+    }
+}
+
+#[test]
+fn repairs() {
+    let (answer, mut bytes) = (repair_answer(), Vec::new());
+    check("repair question", r"QQQ", |out| _ = answer.question.append_frame(out));
+    check("repair answer", r"AAA", |out| _ = answer.append_frame(out));
+    answer.question.append_frame(&mut bytes);
+    assert_eq!(wire::view_repair_question(&bytes[frame::HEADER_BYTES..]).unwrap(), answer.question);
+    bytes.clear();
+    answer.append_frame(&mut bytes);
+    assert_eq!(wire::view_repair_answer(&bytes[frame::HEADER_BYTES..]).unwrap(), answer);
+    bytes.clear();
+    RepairAnswer { members: vec![1; (1 << 16) + 1], ..answer }.append_frame(&mut bytes);
+    assert!(wire::view_repair_answer(&bytes[frame::HEADER_BYTES..]).is_err(), "an answer is bounded");
+}
+
+#[test]
+fn a_changed_or_cut_repair_answer_is_refused_or_stays_within_its_bytes() {
+    let mut bytes = Vec::new();
+    repair_answer().append_frame(&mut bytes);
+    let head = &bytes[frame::HEADER_BYTES..];
+    for (at, byte) in (0..head.len()).flat_map(|at| (0..=u8::MAX).map(move |byte| (at, byte))) {
+        let mut changed = head.to_vec();
+        changed[at] = byte;
+        for bytes in [&changed[..], &changed[..=at], &changed[at..]] {
+            assert!(
+                wire::view_repair_answer(bytes)
+                    .ok()
+                    .is_none_or(|read| 8 * read.members.len() + 40 * read.groups.len() <= bytes.len())
+            );
+            assert_eq!(wire::view_repair_question(bytes).is_ok(), bytes.len() == 16);
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! A scenario's function contains only the steps. Before it runs, the cluster serves under load. Afterwards `verdict`
 //! heals all faults and checks the result.
 
+mod damage;
 mod disk;
 mod full_disk;
 mod kill;
@@ -207,6 +208,13 @@ pub const SCENARIOS: &[ChaosScenario] = &[
     scenario("slow-follower-recovery", "a follower that missed much comes back with a slow disk", disk::slow_recovery)
         .needs(DISK)
         .arguments(SMALL_CACHE),
+    scenario("damaged-log", "the leader's log is damaged: it stops, and `ringraft repair` heals it", damage::by_command)
+        .groups(4)
+        .shards(2)
+        .short(),
+    scenario("damaged-files", "files of a running and of a stopped node are damaged, and it heals unaided", damage::by_itself)
+        .arguments(damage::AUTO)
+        .short(),
     scenario("full-disk", "the leader's disk fills up and is emptied", full_disk::leader).images(512 << 20),
     scenario("full-disk-follower", "a follower's disk fills up and is emptied", full_disk::follower).images(512 << 20),
     scenario("full-disks", "clients write ten times what the disks hold, through each protocol, and delete it", room::disks)

@@ -190,6 +190,7 @@ fn configure(arguments: &Prepare, cluster_id: &str) -> Result<Vec<PreparedNode>,
             format!("--groups={groups}"),
             format!("--data-dir={}", arguments.data_dir),
             format!("--http-address={}", host.listens_at(arguments.http_port)),
+            String::from("--repair=auto"),
         ];
         let listen = Some(host.listens_at(arguments.port)).filter(|listen| *listen != host.at(arguments.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));

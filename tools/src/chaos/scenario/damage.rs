@@ -1,0 +1,129 @@
+//! Scenarios in which blocks of a node's files are overwritten, and the node heals.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use ringraft_engine::exit;
+use serde_json::Value;
+
+use crate::chaos::stage::{ChaosStage, PATIENCE};
+
+const WRITES: u64 = 100;
+const KEYS: u64 = 400;
+const VALUE_BYTES: usize = 4 << 10;
+
+/// Snapshots are frequent, and the scrub hardly pauses.
+pub(super) const AUTO: &[&str] = &["--repair=auto", "--scrub-interval-ms=200", "--snapshot-log-entries=200"];
+
+/// Without `repair = auto` a node stops until an operator allows the repair. That needs all other nodes.
+pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
+    stage.console()?.write(0, KEYS, VALUE_BYTES)?;
+    let damaged = stage.leader()?;
+    let away = stage.others(&[damaged])[0];
+    stage.kill(damaged)?;
+    damage(stage, damaged, "segment")?;
+    stage.start(damaged)?;
+    stage.expect_exit(damaged, exit::DATA_CORRUPT)?;
+    ensure!(stage.cluster.log_tail(damaged).contains("`ringraft repair "), "node {damaged} does not name the command");
+    stage.progress(WRITES)?;
+    let output = stage.cluster.command().arg("repair").arg(stage.cluster.data_directory(damaged)).output()?;
+    ensure!(output.status.success(), "ringraft repair: {}", String::from_utf8_lossy(&output.stderr));
+    stage.kill(away)?;
+    for _ in 0..2 {
+        stage.start(damaged)?;
+        let waits = format!("waits for node {away}.");
+        let says_so =
+            |stage: &mut ChaosStage<'_>| stage.ask(&[damaged]).warnings().iter().any(|(_, text)| text.contains(&waits));
+        stage.wait("the repair to name the node that is down", PATIENCE, |stage| Ok(says_so(stage).then_some(())))?;
+        stage.kill(damaged)?;
+        ensure!(folder(stage, damaged, "shard-0/REPAIRING").exists(), "the damaged log is not in its place");
+    }
+    stage.note(format!("node {damaged} waits for node {away}, also after a kill"));
+    stage.start_each(&[damaged, away])?;
+    wait_for(stage, damaged, "repairs")?;
+    prove_whole(stage, damaged)
+}
+
+/// A running node replaces damaged files from its memory, and a start repairs them from the others, but not twice a day.
+pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
+    stage.console()?.write(0, KEYS, VALUE_BYTES)?;
+    let node = stage.leader()?;
+    let has_snapshot = |stage: &mut ChaosStage<'_>| {
+        stage.ask(&[node]).replicas(0).any(|(_, replica)| replica.rest["snapshot_index"] != 0)
+    };
+    stage.wait("a snapshot", PATIENCE, |stage| Ok(has_snapshot(stage).then_some(())))?;
+    damage(stage, node, "segment")?;
+    damage(stage, node, "snapshot")?;
+    wait_for(stage, node, "damages_found")?;
+    stage.stop_in_order(node)?;
+    stage.start(node)?;
+    stage.serve()?;
+    ensure!(!folder(stage, node, "shard-0.repaired").exists(), "node {node} needed the others after its scrub");
+
+    stage.kill(node)?;
+    damage(stage, node, "segment")?;
+    stage.start(node)?;
+    wait_for(stage, node, "repairs")?;
+    stage.kill(node)?;
+    damage(stage, node, "segment")?;
+    stage.start(node)?;
+    stage.expect_exit(node, exit::DATA_CORRUPT)?;
+    ensure!(stage.cluster.log_tail(node).contains("repair_pause_ms"), "node {node} does not say why it stops");
+    stage.cluster.add_arguments(node, &["--repair-pause-ms=0"])?;
+    stage.start(node)?;
+    wait_for(stage, node, "repairs")?;
+    prove_whole(stage, node)
+}
+
+fn folder(stage: &ChaosStage<'_>, node: u64, name: &str) -> PathBuf {
+    stage.cluster.data_directory(node).join("wal").join(name)
+}
+
+/// Overwrites the first block of each file of shard 0 that has this ending. Unused segments keep their zeros.
+fn damage(stage: &mut ChaosStage<'_>, node: u64, ending: &str) -> Result<()> {
+    let mut count = 0;
+    for entry in fs::read_dir(folder(stage, node, "shard-0"))? {
+        let (path, mut head) = (entry?.path(), [0; 512]);
+        let opened = File::options().read(true).write(true).open(&path);
+        let Some(file) = opened.ok().filter(|_| path.extension().is_some_and(|last| last == ending)) else { continue };
+        if file.read_exact_at(&mut head, 0).is_ok() && head != [0; 512] {
+            file.write_all_at(&[0x55; 512], 0)
+                .and_then(|()| file.sync_all())
+                .with_context(|| path.display().to_string())?;
+            count += 1;
+        }
+    }
+    ensure!(count > 0, "node {node} has no {ending} to damage");
+    stage.note(format!("node {node}: {count} {ending} files are damaged"));
+    Ok(())
+}
+
+/// Waits until a counter of shard 0 has grown, and the shard has read its files back without a finding.
+fn wait_for(stage: &mut ChaosStage<'_>, node: u64, counter: &str) -> Result<()> {
+    let mut healed_at = None;
+    stage.wait(&format!("node {node} to heal"), 2 * PATIENCE, |stage| {
+        let status = stage.ask(&[node]);
+        let Some(shard) = status.shards.iter().find(|shard| shard.shard == 0) else { return Ok(None) };
+        let count = |name: &str| shard.rest["counters"][name].as_u64().unwrap_or(0);
+        let is_healed = count(counter) > 0 && shard.rest["damaged_files"] == Value::Array(Vec::new());
+        healed_at = is_healed.then(|| healed_at.unwrap_or(count("scrubs")));
+        Ok(healed_at.filter(|scrubs| counter == "repairs" || count("scrubs") > scrubs + 1))
+    })?;
+    ensure!(!folder(stage, node, "shard-0.damaged").exists(), "node {node} has kept its damaged log");
+    stage.note(format!("node {node} is healed ({counter})"));
+    Ok(())
+}
+
+/// The healed node starts again, and the cluster serves all keys with it in place of another node.
+fn prove_whole(stage: &mut ChaosStage<'_>, node: u64) -> Result<()> {
+    stage.sleep(Duration::from_millis(200))?;
+    let other = stage.others(&[node])[0];
+    stage.kill(node)?;
+    stage.kill(other)?;
+    stage.start(node)?;
+    stage.progress(WRITES)?;
+    stage.console()?.verify(0, KEYS, VALUE_BYTES)
+}

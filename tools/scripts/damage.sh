@@ -27,7 +27,7 @@ for round in $(seq "$rounds"); do
         kill -KILL "$(sed -n 's/.*"pid": \([0-9]*\).*/\1/p' "$cluster/cluster.json" | sed -n "${node}p")"
     fi
     for file in "$cluster/node-$node"/data/wal/shard-0/*.{segment,snapshot}; do
-        dd if=/dev/urandom of="$file" bs=4096 seek=1 count=1 conv=notrunc,nocreat,fsync status=none 2>/dev/null || true
+        dd if=/dev/urandom of="$file" bs=4096 count=3 conv=notrunc,nocreat,fsync status=none 2>/dev/null || true
     done
     if ((round % 2 == 0)); then
         "$RINGRAFT" cluster start --dir "$cluster" >>"$results/start.txt" &

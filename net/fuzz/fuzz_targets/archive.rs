@@ -79,7 +79,7 @@ fn items(bytes: &[u8]) {
 
 fuzz_target!(|data: &[u8]| {
     let Some((which, bytes)) = data.split_first() else { return };
-    match which % 14 {
+    match which % 15 {
         0 => request(bytes),
         1 => reply(bytes),
         2 => {
@@ -99,6 +99,7 @@ fuzz_target!(|data: &[u8]| {
         10 => watch_request(bytes),
         11 => watch_event(bytes),
         12 => items(bytes),
-        _ => drop(wire::view_admin_reply(bytes)),
+        13 => drop(wire::view_admin_reply(bytes)),
+        _ => drop(wire::view_repair_answer(bytes)),
     }
 });

@@ -38,6 +38,7 @@ mod raw;
 mod recover;
 mod redis_pipeline;
 mod released_data;
+mod repair;
 mod room;
 mod scripts;
 mod secured;

@@ -133,3 +133,10 @@ fn the_last_backups_are_kept_and_none_goes_without_a_newer_one() {
     assert!(!backup("127.0.0.1:1"));
     assert_eq!(kept(), three);
 }
+
+#[test]
+fn damaged_nodes_heal_under_load() {
+    let _one = exclusive();
+    let said = expect(0, folder().path(), "damage.sh", &["2", "10", "--rate", "200"]);
+    assert!(said.contains("repairs: 1,"), "{said}");
+}

@@ -28,7 +28,7 @@ const UNSAFE_FILES: [&str; 7] = [
     "wal/src/lock.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
-const ENGINE_LAYERS: [&[&str]; 10] = [
+const ENGINE_LAYERS: [&[&str]; 11] = [
     &["host", "recover"],
     &["repair"],
     &["identity"],

@@ -91,8 +91,20 @@ fn repair_answer() -> RepairAnswer {
 #[test]
 fn repairs() {
     let (answer, mut bytes) = (repair_answer(), Vec::new());
-    check("repair question", r"QQQ", |out| _ = answer.question.append_frame(out));
-    check("repair answer", r"AAA", |out| _ = answer.append_frame(out));
+    check(
+        "repair question",
+        r"525201101000000000000000020000005a6d0422db3d818601000000000000000200000000000000",
+        |out| _ = answer.question.append_frame(out),
+    );
+    check(
+        "repair answer",
+        r"
+        525201105c0000000000000003000000b99ed347965804b6
+        0900000000000000 # the members
+        0400000000000000 0500000000000000 0600000000000000 0700000000000000 0800000000000000 01000100 # a group
+        0100000000000000 0200000000000000 0300000000000000 b4ffffff01000000 b4ffffff01000000",
+        |out| _ = answer.append_frame(out),
+    );
     answer.question.append_frame(&mut bytes);
     assert_eq!(wire::view_repair_question(&bytes[frame::HEADER_BYTES..]).unwrap(), answer.question);
     bytes.clear();

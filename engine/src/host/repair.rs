@@ -63,7 +63,8 @@ impl HostRepair {
         let (shard, folders) = (self.shard, &self.folders);
         match machine.repair_step() {
             Some(RepairStep::ReplaceLog) => {
-                if self.replace_log(machine.disk()).map_err(|error| self.failed(&error))? {
+                let is_replaced = self.replace_log(machine.disk()).map_err(|error| self.failed(&error))?;
+                if is_replaced {
                     let kept = folders.damaged.display();
                     info!(shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
                     machine.advance_repair();

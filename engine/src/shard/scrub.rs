@@ -62,7 +62,7 @@ pub(super) struct Scrub {
 impl Scrub {
     pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         if let Some(problem) = shard.io.storage.wal.take_damage() {
-            self.found(problem, shard);
+            self.found(&problem, shard);
         }
         self.heal(shard);
         // A snapshot that could not be sent may be damaged, and a follower waits for it.
@@ -128,7 +128,7 @@ impl Scrub {
             Err(problem) => problem,
         };
         shard.io.storage.wal.note_damaged_snapshot(check.name);
-        self.found(format!("{}: {problem}", check.name), shard);
+        self.found(&format!("{}: {problem}", check.name), shard);
     }
 
     /// After every completion of the disk: begins the pause if it was the scrub's.
@@ -140,7 +140,7 @@ impl Scrub {
         }
     }
 
-    fn found<D: Disk>(&mut self, problem: String, shard: &mut ShardPort<'_, D>) {
+    fn found<D: Disk>(&mut self, problem: &str, shard: &mut ShardPort<'_, D>) {
         shard.io.counters.damages_found += 1;
         let at = shard.settings.shard;
         self.finding = format!(

@@ -130,7 +130,7 @@ impl<D: Disk> Wal<D> {
             return self.check_poison().map(|()| None);
         }
         if self.scrub.reading.take_if(|reading| *reading == ticket).is_some() {
-            self.scrubbed(result);
+            self.scrub.read(&self.segments, result);
             return Ok(None);
         }
         if self.reader.knows(ticket) {

@@ -28,6 +28,7 @@ mod append;
 pub mod batch;
 mod buffers;
 pub mod config;
+mod damage;
 pub mod disk;
 mod error;
 mod folder;

@@ -209,7 +209,7 @@ impl Repair {
             Some(Stage::Filling) if shard.io.room.own.disk_room_bytes <= 0 => {
                 ("repair: space", format!("space on its disk: free some, if need be by removing shard-{at}.damaged"))
             }
-            Some(Stage::Filling) => {
+            Some(Stage::Filling) if !status.groups_left.is_empty() => {
                 let (left, all) = (status.groups_left.len(), shard.groups.iter().count());
                 ("repair: filling", format!("the leaders to fill {left} of its {all} replicas"))
             }

@@ -37,11 +37,11 @@ impl HostRepair {
         let recent = self.folders.since_repair().filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
         let remedy = match (config.repair, recent) {
             (Repair::Auto, None) => {
-                error!(shard = self.shard, damage, "the log is damaged: the shard gets its data from the other nodes");
+                error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");
                 return Ok(());
             }
             (Repair::Auto, Some(since)) => format!(
-                "This shard was repaired {} minutes ago (repair_pause_ms), so its disk may be failing. To repair it again, {command}",
+                "This shard was repaired {} min ago (repair_pause_ms), so its disk may be failing. To repair it again, {command}",
                 since.as_secs() / 60
             ),
             (Repair::Off, _) => format!("To get this shard's data from the other nodes, {command}"),

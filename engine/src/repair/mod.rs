@@ -15,6 +15,7 @@ pub(crate) use self::folders::ShardFolders;
 pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_folder, read_file};
 use crate::config::NodeConfig;
 use crate::identity::{IdentityError, NodeIdentity, is_of_one_node};
+use crate::topology::Topology;
 
 /// Why a node cannot be prepared for a repair.
 #[derive(Debug, thiserror::Error)]
@@ -54,6 +55,8 @@ pub struct StoppedNode {
     wal_directory: PathBuf,
     config: NodeConfig,
     identity: NodeIdentity,
+    /// Whether its cluster has no other node.
+    is_alone: bool,
 }
 
 impl StoppedNode {
@@ -62,7 +65,7 @@ impl StoppedNode {
     /// # Errors
     /// The node runs, or the folders hold no node.
     pub fn open(data_directory: &Path, wal_directory: Option<&Path>) -> Result<Self, RepairError> {
-        let identity = NodeIdentity::of_survivor(data_directory)?;
+        let identity = if data_directory.is_file() { None } else { NodeIdentity::of_survivor(data_directory)? };
         let identity = identity.ok_or_else(|| refused(data_directory, "it is not the data directory of a node"))?;
         if let Some(path) = wal_directory
             && !is_of_one_node(data_directory, path)?
@@ -70,7 +73,10 @@ impl StoppedNode {
             return Err(refused(path, "it is not the wal_dir of this node"));
         }
         let config = NodeConfig::of_shared(&identity.shared()).map_err(|error| refused(data_directory, &error))?;
+        // A start names a topology that cannot be read.
+        let topology = Topology::read_file(data_directory).ok().flatten();
         Ok(Self {
+            is_alone: topology.is_some_and(|topology| topology.nodes().len() == 1),
             wal_directory: wal_directory.map_or_else(|| data_directory.join("wal"), Path::to_owned),
             config,
             identity,
@@ -124,11 +130,16 @@ impl StoppedNode {
     /// Makes the next start give up the log of a shard, and repair it.
     ///
     /// # Errors
-    /// Its folder cannot be written, or could not be renamed.
+    /// There is no other node, or its folder cannot be written, or could not be renamed.
     pub fn give_up(&self, shard: u16) -> Result<(), RepairError> {
         let folders = ShardFolders::of(&self.wal_directory, shard);
         if folders.is_given_up() || folders.next.exists() {
             Ok(())
+        } else if self.is_alone {
+            Err(refused(
+                &folders.log,
+                "its cluster has no other node to get it from. If it is damaged, restore a backup",
+            ))
         } else {
             folders.give_up().map_err(|error| refused(&folders.log, &error))
         }

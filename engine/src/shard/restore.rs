@@ -32,12 +32,14 @@ impl<D: Disk> Shard<D> {
         mut disk: D,
     ) -> Result<Self, RestoreError> {
         let mut groups = Groups::new(settings.shard, settings.shards, settings.groups);
-        let empty = RecoveredGroup::default();
+        let (empty, mut has_skipped) = (RecoveredGroup::default(), false);
         for group in groups.ids() {
             let found = recovered.groups.get(&group.0).unwrap_or(&empty);
             if !is_held(settings.initial.get(group.0 as usize), settings.node, found) {
                 continue;
             }
+            let newest = found.continued_marks().next().map(|mark| mark.index);
+            has_skipped |= newest != loaded.get(&group.0).map(|loaded| loaded.head.state.last.index);
             let files = recovered.snapshots.iter().filter(|file| file.name.group == group.0);
             let files = files.map(|file| file.name.index).collect();
             groups.insert(make_group(&settings, group, found, loaded.remove(&group.0), files)?);
@@ -46,6 +48,7 @@ impl<D: Disk> Shard<D> {
         let wal = Wal::new(wal_config, recovered, &mut disk);
         let mut shard = Self::new(settings, groups, wal, disk);
         shard.replicas.note_leftovers(files.into_iter(), &shard.groups);
+        shard.scrub.is_urgent = has_skipped;
         Ok(shard)
     }
 

@@ -50,6 +50,8 @@ pub(super) struct Scrub {
     left: Option<Vec<(u32, SnapshotMark)>>,
     check: Option<Box<FileCheck>>,
     ended_tick: u64,
+    /// The start has skipped a snapshot, so the first pass begins at once.
+    pub(super) is_urgent: bool,
     /// The number of failed snapshots when the last pass began.
     failures: u64,
     /// When the read in flight began.
@@ -68,10 +70,16 @@ impl Scrub {
         // A snapshot that could not be sent may be damaged, and a follower waits for it.
         let (failures, wal) = (shard.io.counters.snapshots_failed, &mut shard.io.storage.wal);
         let interval_ticks = self.interval_ticks / if failures > self.failures { HASTE_FACTOR } else { 1 };
-        let is_due = shard.ticks - self.ended_tick >= interval_ticks;
+        let is_due = std::mem::take(&mut self.is_urgent) || shard.ticks - self.ended_tick >= interval_ticks;
         if self.left.is_none() && self.interval_ticks > 0 && is_due {
-            let marks = |group: GroupId| wal.continued_marks(group.0).iter().map(move |mark| (group.0, *mark));
-            (self.left, self.failures) = (Some(shard.groups.ids().flat_map(marks).collect()), failures);
+            let mut left = Vec::new();
+            for group in shard.groups.iter() {
+                // A start forgets how far the log was cut, so it may continue an older snapshot that was removed then.
+                let (id, marks) = (group.id().0, wal.continued_marks(group.id().0));
+                let is_kept = |mark: &&SnapshotMark| marks.last() == Some(mark) || group.snapshots.has_file(mark.index);
+                left.extend(marks.iter().filter(is_kept).map(|mark| (id, *mark)));
+            }
+            (self.left, self.failures) = (Some(left), failures);
             wal.begin_scrub();
         }
         if self.left.is_some() && self.began_us.is_none() && shard.io.now_us >= self.pause_until_us {

@@ -27,9 +27,11 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
     fs::rename(data.join("wal"), data.join("away")).unwrap();
     expect(1, &[&path, "--shard", "0"], "there is no log");
     fs::rename(data.join("away"), data.join("wal")).unwrap();
+    expect(1, &[&format!("{path}/identity.json")], "not the data directory of a node");
+    expect(1, &[&path, "--shard", "0"], "no other node");
     assert!(!marker.exists());
 
-    expect(0, &[&path, "--shard", "0"], "shard 0 is given up");
+    fs::write(&marker, "").unwrap();
     expect(0, &[&path], "given up before");
     cluster.start_node(1).unwrap();
     let ended = eventually(START_PATIENCE, || cluster.exit_status(1)).expect("it stops");

@@ -137,7 +137,7 @@ impl fmt::Display for LogDamage {
 pub enum RecoveryError {
     /// Something that may have been acknowledged is damaged.
     #[error(
-        "the write-ahead log is damaged: {0}. Acknowledged entries are lost on this disk, so this node must not vote \
+        "the write-ahead log is damaged: {0}. This copy lacks acknowledged entries, so this node must not vote \
          or acknowledge from it. Check the disk"
     )]
     Corruption(Box<LogDamage>),

@@ -152,6 +152,8 @@ pub(crate) struct Medium {
     needs_start: bool,
     /// The snapshots that were damaged, and not written again.
     damaged_snapshots: BTreeSet<SnapshotName>,
+    /// The snapshots that the node itself has removed.
+    removed_snapshots: BTreeSet<SnapshotName>,
     next_operation: u64,
     image: Vec<u8>,
 }
@@ -170,6 +172,7 @@ impl Medium {
             unflushed: late::Unflushed::default(),
             needs_start: false,
             damaged_snapshots: BTreeSet::new(),
+            removed_snapshots: BTreeSet::new(),
             next_operation: 1,
             image: Vec::new(),
         }

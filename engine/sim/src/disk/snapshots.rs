@@ -43,6 +43,7 @@ impl Medium {
                 if *part {
                     self.parts.remove(snapshot)
                 } else {
+                    self.removed_snapshots.insert(*snapshot);
                     self.snapshots.remove(snapshot)
                 };
                 Ok(Done::Removed)
@@ -63,11 +64,13 @@ impl Medium {
             return Err(DiskError::Short { operation: "finish", file, done, expected: bytes });
         }
         self.damaged_snapshots.remove(&snapshot);
+        self.removed_snapshots.remove(&snapshot);
         self.snapshots.insert(snapshot, part);
         Ok(Done::Finished)
     }
 
     fn read_snapshot(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Done<Buffer>, DiskError> {
+        assert!(!self.removed_snapshots.contains(&snapshot), "the node reads {snapshot}, which it has removed");
         let bytes = self.snapshots.get(&snapshot).map_or(&[][..], Vec::as_slice);
         let behind = bytes.get(offset as usize..).unwrap_or_default();
         let (file, done) = (FileName::Snapshot(snapshot), behind.len() as u64);

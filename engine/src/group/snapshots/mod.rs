@@ -254,6 +254,11 @@ impl Snapshots {
         }
     }
 
+    /// Whether the snapshot of this index has a finished file.
+    pub(crate) fn has_file(&self, index: Index) -> bool {
+        self.catalog.files.contains(&index)
+    }
+
     /// Takes a snapshot however little the log has grown, unless one is being taken.
     pub(crate) fn want(&mut self) {
         self.catalog.wanted |= self.taker.index().is_none();

@@ -69,6 +69,8 @@ enum Stage {
 pub(super) struct Repair {
     stage: Option<Stage>,
     answers: Answers,
+    /// The topic of the latest warning.
+    topic: &'static str,
 }
 
 impl Repair {
@@ -169,6 +171,7 @@ impl Repair {
             }
         } else {
             shard.io.counters.repairs += 1;
+            shard.io.warnings.end(self.topic);
         }
     }
 
@@ -185,7 +188,7 @@ impl Repair {
     }
 
     /// Tells the operator what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
-    fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    fn warn<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let Some(status) = self.status(shard.groups) else { return };
         let (at, peers) = (shard.settings.shard, &shard.io.peers);
         let (topic, cause) = match &self.stage {
@@ -215,6 +218,7 @@ impl Repair {
             }
             _ => ("repair: writing", String::from("its disk")),
         };
+        shard.io.warnings.end(std::mem::replace(&mut self.topic, topic));
         shard.io.warnings.state(topic, format!("shard {at} repairs its damaged log, and waits for {cause}"));
     }
 }

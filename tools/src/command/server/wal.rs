@@ -67,7 +67,7 @@ pub(crate) struct Inspect {
     json: bool,
 }
 
-/// Checks the logs below a folder as a node does at its start.
+/// Checks the logs below a folder as a node does at its start, but snapshots only by their size.
 #[derive(Debug, Args)]
 #[command(after_help = VERIFY_EXAMPLES)]
 pub(crate) struct Verify {
@@ -244,7 +244,12 @@ fn logs_below(folder: &Path) -> Result<Vec<PathBuf>> {
         }
         level = next;
     }
-    ensure!(!found.is_empty(), "no log ({}) in {} or below it", meta::FILE_NAME, folder.display());
+    ensure!(
+        !found.is_empty(),
+        "no log ({}) in {} or below it. If the node has a wal_dir, name that",
+        meta::FILE_NAME,
+        folder.display()
+    );
     found.sort();
     Ok(found)
 }

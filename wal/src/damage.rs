@@ -10,6 +10,10 @@ impl<D: Disk> Wal<D> {
     /// Begins a pass over the segments that the log has now.
     pub fn begin_scrub(&mut self) {
         self.scrub.begin(&self.segments);
+        // A start reads a dead segment until a batch declares it, and the pass does not. An idle log needs a mark for that.
+        if self.segments.has_undeclared() {
+            self.marks = 0;
+        }
     }
 
     /// Whether a read of the scrub is in flight.

@@ -202,6 +202,11 @@ impl Segments {
         released
     }
 
+    /// Whether a segment has left the log, and no closed batch says so yet.
+    pub(crate) fn has_undeclared(&self) -> bool {
+        self.free.iter().any(|(_, reusable)| *reusable == Reusable::Undeclared)
+    }
+
     /// The batch `sequence` was closed with the present [`Segments::live_id`] in its header.
     pub(crate) fn declare(&mut self, sequence: u64) {
         for (_, reusable) in &mut self.free {

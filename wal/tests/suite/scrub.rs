@@ -74,3 +74,18 @@ fn a_failed_read_is_damage_unless_its_segment_has_left_the_log() {
         assert_eq!(log.wal.take_damage().is_none(), has_left);
     }
 }
+
+#[test]
+fn a_pass_makes_an_idle_log_declare_the_dead_segments_that_it_skips() {
+    let (mut log, _) = three_segments();
+    let (_, last) = log.wal.entry_range(1).unwrap();
+    log.mark(1, last, false);
+    idle(&mut log);
+    log.reclaim(1, last + 1);
+    block(&mut log.disk, 1, 0)[8..80].iter_mut().for_each(|byte| *byte ^= 0x10);
+    idle(&mut log);
+    assert!(log.crashed().recover(&log.config).is_err(), "a start still reads it");
+    assert_eq!(pass(&mut log, 3), None);
+    idle(&mut log);
+    log.crashed().recover(&log.config).unwrap();
+}

@@ -7,7 +7,7 @@
 //! | a segment | snapshots of the groups in it and before it (`unpin.rs`), so that it leaves the log |
 //!
 //! Invariant: at most one read of [`READ_BYTES`] begins per tick, and reads are in flight for a twentieth of the time at
-//! most.
+//! most, unless the disk stalls.
 
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, SnapshotMark, SnapshotName};
@@ -19,6 +19,8 @@ use crate::snapshot::FileLoader;
 const READ_BYTES: usize = 256 << 10;
 /// The pause after a read, as a multiple of its duration.
 const PAUSE_FACTOR: u64 = 19;
+/// A read that met a stall says nothing about the cost of the next one.
+const PAUSE_US_MAX: u64 = 5_000_000;
 /// After a snapshot has failed, the next pass begins this many times sooner.
 const HASTE_FACTOR: u64 = 60;
 const TOPIC: &str = "damaged files";
@@ -144,7 +146,7 @@ impl Scrub {
         let has_ended =
             |_: &mut u64| !storage.wal.is_scrubbing() && !self.check.as_ref().is_some_and(|check| check.is_reading);
         if let Some(began_us) = self.began_us.take_if(has_ended) {
-            self.pause_until_us = now_us + PAUSE_FACTOR * (now_us - began_us);
+            self.pause_until_us = now_us + PAUSE_US_MAX.min(PAUSE_FACTOR * (now_us - began_us));
         }
     }
 

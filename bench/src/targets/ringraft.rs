@@ -46,6 +46,8 @@ struct NativeClient {
     attempts: BTreeMap<Address, usize>,
     /// The scans in flight, by tag.
     scans: BTreeMap<u64, Scan>,
+    /// Whether it is in [`RingraftTarget::touched`].
+    is_touched: bool,
 }
 
 /// What the groups have answered to one scan so far.
@@ -85,6 +87,10 @@ pub struct RingraftTarget {
     poller: Poller,
     ready: Vec<u64>,
     clients: Vec<NativeClient>,
+    /// The clients that got an operation or input since the last poll. A poll costs nothing for the others.
+    touched: Vec<usize>,
+    /// When a timer of any client may be due. Then a poll looks at all of them.
+    due_us: u64,
     /// How fresh reads are.
     consistency: Consistency,
     /// Operations which the core refused as malformed.
@@ -116,11 +122,11 @@ impl RingraftTarget {
                 ..Options::default()
             };
             let core = Core::new(options).map_err(|error| failed(&addresses, &error.to_string()))?;
-            let (attempts, scans) = (BTreeMap::new(), BTreeMap::new());
-            clients.push(NativeClient { core, sockets: Vec::new(), tls: tls.clone(), attempts, scans });
+            let (sockets, attempts, scans) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+            clients.push(NativeClient { core, sockets, tls: tls.clone(), attempts, scans, is_touched: false });
         }
-        let (ready, refused) = (Vec::new(), Vec::new());
-        let mut target = Self { clock, poller: Poller::new()?, ready, clients, consistency, refused };
+        let (poller, ready, touched, refused) = (Poller::new()?, Vec::new(), Vec::new(), Vec::new());
+        let mut target = Self { clock, poller, ready, clients, touched, due_us: 0, consistency, refused };
         target.find_cluster().map_err(|reason| failed(&addresses, &reason))?;
         Ok(target)
     }
@@ -144,7 +150,14 @@ impl RingraftTarget {
 
     fn client_of(&mut self, tag: u64) -> &mut NativeClient {
         let number = (tag as u32) as usize % self.clients.len();
+        self.touch(number);
         &mut self.clients[number]
+    }
+
+    fn touch(&mut self, number: usize) {
+        if !std::mem::replace(&mut self.clients[number].is_touched, true) {
+            self.touched.push(number);
+        }
     }
 
     fn request(&mut self, operation: OperationRef<'_>, tag: u64, now_ns: u64) -> Result<(), ClientError> {
@@ -168,12 +181,10 @@ impl RingraftTarget {
     }
 
     fn receive(&mut self, token: u64, completions: &mut Vec<Completion>) {
-        let Self { clock, poller, clients, .. } = self;
-        let now_ns = clock.now();
-        if let Some(client) = clients.get_mut((token >> 32) as usize) {
-            client.serve(token, poller, now_ns / 1_000);
-            client.collect(now_ns, completions);
-        }
+        let (number, now_ns) = ((token >> 32) as usize, self.clock.now());
+        self.touch(number);
+        self.clients[number].serve(token, &self.poller, now_ns / 1_000);
+        self.clients[number].collect(now_ns, completions);
     }
 }
 
@@ -361,11 +372,18 @@ impl LoadTarget for RingraftTarget {
 
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {
         let now_ns = self.clock.now();
-        let Self { poller, clients, .. } = self;
-        for (number, client) in clients.iter_mut().enumerate() {
-            client.core.tick(now_ns / 1_000);
-            client.act(number, poller, now_ns / 1_000);
+        let now_us = now_ns / 1_000;
+        if now_us >= self.due_us {
+            self.due_us = now_us + TICK.as_micros() as u64;
+            (0..self.clients.len()).for_each(|number| self.touch(number));
+        }
+        for number in self.touched.drain(..) {
+            let client = &mut self.clients[number];
+            client.is_touched = false;
+            client.core.tick(now_us);
+            client.act(number, &self.poller, now_us);
             client.collect(now_ns, completions);
+            self.due_us = self.due_us.min(client.core.next_deadline_us().unwrap_or(u64::MAX));
         }
         completions.append(&mut self.refused);
         let timeout = if completions.is_empty() { timeout.min(TICK) } else { Duration::ZERO };

@@ -1,6 +1,7 @@
 """Starts servers on loopback and runs loads against them, in turns and within one time limit."""
 
 import json
+import math
 import os
 import signal
 import statistics
@@ -17,6 +18,8 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 WAL_BENCH = "cargo bench --quiet --locked -p ringraft-wal --bench device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
 LIMIT_SECONDS = 25 * 60
+# For a race that is closer than the noise of a round, which is about a tenth.
+CLOSE_ROUNDS = 35
 
 Report = dict[str, Any]
 Command = Sequence[str | Path]
@@ -60,10 +63,21 @@ class Runs:
     def rate(self) -> float:
         return self.median("achieved_ops_s")
 
-    def over(self, other: "Runs") -> float:
-        """The median of the ratios within the rounds, so that a slow minute hits both sides."""
+    def ratios(self, other: "Runs") -> list[float]:
+        """The ratios of the rates within the rounds, so that a slow minute hits both sides. The lowest comes first."""
         pairs = zip(self.each("achieved_ops_s"), other.each("achieved_ops_s"), strict=True)
-        return statistics.median(ours / max(theirs, 1) for ours, theirs in pairs)
+        return sorted(ours / max(theirs, 1) for ours, theirs in pairs)
+
+    def over(self, other: "Runs") -> float:
+        return statistics.median(self.ratios(other))
+
+    def interval_over(self, other: "Runs") -> tuple[float, float]:
+        """The 95% interval of that median, by the sign test. With fewer than 6 rounds it is only their range."""
+        ratios = self.ratios(other)
+        count, outside = len(ratios), 0
+        while sum(math.comb(count, below) for below in range(outside + 2)) <= 0.025 * 2**count:
+            outside += 1
+        return ratios[outside], ratios[-1 - outside]
 
 
 class Lab:

@@ -23,6 +23,10 @@ def ratio(value: float) -> str:
     return f"**{text}**" if float(text) < 1 else text
 
 
+def interval(low: float, high: float) -> str:
+    return f"{low:.2f} to {high:.2f}"
+
+
 def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     lines = [f"| {' | '.join(cells)} |" for cells in (head, *rows)]
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])

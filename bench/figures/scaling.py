@@ -10,8 +10,8 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from .lab import Cluster, Failure, Lab, Report, Runs
-from .pages import number, ratio, table
+from .lab import CLOSE_ROUNDS, Cluster, Failure, Lab, Report, Runs
+from .pages import interval, number, ratio, table
 
 SHARDS = (1, 2, 8, 32)
 RATE_PER_SHARD = 250
@@ -30,8 +30,8 @@ def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> 
     if address is None or not shutil.which("redis-benchmark"):
         return "This needs `redis-benchmark`, and Valkey or Redis."
     lab.say("redis-benchmark")
-    requests, rounds = lab.size(50_000, 2_000), 9
-    command = f"redis-benchmark -t set -d 128 -r 100000 -n {requests}"
+    requests = lab.size(100_000, 2_000)
+    command = f"redis-benchmark -t set -n {requests}"
 
     def run(arguments: str) -> Report:
         before = children_cpu_s()
@@ -43,13 +43,14 @@ def redis_benchmark(lab: Lab, node: Cluster, name: str, address: str | None) -> 
 
     ports = {"ours": node.endpoints.rsplit(":", 1)[1], "theirs": address.rsplit(":", 1)[1]}
     rows = []
-    for connections in (50, 256):
+    for connections, rounds in ((50, 9), (256, CLOSE_ROUNDS)):
         runs = lab.in_turns({whose: f"-c {connections} -p {port}" for whose, port in ports.items()}, rounds, run)
         ours, theirs = runs["ours"], runs["theirs"]
         busy = " and ".join(f"{of.median('busy'):.0%}" for of in (ours, theirs))
-        rows.append((str(connections), number(ours.rate), number(theirs.rate), ratio(ours.over(theirs)), busy))
-    head = ("connections", "one node", name, "ratio", "the client is busy: with us, and with the rival")
-    return f"`{command} -c N`, {rounds} rounds. Requests per second:\n\n{table(head, rows)}"
+        rates = (number(ours.rate), number(theirs.rate), ratio(ours.over(theirs)), interval(*ours.interval_over(theirs)))
+        rows.append((str(connections), str(rounds), *rates, busy))
+    head = ("connections", "rounds", "one node", name, "ratio", "95% interval", "the client is busy: with us, and with the rival")
+    return f"`{command} -c N`. Requests per second:\n\n{table(head, rows)}"
 
 
 def busiest_node_us(runs: Runs) -> float:

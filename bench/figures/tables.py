@@ -13,6 +13,7 @@ from pathlib import Path
 from . import scaling
 from .lab import (
     CHECKOUT,
+    CLOSE_ROUNDS,
     WAL_BENCH,
     WAL_RIVAL,
     Cluster,
@@ -22,7 +23,7 @@ from .lab import (
     Report,
     Runs,
 )
-from .pages import number, ratio, table
+from .pages import interval, number, ratio, table
 
 NAMES = {"valkey": "Valkey", "redis": "Redis", "etcd": "etcd"}
 SHAPES = {"one node": (1, 1), "three nodes, 1 group": (3, 1), "three nodes, 6 groups": (3, 6)}
@@ -40,7 +41,8 @@ REDIS_LOADS = {
     "Redis protocol: the same with a connection each": "--clients 256 --connections 256",
 }
 HEADLINE = "puts, 256 clients"
-SCALED = ("puts, 1,024 clients", "puts, 256 clients with a connection each", "linearizable gets, 256 clients")
+CLOSE = "puts, 256 clients with a connection each"
+SCALED = ("puts, 1,024 clients", CLOSE, "linearizable gets, 256 clients")
 WARM_SECONDS = 5
 VARIANTS = (
     "--nodes 5",
@@ -115,7 +117,8 @@ def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -
     runs = {}
     for load, flags in LOADS.items():
         lab.say(load)
-        runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, 5)
+        rounds = CLOSE_ROUNDS if load == CLOSE else 5
+        runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, rounds)
     systems = {name: f"{clusters[name].flags} --protocol redis" for name, (_, groups) in SHAPES.items() if groups == 1}
     systems |= {name: target(name, rivals) for name in rivals.keys() - {"etcd"}}
     for load, flags in REDIS_LOADS.items():
@@ -145,6 +148,9 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
         ]
         parts.append("Our rate divided by the rival's. **Bold: we lose.**")
         parts.append(table(("load", *(f"{shape} / {NAMES[name]}" for shape, name in pairs)), rows))
+    for name in rivals.keys() - {"etcd"}:
+        bounds = interval(*runs[CLOSE]["one node"].interval_over(runs[CLOSE][name]))
+        parts.append(f"The row *{CLOSE}* has {CLOSE_ROUNDS} rounds. Its 95% interval for one node / {NAMES[name]} is {bounds}.")
     return "\n\n".join(parts)
 
 

@@ -87,9 +87,9 @@ pub struct RingraftTarget {
     poller: Poller,
     ready: Vec<u64>,
     clients: Vec<NativeClient>,
-    /// The clients that got an operation or input since the last poll. A poll costs nothing for the others.
+    /// The clients that got an operation, or an event of a socket, since the last poll. Most polls look only at these.
     touched: Vec<usize>,
-    /// When a timer of any client may be due. Then a poll looks at all of them.
+    /// When a poll next looks at all clients: at the earliest of their timers, and after [`TICK`] at the latest.
     due_us: u64,
     /// How fresh reads are.
     consistency: Consistency,
@@ -200,6 +200,14 @@ fn token_of(number: usize, place: usize) -> u64 {
 impl NativeClient {
     /// Performs the core's pending actions and sends its output.
     fn act(&mut self, number: usize, poller: &Poller, now_us: u64) {
+        self.perform_actions(number, poller, now_us);
+        while let Some(id) = self.core.next_writable() {
+            self.send(id, number, poller, now_us);
+            self.perform_actions(number, poller, now_us); // after a failed send the core dials another node
+        }
+    }
+
+    fn perform_actions(&mut self, number: usize, poller: &Poller, now_us: u64) {
         while let Some(action) = self.core.poll_action() {
             match action {
                 Action::Connect { connection: id, address } => {
@@ -219,9 +227,6 @@ impl NativeClient {
                 }
                 Action::Close { connection } => self.drop_socket(connection),
             }
-        }
-        while let Some(id) = self.core.next_writable() {
-            self.send(id, number, poller, now_us);
         }
     }
 

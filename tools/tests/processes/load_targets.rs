@@ -5,6 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use ringraft_bench::clock::{Clock, MonotonicClock};
+use ringraft_bench::recorder::ErrorKind;
 use ringraft_bench::targets::etcd::{EtcdApi, EtcdTarget};
 use ringraft_bench::targets::redis::RedisTarget;
 use ringraft_bench::targets::ringraft::RingraftTarget;
@@ -16,6 +17,7 @@ use ringraft_net::tls::Tls;
 use ringraft_net::wire::Consistency::Linearizable;
 use ringraft_tools::local_cluster::{Http, Shape};
 use ringraft_tools::ports;
+use rustix::process::Signal;
 
 use crate::harness::{TestCluster, eventually, folder, place, shape};
 
@@ -99,6 +101,20 @@ fn ringraft_swaps_and_scans_over_all_groups() {
     Probe { target: target.expect("gRPC"), clock }.check(1_000);
     let target = RingraftHttpTarget::connect(&gateways, 2, Linearizable, clock);
     Probe { target: target.expect("HTTP"), clock }.check(2_000);
+}
+
+#[test]
+fn a_native_client_that_hears_nothing_still_meets_its_deadline() {
+    let (mut cluster, clock) = (TestCluster::start(&shape(1)), MonotonicClock::start());
+    let (endpoints, timeout) = (cluster.file().endpoints(), Duration::from_millis(200));
+    let target = RingraftTarget::connect(&endpoints, 16, Linearizable, timeout, &Tls::default(), clock);
+    let mut probe = Probe { target: target.expect("native"), clock };
+    let is_written = |probe: &mut Probe<_>| probe.put(&key(0), b"value").result.ok();
+    assert_eq!(eventually(PATIENCE, || is_written(&mut probe)), Some(Observation::Written));
+    cluster.signal(1, Signal::STOP).expect("the node stands still");
+    assert_eq!(eventually(PATIENCE, || probe.put(&key(0), b"unheard").result.err()), Some(ErrorKind::Timeout));
+    cluster.signal(1, Signal::CONT).expect("the node goes on");
+    assert_eq!(eventually(PATIENCE, || is_written(&mut probe)), Some(Observation::Written));
 }
 
 #[test]

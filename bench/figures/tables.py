@@ -148,10 +148,11 @@ def throughput_tables(lab: Lab, runs: dict[str, dict[str, Runs]], rivals: dict[s
         ]
         parts.append("Our rate divided by the rival's. **Bold: we lose.**")
         parts.append(table(("load", *(f"{shape} / {NAMES[name]}" for shape, name in pairs)), rows))
+    note = f"The row *{CLOSE}* has {CLOSE_ROUNDS} rounds."
     for name in rivals.keys() - {"etcd"}:
         bounds = interval(*runs[CLOSE]["one node"].interval_over(runs[CLOSE][name]))
-        parts.append(f"The row *{CLOSE}* has {CLOSE_ROUNDS} rounds. Its 95% interval for one node / {NAMES[name]} is {bounds}.")
-    return "\n\n".join(parts)
+        note += f" Its 95% interval for one node / {NAMES[name]} is {bounds}."
+    return "\n\n".join([*parts, note])
 
 
 def gateway(lab: Lab, cluster: Cluster, rivals: dict[str, str]) -> str:

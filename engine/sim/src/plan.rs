@@ -8,6 +8,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use ringraft_engine::limits::Limits;
+use ringraft_engine::ports::settings::LargeRound;
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_engine::topology::Topology;
@@ -139,6 +140,7 @@ pub(crate) struct RunPlan {
     pub(crate) turn_us: u64,
     /// The maximum time that a write waits to be batched with others.
     pub(crate) commit_delay_max_us: u64,
+    pub(crate) large_round: LargeRound,
     pub(crate) load: ClientLoad,
     pub(crate) calendar: Calendar,
     pub(crate) resources: Resources,
@@ -188,6 +190,8 @@ impl RunPlan {
         plan.away_us = *random.pick(&[(5_000, 200_000), (20_000, 2_000_000), (20_000, 8_000_000)]);
         plan.turn_us = random.magnitude(5, 500);
         plan.commit_delay_max_us = *Random::stream(seed, "rounds").pick(&[0, 3_000, 3_000, 100_000]);
+        let all_large = LargeRound { requests: 1, bytes: 1 };
+        plan.large_round = *Random::stream(seed, "large rounds").pick(&[LargeRound::default(), all_large]);
         plan.reply_bytes_max = *Random::stream(seed, "replies").pick(&[2 << 10, 256 << 10, 256 << 10]);
         plan.load = draw_load(random);
         draw_consensus(&mut plan, random);
@@ -265,6 +269,7 @@ impl RunPlan {
             away_us: (20_000, 8 * SECOND_US),
             turn_us: 20,
             commit_delay_max_us: 3_000,
+            large_round: LargeRound::default(),
             load: ClientLoad {
                 clients: 4,
                 pause_us: 40 * MILLISECOND_US,

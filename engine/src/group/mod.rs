@@ -243,7 +243,7 @@ impl Group {
         self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
-                let received = Received { leader: from, requests };
+                let received = Received { leader: from, bytes: records.len() - start, requests };
                 io.rounds.note(RoundEvent::Received(received), io.now_us);
                 self.advance(Input::Records(&records[start..]), io);
             }

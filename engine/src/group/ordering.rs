@@ -69,7 +69,7 @@ impl Group {
         // Send. A leader's entries leave in parallel with its own flush (thesis 10.2.1). Promises wait for the flush.
         replication.send_ready(&mut ready, &mut io.storage, &mut io.peers);
 
-        // Apply, and reply to writes. After a leader's records the turn does this, once for all of them.
+        // Apply, and reply to writes. After a leader's records the turn does this, perhaps after it has started their flush.
         if let Some(commit_index) = ready.commit_index {
             stats.count_commits(commit_index, state.is_serving(), &mut io.metrics);
         }
@@ -212,7 +212,7 @@ impl Group {
     pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
         self.replicate(plan, io);
         self.confirm_reads(io);
-        self.apply_slice(io);
+        self.apply_slice(plan, io);
         if self.reads.need_key_order() {
             if self.state.machine.build_order() {
                 self.read_server(io).serve_ranges();
@@ -227,9 +227,10 @@ impl Group {
 
     /// Proposes the queued writes if a round begins. Without a new entry, it brings the followers that were left out up to date.
     fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+        let round_skips_group = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
         if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
             self.advance(Input::Proposals(plan.quorum), io);
-        } else if (plan.is_late || plan.may_propose) && self.core().leaves_out_any() {
+        } else if (plan.is_late || round_skips_group) && self.core().leaves_out_any() {
             self.replication.core.send_to_all();
             self.advance(Input::Nothing, io);
         }
@@ -246,8 +247,8 @@ impl Group {
     }
 
     /// Applies what came with a leader's records, or did not fit into the last slice.
-    fn apply_slice<D: Disk>(&mut self, io: &mut Io<D>) {
-        if self.state.can_apply(self.core()) {
+    fn apply_slice<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+        if !plan.flushes_first && self.state.can_apply(self.core()) {
             self.advance(Input::Nothing, io);
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! The `config` module defines the allowed values.
 
+pub use crate::rounds::LargeRound;
 use crate::snapshot::ChunkBytes;
 
 /// When snapshots are taken and how fast they move; the same for all groups of a shard.
@@ -60,7 +61,7 @@ pub struct LiveSettings {
     pub reply_bytes_max: usize,
     /// Longest time that a write waits to share a flush with others; 0 disables waiting.
     pub commit_delay_max_us: u64,
-    /// Has no effect.
+    /// Which commit rounds are large.
     pub large_round: LargeRound,
     /// Whether Redis clients may run Lua scripts.
     pub runs_scripts: bool,
@@ -89,20 +90,5 @@ impl Default for LiveSettings {
             catch_up_bytes: 1 << 20,
             snapshots: SnapshotSettings::default(),
         }
-    }
-}
-
-/// Thresholds that programs written for release 22220e2 may set. They have no effect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LargeRound {
-    /// A number of requests.
-    pub requests: usize,
-    /// A number of bytes.
-    pub bytes: usize,
-}
-
-impl Default for LargeRound {
-    fn default() -> Self {
-        Self { requests: 16, bytes: 12 << 10 }
     }
 }

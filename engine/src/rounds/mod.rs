@@ -14,24 +14,28 @@
 //! sockets and reads them all when the round is due: one wake-up per round instead of one per request. And its
 //! entries go to only a quorum: the followers take turns, unless a round is late.
 //!
+//! If many clients wait for the end of each round, a trial decides whether its entries go to only a quorum (`trial.rs`).
+//!
 //! If several nodes lead groups of this shard, their rounds begin together and share their flushes (`sharing.rs`).
 //!
 //! Events go in through [`Rounds::note`], and [`Rounds::plan`] decides each turn.
 //!
 //! Invariants: a client that has been alone in the cluster for sixteen rounds is never delayed. No request is held beyond
 //! `delay_max_us` after the last round began, and no flush for more than a quarter of that. Without a clock, nothing is
-//! held. This code sees only times and counts, and decides only timing: when a round or a flush begins, and when a
-//! follower receives its entries.
+//! held. This code sees only times and counts, and decides only timing: when a round or a flush begins, when a follower
+//! receives its entries, and when a follower applies.
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod sharing;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 use ringraft_raft::NodeId;
 
 use self::sharing::Sharing;
+use self::trial::Trial;
 
 /// The gap between the starts of rounds in a steady stream, in round durations. A round costs about the same whatever
 /// it holds, so the CPU falls as the gap grows. At 3 the median latency is 2.5 rounds. At 2 it is a fifth lower, for
@@ -58,6 +62,8 @@ const ROUNDS: usize = 16;
 /// Load counts as a stream if at least this many requests were pending at once in most remembered rounds. One less is
 /// enough if requests arrive faster than rounds end.
 const STREAM_MIN: usize = 3;
+/// A time of more than this many round durations is a stall. A trial counts it as this many.
+const STALL: u64 = 4;
 /// A batch of this many requests, or bytes, is full and does not wait for more.
 const FULL_REQUESTS: usize = 256;
 const FULL_BYTES: usize = 64 << 10;
@@ -91,6 +97,22 @@ impl Open {
     }
 }
 
+/// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LargeRound {
+    /// From this many requests on, a leader tests whether sending to only a quorum commits faster.
+    pub requests: usize,
+    /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
+    /// entries. Applying fewer bytes takes no longer than the extra turn would.
+    pub bytes: usize,
+}
+
+impl Default for LargeRound {
+    fn default() -> Self {
+        Self { requests: 16, bytes: 12 << 10 }
+    }
+}
+
 /// What happens between two turns, as far as rounds depend on it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum RoundEvent {
@@ -113,6 +135,10 @@ pub(crate) struct TurnPlan {
     pub(crate) quorum: Option<usize>,
     /// The round in flight takes too long, so the followers that were left out of it should help.
     pub(crate) is_late: bool,
+    /// The new round uses the same quorum as the last one.
+    pub(crate) keeps_quorum: bool,
+    /// Received entries go to the disk first. Applying waits for the next turn.
+    pub(crate) flushes_first: bool,
 }
 
 /// One of the latest rounds.
@@ -131,6 +157,7 @@ struct PastRound {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Received {
     pub(crate) leader: NodeId,
+    pub(crate) bytes: usize,
     pub(crate) requests: usize,
 }
 
@@ -161,6 +188,14 @@ pub(crate) struct Rounds {
     late_us: Option<u64>,
     /// A score of how many recent rounds were late; see `LATE_WEIGHT`.
     lateness: u32,
+    large: LargeRound,
+    trial: Trial,
+    /// The quorum of the latest round, if the same quorum is kept for many rounds in a row.
+    kept_quorum: Option<usize>,
+    /// Bytes of entries that leaders sent since the last turn.
+    received_bytes: usize,
+    /// The last turn put off applying.
+    flushed_first: bool,
     /// Requests in entries that leaders sent since the last round began.
     received_requests: usize,
     /// Other nodes lead a good part of the recent requests, and rounds are small.
@@ -171,8 +206,8 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    pub(crate) fn new(delay_max_us: u64) -> Self {
-        Self { delay_max_us, ..Self::default() }
+    pub(crate) fn new(delay_max_us: u64, large: LargeRound) -> Self {
+        Self { delay_max_us, large, ..Self::default() }
     }
 
     /// The way in.
@@ -189,7 +224,8 @@ impl Rounds {
     /// The way out: decides one turn. `can_flush` says whether the log can start another flush.
     pub(crate) fn plan(&mut self, now_us: u64, open: Open, can_flush: bool) -> TurnPlan {
         let (is_late, may_propose) = (self.is_late(now_us), self.begins(now_us, open, can_flush));
-        TurnPlan { may_propose, quorum: self.quorum_turn(), is_late }
+        let (quorum, keeps_quorum) = (self.quorum_turn(), self.keeps_quorum());
+        TurnPlan { may_propose, quorum, is_late, keeps_quorum, flushes_first: self.flushes_first(can_flush) }
     }
 
     /// When the next turn is due. `unread` says whether the host has left requests in the sockets.
@@ -212,11 +248,17 @@ impl Rounds {
     /// If this round's entries go to only a quorum, a rotating number that selects it. `None` if they go to all
     /// replicas.
     fn quorum_turn(&self) -> Option<usize> {
-        self.late_us.map(|_| self.next)
+        self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
+    }
+
+    /// Whether the followers that this round skips may keep lagging in groups where no request awaits a commit.
+    fn keeps_quorum(&self) -> bool {
+        self.kept_quorum.is_some()
     }
 
     /// Records entries of another leader that have joined the next flush.
     fn received(&mut self, received: Received, now_us: u64) {
+        self.received_bytes += received.bytes;
         self.received_requests += received.requests;
         self.sharing.received(received.leader, now_us);
         self.may_join = self.is_shared && now_us >= self.began_us + self.gap_us() / JOIN_DIVISOR;
@@ -237,6 +279,14 @@ impl Rounds {
     /// When that wait ends at the latest; `None` if no flush waits.
     pub(crate) fn flush_held_until_us(&self) -> Option<u64> {
         self.sharing.deadline_us()
+    }
+
+    /// Whether this turn defers applying to the next turn, which runs during the flush. The leader waits for the flush,
+    /// not for the apply. Call it once per turn. It is never true twice in a row, so applying always keeps up.
+    fn flushes_first(&mut self, can_flush: bool) -> bool {
+        let is_much = std::mem::take(&mut self.received_bytes) >= self.large.bytes;
+        self.flushed_first = is_much && can_flush && !self.flushed_first;
+        self.flushed_first
     }
 
     /// Whether the round in flight has passed its deadline. Returns `true` at most once per round.
@@ -264,13 +314,14 @@ impl Rounds {
         // A stall says little about the next round, and must not widen the gap. The 16 lets a tiny mean grow.
         let sample = took_us.min(before + before / 2 + 16);
         self.takes_us = (15 * before + sample) / 16;
+        self.trial.applied(took_us.min(STALL * before));
     }
 
     /// Whether the waiting requests become entries now. `can_flush` says whether the log can start another flush.
     fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
-            self.choose_followers(now_us);
+            self.choose_followers(now_us, open.queued);
             if self.is_shared && self.is_steady() {
                 self.sharing.begin(now_us, self.gap_us() / FLUSH_WAIT_DIVISOR);
             }
@@ -291,12 +342,20 @@ impl Rounds {
         self.timely >= TIMELY_MIN
     }
 
-    /// Chooses the followers for the new round. In a stream they take turns, which saves work. A shared round goes to all,
-    /// since they flush anyway.
-    fn choose_followers(&mut self, now_us: u64) {
+    /// Chooses the followers for the new round. In a stream they take turns, which saves work. If clients wait for the
+    /// end of each round, only the round's duration matters. A shared round goes to all, since they flush anyway.
+    fn choose_followers(&mut self, now_us: u64, requests: usize) {
         self.lateness = self.lateness.saturating_sub(1);
         let must_go_to_all = self.is_shared || self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
-        self.late_us = (self.is_steady() && !must_go_to_all).then_some(now_us + LATE * self.takes_us);
+        let is_stream = self.is_steady();
+        self.kept_quorum = if !is_stream && requests >= self.large.requests && self.gap_us() > 0 {
+            self.trial.begin(must_go_to_all)
+        } else {
+            self.trial.skip();
+            None
+        };
+        let needs_only_quorum = self.keeps_quorum() || (is_stream && !must_go_to_all);
+        self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
     }
 
     /// The time between the starts of rounds in a steady stream.

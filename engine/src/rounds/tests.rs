@@ -22,7 +22,7 @@ struct Model {
 
 impl Model {
     fn new() -> Self {
-        let rounds = Rounds::new(4_000);
+        let rounds = Rounds::new(4_000, LargeRound::default());
         Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new(), holds_flush: false }
     }
 
@@ -47,7 +47,7 @@ impl Model {
 
     /// Delivers an entry of `requests` from another leader.
     fn receive(&mut self, leader: u64, requests: usize) {
-        self.rounds.received(Received { leader: NodeId(leader), requests }, self.now_us);
+        self.rounds.received(Received { leader: NodeId(leader), bytes: 200 * requests, requests }, self.now_us);
     }
 
     /// Runs one step of a stream of 10,000 requests a second.
@@ -128,7 +128,7 @@ fn requests_gather_while_they_arrive_faster_than_rounds_end() {
 
 #[test]
 fn stalls_hardly_widen_the_gap_but_a_slower_disk_does() {
-    let mut rounds = Rounds::new(100_000);
+    let mut rounds = Rounds::new(100_000, LargeRound::default());
     (0..160).for_each(|round| rounds.applied(if round % 8 == 7 { 10_000 } else { 500 }));
     assert!(rounds.takes_us < 560, "{}", rounds.takes_us);
     (0..160).for_each(|_| rounds.applied(5_000));
@@ -188,6 +188,32 @@ fn where_many_rounds_are_late_they_go_to_all_for_a_while() {
     }
     let to_quorum = turns.iter().filter(|to_quorum| **to_quorum).count();
     assert!(to_quorum > 2 && 5 * to_quorum < turns.len(), "{to_quorum} of {}", turns.len());
+}
+
+#[test]
+fn only_large_rounds_that_clients_wait_for_are_tried_with_a_quorum() {
+    for (clients, delay_max_us, expected) in [(1, 4_000, 0), (8, 4_000, 0), (64, 0, 0), (64, 4_000, 30)] {
+        let (mut model, mut back, mut to_quorum) = (Model::new(), clients, 0);
+        model.rounds.set_delay_max(delay_max_us);
+        while model.began.len() < 500 {
+            let rounds = model.began.len();
+            back = model.step(back);
+            to_quorum += usize::from(model.began.len() > rounds && model.rounds.quorum_turn().is_some());
+        }
+        assert_eq!(to_quorum, expected, "{clients} clients, and a quorum is no faster");
+    }
+}
+
+#[test]
+fn a_follower_puts_off_applying_for_one_turn_and_only_for_a_large_flush() {
+    let mut rounds = Rounds::new(4_000, LargeRound::default());
+    let much = rounds.large.bytes;
+    let turns = [(much - 1, true), (1, true), (much, false), (much, true), (much, true), (much, true)];
+    let put_off = turns.map(|(bytes, can_flush)| {
+        rounds.received(Received { leader: NodeId(2), bytes, requests: 1 }, 0);
+        rounds.flushes_first(can_flush)
+    });
+    assert_eq!(put_off, [false, false, false, true, false, true]);
 }
 
 #[test]
@@ -302,7 +328,7 @@ fn expectant() -> Rounds {
         began_us: 1_000,
         takes_us: 1_000,
         past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS],
-        ..Rounds::new(2_000)
+        ..Rounds::new(2_000, LargeRound::default())
     }
 }
 
@@ -320,8 +346,10 @@ fn what_is_full_or_cannot_be_timed_does_not_wait() {
     let mut off = expectant();
     off.set_delay_max(0);
     assert!(off.begins(1_500, one, true));
-    let mut without_clock =
-        Rounds { past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS], ..Rounds::new(2_000) };
+    let mut without_clock = Rounds {
+        past: [PastRound { most_open: 50, ..PastRound::default() }; ROUNDS],
+        ..Rounds::new(2_000, LargeRound::default())
+    };
     without_clock.applied(0);
     assert!(without_clock.begins(0, one, true));
 }

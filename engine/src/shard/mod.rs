@@ -114,7 +114,7 @@ impl<D: Disk> Shard<D> {
         let live = &settings.live;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
         let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
-        let (counters, rounds) = (Counters::default(), Rounds::new(live.commit_delay_max_us));
+        let (counters, rounds) = (Counters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
             settings,
@@ -363,6 +363,7 @@ impl<D: Disk> Shard<D> {
         // Hold requests while no further flush may start, and a little longer if more requests are expected.
         let (open, can_flush) = (self.groups.open_writes(), self.io.storage.wal.can_submit());
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
+        self.io.more_work |= plan.flushes_first;
         self.groups.turn(|group| group.turn(plan, &mut self.io));
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();

@@ -70,6 +70,27 @@ fn a_group_with_few_writes_beside_a_stream_leaves_no_follower_behind() {
     assert!(left_out > 500, "followers take turns: {left_out}");
 }
 
+#[test]
+fn a_follower_starts_a_large_flush_before_it_applies() {
+    for (bytes, is_put_off) in [(100, false), (13_000, true)] {
+        let (mut cluster, leader) = led_by_one();
+        let (follower, group) = (leader % 3 + 1, group_of("a"));
+        let place = follower as usize - 1;
+        cluster.send(leader, &put("a", "1"));
+        cluster.settle();
+        cluster.nodes[place].flushing = false;
+        cluster.send(leader, &put("a", &"2".repeat(bytes)));
+        cluster.turn(leader as usize - 1);
+        cluster.turn(place);
+        let seen = view(&cluster, follower, group);
+        assert_eq!(seen.last_applied < seen.commit_index, is_put_off, "{bytes} bytes");
+        assert!(!cluster.nodes[place].shard.disk().pending().is_empty(), "the flush is under way");
+        assert_eq!(cluster.nodes[place].shard.wants_turn(), is_put_off);
+        cluster.turn(place);
+        assert_eq!(view(&cluster, follower, group).last_applied, seen.commit_index, "it does not wait for the disk");
+    }
+}
+
 /// Three nodes that batch requests. Node `n` leads group `n - 1`.
 fn led_by_all() -> Cluster {
     let batching = |node| with(settings_of(node, 3, 3), |settings| settings.live.commit_delay_max_us = 3_000);

@@ -244,7 +244,7 @@ impl World {
                 connections_max: plan.connections_max,
                 reply_bytes_max: plan.reply_bytes_max,
                 commit_delay_max_us: plan.commit_delay_max_us,
-                large_round: Default::default(),
+                large_round: plan.large_round,
                 runs_scripts: true,
                 disk_stall_ticks: plan.disk_stall_ticks(),
                 digest_ticks: plan.ticks(DIGEST_US),

@@ -16,6 +16,7 @@ mod quiet;
 mod ranges;
 mod reads;
 mod redis;
+mod scrub;
 mod slow_clients;
 mod snapshots;
 mod steady_stream;

@@ -101,10 +101,10 @@
 //!
 //! ## Steady streams
 //!
-//! 24. **[`RaftCore::send_to_quorum`] after proposals of a steady stream** skips the members that a commit does not
-//!     need; they get the entries with the next ones, or after two ticks. The host calls [`RaftCore::send_to_all`] when
-//!     the quorum takes longer than it should, when the next round brings nothing for this group, and when a request
-//!     waits for another member to apply entries. This optimization is optional.
+//! 24. **[`RaftCore::send_to_quorum`] after proposals under load** skips the members that a commit does not need; they
+//!     get the entries with the next ones that go to them, or two ticks after the last proposal. The host calls
+//!     [`RaftCore::send_to_all`] when the quorum takes longer than it should, when a request waits for another member
+//!     to apply entries, and whenever else it wants them up to date. This optimization is optional.
 //!
 //! # A host in thirty lines
 //!

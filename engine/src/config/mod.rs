@@ -135,7 +135,8 @@ settings! {
         /// Minimum catch-up rate for a replica that lags behind, while the others commit without it. It gets this or
         /// three times the incoming write rate, whichever is higher. This holds for each group. 0: no limit.
         catch_up_bytes_per_second: u64 = 8_388_608, 0..=1_099_511_627_776, "bytes", "RINGRAFT_CATCH_UP_BYTES_PER_SECOND", own;
-        /// A new replica gets its vote when it lacks at most this many bytes of what is committed.
+        /// A new replica gets its vote when it lacks at most this many bytes of what is committed. A member that lacks
+        /// more counts as lagging. Keep it at append_bytes_max or above: under load a leader may hold back half of that.
         catch_up_bytes: u64 = 1_048_576, 0..=1_073_741_824, "bytes", "RINGRAFT_CATCH_UP_BYTES", own + reload;
         /// A group takes a snapshot when it has applied this many bytes of log entries since the last one, and also at
         /// least snapshot_state_percent of the size of its state.

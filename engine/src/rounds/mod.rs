@@ -131,11 +131,11 @@ pub(crate) enum RoundEvent {
 pub(crate) struct TurnPlan {
     /// A commit round begins.
     pub(crate) may_propose: bool,
-    /// If its entries go to only a quorum, a rotating number that selects it.
+    /// If its entries go to only a quorum, a number that selects it.
     pub(crate) quorum: Option<usize>,
     /// The round in flight takes too long, so the followers that were left out of it should help.
     pub(crate) is_late: bool,
-    /// The new round uses the same quorum as the last one.
+    /// The trial has chosen the new round's quorum, which stays the same for many rounds.
     pub(crate) keeps_quorum: bool,
     /// Received entries go to the disk first. Applying waits for the next turn.
     pub(crate) flushes_first: bool,
@@ -245,8 +245,7 @@ impl Rounds {
         self.held_until_us
     }
 
-    /// If this round's entries go to only a quorum, a rotating number that selects it. `None` if they go to all
-    /// replicas.
+    /// If this round's entries go to only a quorum, a number that selects it. `None` if they go to all replicas.
     fn quorum_turn(&self) -> Option<usize> {
         self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
     }

@@ -12,8 +12,8 @@ use super::status::{PolledStatus, Replica};
 
 /// A node is silent if an answer takes this much longer than its fastest.
 const SILENCE_NS: u64 = 100_000_000;
-/// An event is told when no fact has been added to it for this long,
-const QUIET_NS: u64 = 500_000_000;
+/// An event is told when no fact has been added to it for this long, which is more than the pause between statuses,
+const QUIET_NS: u64 = 750_000_000;
 /// or when its first fact has been known for this long.
 const GATHERING_NS_MAX: u64 = 2_000_000_000;
 
@@ -274,11 +274,11 @@ mod tests {
         let mut news = started();
         (1..=3).for_each(|node| report(&mut news, 1_100, node, 1, &led(1, 1, 0)));
         (2..=3).for_each(|node| report(&mut news, 1_200, node, 1, &led(2, 2, 1_150)));
-        assert_eq!(events(news.take_ready(1_300 * MS)), [""; 0], "more groups may follow");
-        assert_eq!(events(news.take_ready(1_700 * MS)), ["1150: node 2 leads group 0"]);
-        report(&mut news, 1_800, 1, 1, &led(2, 2, 1_790));
-        report(&mut news, 1_900, 2, 1, &led(2, 3, 1_890));
-        assert_eq!(events(news.finish(2_000 * MS)), ["1890: node 2 leads group 0"]);
+        assert_eq!(events(news.take_ready(1_700 * MS)), [""; 0], "more groups may follow");
+        assert_eq!(events(news.take_ready(1_950 * MS)), ["1150: node 2 leads group 0"]);
+        report(&mut news, 2_000, 1, 1, &led(2, 2, 1_990));
+        report(&mut news, 2_100, 2, 1, &led(2, 3, 2_090));
+        assert_eq!(events(news.finish(2_200 * MS)), ["2090: node 2 leads group 0"]);
     }
 
     #[test]

@@ -2,10 +2,12 @@
 //!
 //! | request | when |
 //! |---|---|
-//! | the status | every 100 ms; less often if it is large |
-//! | the times of entries | before the shard forgets one, and at least once a second |
+//! | the topology, as a sign of life | every 100 ms |
+//! | the status | every 500 ms; less often if it is large |
+//! | the times of entries | once a second; more often if the shard would forget one |
 //!
-//! The answers are also the signs of life. A read would not do: it makes a leader wake up for every request for a while.
+//! A large answer holds up the requests that are under way. Ten a second would be 1% of those of a closed loop, and thus
+//! set its p99. A read would not do as a sign of life: it makes a leader wake up for every request for a while.
 //!
 //! Invariant: every wait for a shard has a time limit, and a thread ends when its handle is dropped.
 
@@ -23,18 +25,14 @@ use ringraft_tools::admin::PATIENCE;
 
 use super::status::PolledStatus;
 
-/// How often a thread looks what is due.
-const STEP_NS: u64 = 25_000_000;
+/// How often a thread asks for a sign of life, and looks what else is due.
+const STEP_NS: u64 = 100_000_000;
 /// The pause after a failed attempt to connect.
 const RETRY: Duration = Duration::from_millis(50);
-const STATUS_EVERY_NS: u64 = 100_000_000;
+const STATUS_EVERY_NS: u64 = 500_000_000;
 /// The pause for each byte of a status. It allows 250 kB per second: a shard serves no request while it writes them.
 const STATUS_NS_PER_BYTE: u64 = 4_000;
 const TIMES_EVERY_NS: u64 = 1_000_000_000;
-/// The time between entries at the highest rate that is followed without a gap: 20,000 per second.
-const ENTRY_NS: u64 = 50_000;
-/// The times are due at this many new entries. The rest leaves time to ask, and for open entries to be finished.
-const UNSEEN_MAX: u64 = ENTRY_TIMES_MAX as u64 * 2 / 3;
 
 /// What a thread has received. Times are nanoseconds of the run's clock.
 pub(super) enum Received {
@@ -151,24 +149,22 @@ impl PolledShard {
                 (connection, welcome.topology.epoch)
             }
         };
-        let asks_times = !self.pace.is_refused && (is_last || self.pace.are_times_due(step_ns));
-        let asks_status = !self.pace.is_refused && (is_last || step_ns >= self.pace.status_due_ns);
         let mut is_outdated = false;
-        if asks_times {
+        // A node that is asked nothing is not silent.
+        if !self.pace.is_refused {
+            connection.administrate(&AdminRequest::Topology)?;
+        }
+        self.answered();
+        if !self.pace.is_refused && (is_last || step_ns >= self.pace.times_due_ns) {
             if let AdminReply::Times { entries, .. } = connection.administrate(&AdminRequest::Times)? {
-                self.take_times(entries);
+                self.take_times(entries, step_ns);
             }
-            self.pace.times_asked(step_ns);
             self.answered();
         }
-        if asks_status {
+        if !self.pace.is_refused && (is_last || step_ns >= self.pace.status_due_ns) {
             let text = connection.status()?;
             self.answered();
             is_outdated = self.take_status(&text, step_ns).is_some_and(|newest| newest > epoch);
-        }
-        // A node that is asked nothing is not silent.
-        if self.pace.is_refused {
-            self.answered();
         }
         self.asked_ns = None;
         // The greeting of a new connection brings the new topology.
@@ -186,19 +182,19 @@ impl PolledShard {
     fn take_status(&mut self, text: &str, step_ns: u64) -> Option<u64> {
         let at_ns = self.poller.clock.now();
         let Ok(status) = serde_json::from_str::<PolledStatus>(text) else {
-            // The user lacks the right, which the times need too. Asking again would fill the node's audit log.
+            // The user lacks the right, which all three requests need. Asking again would fill the node's audit log.
             self.pace.is_refused = true;
             return None;
         };
-        let entries = status.groups.iter().fold(0, |sum: u64, replica| sum.saturating_add(replica.last_index));
-        self.pace.status_seen(step_ns, text.len() as u64, entries);
+        self.pace.status_due_ns = step_ns + STATUS_EVERY_NS.max(text.len() as u64 * STATUS_NS_PER_BYTE);
         let epoch = status.topology_epoch;
         self.poller.send(Received::Status { at_ns, status });
         Some(epoch)
     }
 
-    fn take_times(&mut self, times: Vec<EntryTimes>) {
+    fn take_times(&mut self, times: Vec<EntryTimes>, step_ns: u64) {
         let entries = changed(&self.times, &times);
+        self.pace.times_seen(step_ns, &entries);
         self.times = times;
         if !entries.is_empty() {
             self.poller.send(Received::Times { node: self.place.node, entries });
@@ -219,32 +215,20 @@ struct Pace {
     is_refused: bool,
     status_due_ns: u64,
     times_due_ns: u64,
-    /// The sum of the last indexes of the shard's replicas, in the last status.
-    entries: u64,
-    /// At most this many entries began between the last request for times and `counted_ns`.
-    unseen: u64,
-    counted_ns: u64,
+    times_pause_ns: u64,
 }
 
 impl Pace {
-    /// What no status has counted yet may have come at the highest rate.
-    fn unseen_at(&self, now_ns: u64) -> u64 {
-        self.unseen + now_ns.saturating_sub(self.counted_ns) / ENTRY_NS
-    }
-
-    fn are_times_due(&self, now_ns: u64) -> bool {
-        now_ns >= self.times_due_ns || self.unseen_at(now_ns) >= UNSEEN_MAX
-    }
-
-    fn times_asked(&mut self, now_ns: u64) {
-        (self.unseen, self.counted_ns, self.times_due_ns) = (0, now_ns, now_ns + TIMES_EVERY_NS);
-    }
-
-    fn status_seen(&mut self, now_ns: u64, bytes: u64, entries: u64) {
-        let added = entries.saturating_sub(std::mem::replace(&mut self.entries, entries));
-        self.unseen = self.unseen.saturating_add(added).min(self.unseen_at(now_ns));
-        self.counted_ns = now_ns;
-        self.status_due_ns = now_ns + STATUS_EVERY_NS.max(bytes * STATUS_NS_PER_BYTE);
+    /// The times are due again when entries as dense as these new ones fill half of what a shard remembers. The pause
+    /// grows fourfold at most, because the first answers show little of a load that begins with the watch.
+    fn times_seen(&mut self, now_ns: u64, entries: &[EntryTimes]) {
+        let apart_us = match entries {
+            [first, .., last] => last.begun_us.saturating_sub(first.begun_us) / entries.len() as u64,
+            _ => u64::MAX,
+        };
+        let half_ns = apart_us.saturating_mul(1_000 * ENTRY_TIMES_MAX as u64 / 2);
+        self.times_pause_ns = (half_ns - half_ns % STEP_NS).min(4 * self.times_pause_ns).clamp(STEP_NS, TIMES_EVERY_NS);
+        self.times_due_ns = now_ns + self.times_pause_ns;
     }
 }
 
@@ -252,50 +236,40 @@ impl Pace {
 mod tests {
     use super::*;
 
-    /// Follows a shard for 10 s whose entries begin after 2.5 s. Returns how often the status and the times were asked
-    /// for, and the most entries between two requests for times.
-    fn followed(per_second: u64, status_bytes: u64) -> (u64, u64, u64) {
-        let (mut pace, mut seen) = (Pace::default(), 0);
-        let (mut statuses, mut times, mut most) = (0, 0, 0);
-        for now_ns in (0..400).map(|step| step * STEP_NS) {
-            let entries = now_ns.saturating_sub(2_500_000_000) * per_second / 1_000_000_000;
-            if pace.are_times_due(now_ns) {
-                pace.times_asked(now_ns);
-                (times, most, seen) = (times + 1, most.max(entries - seen), entries);
+    fn entry(index: u64, applied_us: u64) -> EntryTimes {
+        EntryTimes { group: 0, index, begun_us: 1, submitted_us: 2, durable_us: 3, applied_us, decided_by: 0 }
+    }
+
+    /// Follows a shard for 10 s. Returns how many entries were new in each answer.
+    fn followed(per_second_at: impl Fn(u64) -> u64) -> Vec<usize> {
+        let (mut pace, mut new, mut counts) = (Pace::default(), Vec::new(), Vec::new());
+        for now_ns in (0..100).map(|step| step * STEP_NS) {
+            if now_ns >= pace.times_due_ns {
+                pace.times_seen(now_ns, &new);
+                counts.push(std::mem::take(&mut new).len());
             }
-            if now_ns >= pace.status_due_ns {
-                pace.status_seen(now_ns, status_bytes, entries);
-                statuses += 1;
-            }
+            let count = per_second_at(now_ns) * STEP_NS / 1_000_000_000;
+            let begun_us = |nth| (now_ns + nth * STEP_NS / count) / 1_000;
+            new.extend((0..count).map(|nth| EntryTimes { begun_us: begun_us(nth), ..entry(nth, 9) }));
         }
-        (statuses, times, most)
+        counts
     }
 
     #[test]
-    fn times_are_asked_for_before_an_entry_is_forgotten() {
-        for (per_second, bytes) in [3_000, 9_000, 14_000, 20_000].into_iter().flat_map(|r| [(r, 2_000), (r, 500_000)]) {
-            let (.., most) = followed(per_second, bytes);
-            assert!(most <= UNSEEN_MAX + STEP_NS / ENTRY_NS, "{most} at {per_second} per second, {bytes} bytes");
+    fn times_are_asked_for_before_an_entry_is_forgotten_even_if_the_rate_doubles() {
+        for per_second in (1_000..=20_000).step_by(500) {
+            let counts = followed(|now_ns| if now_ns < 3_000_000_000 { per_second } else { 2 * per_second });
+            assert!(counts.iter().all(|count| *count <= ENTRY_TIMES_MAX), "{counts:?} at {per_second} per second");
         }
     }
 
     #[test]
-    fn few_entries_and_large_answers_mean_few_requests() {
-        assert_eq!(followed(500, 2_000), (100, 10, 500));
-        assert_eq!(followed(500, 500_000).0, 5);
+    fn few_entries_mean_few_requests() {
+        assert_eq!([0, 500, 2_000].map(|per_second| followed(|_| per_second).len()), [12; 3]);
     }
 
     #[test]
     fn only_new_and_changed_entries_are_passed_on() {
-        let entry = |index, applied_us| EntryTimes {
-            group: 0,
-            index,
-            begun_us: 1,
-            submitted_us: 2,
-            durable_us: 3,
-            applied_us,
-            decided_by: 0,
-        };
         let before = [entry(1, 9), entry(2, 9), entry(3, 0)];
         assert_eq!(changed(&before, &before), []);
         assert_eq!(changed(&before, &[entry(2, 9), entry(3, 9), entry(4, 0)]), [entry(3, 9), entry(4, 0)]);

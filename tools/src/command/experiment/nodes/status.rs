@@ -30,7 +30,6 @@ pub(super) struct Replica {
     pub(super) leader: Option<u64>,
     /// When this replica learnt of the leader, by the node's own clock.
     pub(super) leader_since_us: Option<u64>,
-    pub(super) last_index: u64,
     pub(super) snapshot_index: u64,
     pub(super) voters: Vec<u64>,
     pub(super) outgoing: Vec<u64>,

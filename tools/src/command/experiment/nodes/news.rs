@@ -12,7 +12,7 @@ use super::status::{PolledStatus, Replica};
 
 /// A node is silent if an answer takes this much longer than its fastest.
 const SILENCE_NS: u64 = 100_000_000;
-/// An event is told when no fact has been added to it for this long, which is more than the pause between statuses,
+/// An event is told when no fact has been added to it for this long, which is more than the usual pause between statuses,
 const QUIET_NS: u64 = 750_000_000;
 /// or when its first fact has been known for this long.
 const GATHERING_NS_MAX: u64 = 2_000_000_000;
@@ -62,6 +62,8 @@ struct WatchedNode {
     shards: BTreeMap<u16, (u64, u64)>,
     /// The time and the CPU time of its last status, until they are told.
     used: Option<(u64, Option<u64>)>,
+    /// The shards whose last status has not been told.
+    fresh: BTreeSet<u16>,
     /// The index of the newest snapshot of each of its replicas.
     snapshots: BTreeMap<u32, u64>,
 }
@@ -133,6 +135,7 @@ impl News {
         let Some(node) = self.nodes.get_mut(&status.node) else { return };
         let looked_ns = node.shards.insert(status.shard, (at_ns, status.wal.flushes)).map(|(looked_ns, _)| looked_ns);
         node.used = node.used.max(Some((at_ns, status.process_cpu_us)));
+        node.fresh.insert(status.shard);
         let mut facts = Vec::new();
         for replica in &status.groups {
             let snapshot_index = node.snapshots.insert(replica.group, replica.snapshot_index).unwrap_or(0);
@@ -164,7 +167,8 @@ impl News {
 
     /// The news that need not wait for more answers.
     pub(super) fn take_ready(&mut self, now_ns: u64) -> Vec<NodeNews> {
-        for (id, node) in self.nodes.iter_mut().filter(|(_, node)| node.shards.len() == self.shards) {
+        for (id, node) in self.nodes.iter_mut().filter(|(_, node)| node.fresh.len() >= self.shards) {
+            node.fresh.clear();
             let log_flushes = node.shards.values().try_fold(0, |sum: u64, (_, flushes)| sum.checked_add(*flushes));
             let used = node.used.take().map(|(at_ns, cpu_us)| NodeNews::Used { at_ns, node: *id, cpu_us, log_flushes });
             self.ready.extend(used);
@@ -342,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_used_is_told_when_all_its_shards_are_known() {
+    fn what_a_node_used_is_told_when_all_its_shards_have_answered_anew() {
         let mut news = started();
         let status = |shard, flushes, cpu_us| PolledStatus {
             node: 1,
@@ -355,6 +359,7 @@ mod tests {
         assert_eq!(news.take_ready(5), []);
         news.status(6, &status(1, 20, 71));
         assert_eq!(news.take_ready(6), [NodeNews::Used { at_ns: 6, node: 1, cpu_us: Some(71), log_flushes: Some(30) }]);
+        news.status(7, &status(0, 11, 72));
         assert_eq!(news.take_ready(7), []);
     }
 }

@@ -33,6 +33,8 @@ const STATUS_EVERY_NS: u64 = 500_000_000;
 /// The pause for each byte of a status. It allows 250 kB per second: a shard serves no request while it writes them.
 const STATUS_NS_PER_BYTE: u64 = 4_000;
 const TIMES_EVERY_NS: u64 = 1_000_000_000;
+/// The rate of entries is taken from so many in a row: fewer may be a burst.
+const RATE_ENTRIES: usize = 512;
 
 /// What a thread has received. Times are nanoseconds of the run's clock.
 pub(super) enum Received {
@@ -186,7 +188,7 @@ impl PolledShard {
             self.pace.is_refused = true;
             return None;
         };
-        self.pace.status_due_ns = step_ns + STATUS_EVERY_NS.max(text.len() as u64 * STATUS_NS_PER_BYTE);
+        self.pace.status_seen(step_ns, text.len() as u64);
         let epoch = status.topology_epoch;
         self.poller.send(Received::Status { at_ns, status });
         Some(epoch)
@@ -194,7 +196,8 @@ impl PolledShard {
 
     fn take_times(&mut self, times: Vec<EntryTimes>, step_ns: u64) {
         let entries = changed(&self.times, &times);
-        self.pace.times_seen(step_ns, &entries);
+        // The first answer is of what was before the watch.
+        self.pace.times_seen(step_ns, if self.pace.times_pause_ns == 0 { &[] } else { &entries });
         self.times = times;
         if !entries.is_empty() {
             self.poller.send(Received::Times { node: self.place.node, entries });
@@ -216,17 +219,23 @@ struct Pace {
     status_due_ns: u64,
     times_due_ns: u64,
     times_pause_ns: u64,
+    /// The most entries per second so far. A load that has stalled comes back at this rate.
+    rate_max: u64,
 }
 
 impl Pace {
-    /// The times are due again when entries as dense as these new ones fill half of what a shard remembers. The pause
-    /// grows fourfold at most, because the first answers show little of a load that begins with the watch.
+    fn status_seen(&mut self, now_ns: u64, bytes: u64) {
+        self.status_due_ns = now_ns + STATUS_EVERY_NS.max(bytes * STATUS_NS_PER_BYTE);
+    }
+
+    /// The times are due again when the highest rate fills half of what a shard remembers. The pause grows fourfold at
+    /// most, because the first answers show little of a load that begins with the watch.
     fn times_seen(&mut self, now_ns: u64, entries: &[EntryTimes]) {
-        let apart_us = match entries {
-            [first, .., last] => last.begun_us.saturating_sub(first.begun_us) / entries.len() as u64,
-            _ => u64::MAX,
-        };
-        let half_ns = apart_us.saturating_mul(1_000 * ENTRY_TIMES_MAX as u64 / 2);
+        for row in entries.chunks_exact(RATE_ENTRIES) {
+            let took_us = row[RATE_ENTRIES - 1].begun_us.saturating_sub(row[0].begun_us);
+            self.rate_max = self.rate_max.max(RATE_ENTRIES as u64 * 1_000_000 / took_us.max(1));
+        }
+        let half_ns = ENTRY_TIMES_MAX as u64 / 2 * 1_000_000_000 / self.rate_max.max(1);
         self.times_pause_ns = (half_ns - half_ns % STEP_NS).min(4 * self.times_pause_ns).clamp(STEP_NS, TIMES_EVERY_NS);
         self.times_due_ns = now_ns + self.times_pause_ns;
     }
@@ -256,16 +265,20 @@ mod tests {
     }
 
     #[test]
-    fn times_are_asked_for_before_an_entry_is_forgotten_even_if_the_rate_doubles() {
-        for per_second in (1_000..=20_000).step_by(500) {
-            let counts = followed(|now_ns| if now_ns < 3_000_000_000 { per_second } else { 2 * per_second });
+    fn times_are_asked_for_before_an_entry_is_forgotten_even_if_a_load_stalls_and_doubles() {
+        for (per_second, stalled_ms) in (1_000..=20_000).step_by(500).flat_map(|rate| [(rate, 0), (rate, 1_500)]) {
+            let factor = |now_ms| if now_ms < 3_000 { 1 } else { 2 * u64::from(now_ms >= 3_000 + stalled_ms) };
+            let counts = followed(|now_ns| per_second * factor(now_ns / 1_000_000));
             assert!(counts.iter().all(|count| *count <= ENTRY_TIMES_MAX), "{counts:?} at {per_second} per second");
         }
     }
 
     #[test]
-    fn few_entries_mean_few_requests() {
+    fn few_entries_and_large_answers_mean_few_requests() {
         assert_eq!([0, 500, 2_000].map(|per_second| followed(|_| per_second).len()), [12; 3]);
+        let mut pace = Pace::default();
+        pace.status_seen(0, 500_000);
+        assert_eq!(pace.status_due_ns, 2_000_000_000);
     }
 
     #[test]

@@ -206,7 +206,7 @@ fn events(system: WholeSystem<'_>) -> Vec<String> {
     }
     let mut counts: BTreeMap<EventKind, usize> = BTreeMap::new();
     events.iter().for_each(|event| *counts.entry(event.kind).or_default() += 1);
-    let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{} {count}", kind.name())).collect();
+    let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} x {}", kind.name())).collect();
     named(system.report, [format!("events: {}", counts.join(", "))])
 }
 

@@ -304,11 +304,13 @@ impl Store {
     pub(super) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         let mut hashes = [0; PREFETCH_KEYS_MAX];
         let count = hashes.iter_mut().zip(keys).map(|(hash, key)| *hash = self.hasher.hash_one(key)).count();
-        let mut found: [&[u8]; PREFETCH_KEYS_MAX] = [&[]; PREFETCH_KEYS_MAX];
-        for (bytes, hash) in found.iter_mut().zip(&hashes[..count]) {
-            *bytes = self.table.find(*hash, |item| item.key_hash == *hash).map_or(&[], |item| &item.bytes);
-        }
-        let touched = found[..count].iter().fold(0, |touched, bytes| {
+        // The first item with the hash's tag is nearly always the right one, and finding it does not wait for it.
+        let mut items = [None; PREFETCH_KEYS_MAX];
+        items.iter_mut().zip(&hashes[..count]).for_each(|(item, hash)| *item = self.table.find(*hash, |_| true));
+        let items = items[..count].iter().flatten();
+        // An item may lie in two cache lines.
+        let ends = items.clone().fold(0, |ends, item| ends ^ item.bytes.capacity() ^ item.copied_in as usize);
+        let touched = items.fold(ends as u8, |touched, Item { bytes, .. }| {
             let byte = |at: usize| bytes.get(at).unwrap_or(&0);
             touched ^ byte(0) ^ byte(CACHE_LINE_BYTES) ^ byte(2 * CACHE_LINE_BYTES) ^ bytes.last().unwrap_or(&0)
         });

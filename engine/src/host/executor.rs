@@ -2,7 +2,7 @@
 //!
 //! Data path 1/9 and 9/9 (sockets), 6a/9 (disk completions).
 //! Tasks: one acceptor, one reader and one writer per client, one reader per accepted link, two per link to a peer, one
-//! for each of the two sets of client sockets, one ticker, one turn task.
+//! for each of the two sets of client sockets, one for each alarm, one ticker, one turn task.
 //! Invariants: all tasks run in one queue without preemption; nothing wakes this executor from another thread; the server is
 //! borrowed for one call at a time, never across an await.
 
@@ -23,10 +23,10 @@ use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
 use self::readiness::SocketSet;
-use super::clock::now;
+use super::clock::{now, now_us};
 use super::repair::HostRepair;
-use super::signal::{Alarm, Signal};
-use super::timers::{between_slices, sleep};
+use super::signal::Signal;
+use super::timers::{Alarm, between_slices};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
@@ -82,6 +82,11 @@ impl ConnectionHandle {
 pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
+    /// Raises `work` when a turn is due.
+    alarm: Rc<Alarm<u64>>,
+    /// The tick shares its alarm with nothing, so that it goes on if glommio misses the wake-up of another.
+    tick_alarm: Rc<Alarm<()>>,
+    tick_is_due: Signal,
     completions: DiskCompletions,
     /// The clients that are read at once, and those that were last told to [rest](crate::server::AfterReceive::Rest).
     prompt: SocketSet,
@@ -108,9 +113,14 @@ impl ShardHost {
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> io::Result<Rc<Self>> {
+        let tick_is_due = Signal::default();
+        let (turn, tick) = (work.clone(), tick_is_due.clone());
         Ok(Rc::new(Self {
             server: RefCell::new(server),
             work,
+            alarm: Alarm::new(move || turn.raise())?,
+            tick_alarm: Alarm::new(move || tick.raise())?,
+            tick_is_due,
             completions,
             prompt: SocketSet::new()?,
             resting: SocketSet::new()?,
@@ -161,16 +171,15 @@ impl ShardHost {
 
     /// Runs turns for as long as the node lives: completions in, one turn, bytes out.
     pub(super) async fn turn_forever(self: Rc<Self>) {
-        let mut alarm = Alarm::default();
         loop {
-            self.work.wait_or(&mut alarm).await;
+            self.work.wait().await;
             self.counter.fetch_add(1, Ordering::Relaxed);
             let now = self.look_at_clients().await;
             let done = std::iter::from_fn(|| self.completions.pop());
             let turned = self.server.borrow_mut().turn(now, done);
             match turned {
                 Ok(until_us) => {
-                    alarm.set(until_us.map(|until_us| Duration::from_micros(until_us.saturating_sub(now.clock_us))));
+                    self.alarm.set(until_us, |until_us| Duration::from_micros(until_us.saturating_sub(now_us())));
                 }
                 Err(fatal) => return self.fail(HostError::Fatal { shard: self.repair.shard, fatal }),
             }
@@ -279,7 +288,8 @@ impl ShardHost {
     /// Ticks until the node may end.
     pub(super) async fn tick_forever(self: Rc<Self>, tick: Duration) {
         loop {
-            sleep(tick).await;
+            self.tick_alarm.set(Some(()), |()| tick);
+            self.tick_is_due.wait().await;
             self.counter.fetch_add(1, Ordering::Relaxed);
             {
                 let mut server = self.server.borrow_mut();

@@ -54,7 +54,10 @@ mod tests {
 
     fn answer(name: &'static str) -> LookupResult {
         let executor = super::super::executor_builder("lookup-test", None, Duration::ZERO).make().expect("io_uring");
-        executor.run(async move { Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer") })
+        executor.run(async move {
+            super::super::timers::start().unwrap();
+            Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer")
+        })
     }
 
     #[test]

@@ -18,7 +18,7 @@ use super::lookup::Lookup;
 use super::open::Opening;
 use super::repair::HostRepair;
 use super::signal::Signal;
-use super::timers::sleep;
+use super::timers::{self, sleep};
 use super::wake_timer::WakeTimer;
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, environment, membarrier};
@@ -83,6 +83,8 @@ async fn run_shard(
     counter: TurnCounter,
     node: Arc<NodeContext>,
 ) -> Result<(), HostError> {
+    let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
+    timers::start().map_err(|error| start_error(format!("cannot make a timer (timerfd): {error}")))?;
     let work = Signal::default();
     let notify = work.clone();
     let completions = DiskCompletions::new(move || notify.raise());
@@ -92,7 +94,6 @@ async fn run_shard(
     let built = unless_stopped(&node, opening.build(&repair)).await.transpose()?.flatten();
     let Some(mut machine) = built else { return Ok(()) };
     drop(wake_timer);
-    let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
     machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
     machine.cpu_clock = Some(super::clock::cpu_us);
     let listener = listen(shard, config).await.map_err(start_error)?;
@@ -106,7 +107,7 @@ async fn run_shard(
         stop_ticks_max: config.ticks(STOP_MS),
     };
     let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
-        .map_err(|error| start_error(format!("cannot watch the sockets of clients (epoll): {error}")))?;
+        .map_err(|error| start_error(format!("cannot make an epoll set or a timer (timerfd): {error}")))?;
     if config.shards > 1
         && let Err(error) = membarrier::skip_in_this_thread()
     {

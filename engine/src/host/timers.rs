@@ -1,29 +1,71 @@
-//! The timers of an executor: any number of sleeping tasks share a few timers of glommio.
+//! The timers of an executor: alarms of the kernel (timerfd), and any number of sleeping tasks that share one.
 //!
 //! The timers of glommio-ng 0.12 cannot be used freely:
+//! - While one is pending, each sleep of the executor takes two more system calls, to arm it and to cancel it.
 //! - Each poll registers a timer once more, and only the last registration is ever removed.
 //! - The 257th registration moves all timers to a wheel for good. The wheel first steps through every millisecond since
 //!   the executor began, which stalls an old shard. Then it wakes up to a millisecond early, and the shard spins.
-//! - After 2^32 registrations a cancelled timer stays until it expires.
-//!
-//! Invariant: a timer of glommio is polled once, and only for the earliest deadline.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::future::poll_fn;
+use std::io;
 use std::mem::ManuallyDrop;
+use std::os::fd::OwnedFd;
 use std::pin::Pin;
+use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
+use glommio::io::PollableFd;
 use glommio::timer::Timer;
+use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec};
 
-/// Bounds the cancelled timers that glommio may still hold. Beyond it a timer stays, and wakes the executor for nothing.
-const CANCELLED_MAX: usize = 64;
 /// Longer sleeps end after this time, because an `Instant` can overflow.
 const SLEEP_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// Must exceed the time between creating a timer and polling it: a timer that has already expired does not yield.
 const BETWEEN_SLICES: Duration = Duration::from_micros(20);
+
+/// A timeout that can be set again. It costs nothing while it stays as it is.
+pub(super) struct Alarm<T> {
+    timer: PollableFd<OwnedFd>,
+    /// The time that it is set to, by the clock of its owner.
+    at: Cell<Option<T>>,
+}
+
+impl<T: Copy + PartialEq + 'static> Alarm<T> {
+    /// Makes an alarm that calls `ring` when it goes off, for as long as the executor runs.
+    pub(super) fn new(ring: impl Fn() + 'static) -> io::Result<Rc<Self>> {
+        let flags = TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK;
+        let timer = PollableFd::new(rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags)?)?;
+        let alarm = Rc::new(Self { timer, at: Cell::new(None) });
+        let watched = Rc::clone(&alarm);
+        let watch = async move {
+            loop {
+                // After an error, or if the alarm was set again meanwhile, the read finds nothing.
+                _ = watched.timer.readable().await;
+                if rustix::io::read(watched.timer.get_ref(), &mut [0; 8]).is_ok() {
+                    watched.at.set(None);
+                    ring();
+                }
+            }
+        };
+        glommio::spawn_local(watch).detach();
+        Ok(alarm)
+    }
+
+    /// Replaces the previous time; `None` cancels the alarm. `time_until` says how far off a time is.
+    pub(super) fn set(&self, at: Option<T>, time_until: impl FnOnce(T) -> Duration) {
+        if self.at.replace(at) == at {
+            return;
+        }
+        // Zero stops a timer.
+        let after = at.map_or(Duration::ZERO, |at| time_until(at).clamp(Duration::from_nanos(1), SLEEP_MAX));
+        let it_value = Timespec { tv_sec: after.as_secs() as i64, tv_nsec: after.subsec_nanos().into() };
+        let once = Itimerspec { it_interval: Timespec::default(), it_value };
+        // It cannot fail: the descriptor is a timer, and the time is valid.
+        _ = rustix::time::timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &once);
+    }
+}
 
 /// A deadline, and a number that tells equal ones apart.
 type Deadline = (Instant, u64);
@@ -32,9 +74,7 @@ type Deadline = (Instant, u64);
 struct Sleepers {
     waiting: BTreeMap<Deadline, Waker>,
     numbers: u64,
-    /// The executor that runs [`drive`], and the waker of that task once it has run.
-    executor: Option<usize>,
-    driver: Option<Waker>,
+    alarm: Weak<Alarm<Instant>>,
 }
 
 thread_local! {
@@ -43,23 +83,29 @@ thread_local! {
 }
 
 impl Sleepers {
-    /// Lets the driver know if this is the earliest deadline, which has just come or gone.
-    fn changed(&self, deadline: Deadline) {
-        if self.waiting.first_key_value().is_none_or(|(first, _)| deadline <= *first) {
-            self.driver.iter().for_each(Waker::wake_by_ref);
+    /// Sets the alarm to the earliest deadline.
+    fn changed(&self) {
+        if let Some(alarm) = self.alarm.upgrade() {
+            let next = self.waiting.first_key_value().map(|((at, _), _)| *at);
+            alarm.set(next, |at| at.saturating_duration_since(Instant::now()));
         }
     }
 
-    /// Wakes those whose time has come. Returns the next deadline.
-    fn wake_due(&mut self, now: Instant) -> Option<Instant> {
-        loop {
-            let first = self.waiting.first_entry()?;
-            if first.key().0 > now {
-                return Some(first.key().0);
-            }
-            first.remove().wake();
+    /// Wakes those whose time has come.
+    fn wake_due(&mut self) {
+        let now = Instant::now();
+        while let Some(due) = self.waiting.first_entry().filter(|first| first.key().0 <= now) {
+            due.remove().wake();
         }
+        self.changed();
     }
+}
+
+/// Lets the tasks of this executor [`sleep`].
+pub(super) fn start() -> io::Result<()> {
+    let alarm = Alarm::new(|| SLEEPERS.with_borrow_mut(|sleepers| sleepers.wake_due()))?;
+    SLEEPERS.set(ManuallyDrop::new(Sleepers { alarm: Rc::downgrade(&alarm), ..Sleepers::default() }));
+    Ok(())
 }
 
 /// A future that is ready at its deadline. To drop it cancels it.
@@ -67,19 +113,11 @@ pub(super) struct Sleep(Deadline);
 
 /// Waits for this time. It does not yield if the time is over at the first poll.
 pub(super) fn sleep(time: Duration) -> Sleep {
-    let executor = Some(glommio::executor().id());
-    let (number, has_driver) = SLEEPERS.with_borrow_mut(|sleepers| {
-        let has_driver = sleepers.executor == executor;
-        if !has_driver {
-            *sleepers = ManuallyDrop::new(Sleepers { executor, ..Sleepers::default() });
-        }
+    SLEEPERS.with_borrow_mut(|sleepers| {
+        assert!(sleepers.alarm.strong_count() > 0, "the timers of this executor were not started");
         sleepers.numbers += 1;
-        (sleepers.numbers, has_driver)
-    });
-    if !has_driver {
-        glommio::spawn_local(drive()).detach();
-    }
-    Sleep((Instant::now() + time.min(SLEEP_MAX), number))
+        Sleep((Instant::now() + time.min(SLEEP_MAX), sleepers.numbers))
+    })
 }
 
 impl Future for Sleep {
@@ -90,9 +128,8 @@ impl Future for Sleep {
             return Poll::Ready(());
         }
         SLEEPERS.with_borrow_mut(|sleepers| {
-            if sleepers.waiting.insert(self.0, context.waker().clone()).is_none() {
-                sleepers.changed(self.0);
-            }
+            sleepers.waiting.insert(self.0, context.waker().clone());
+            sleepers.changed();
         });
         Poll::Pending
     }
@@ -102,59 +139,14 @@ impl Drop for Sleep {
     fn drop(&mut self) {
         SLEEPERS.with_borrow_mut(|sleepers| {
             if sleepers.waiting.remove(&self.0).is_some() {
-                sleepers.changed(self.0);
+                sleepers.changed();
             }
         });
     }
 }
 
-/// The timers that glommio has for the driver.
-#[derive(Default)]
-struct Armed {
-    /// Each is earlier than the one before it. So the tick stays armed while the alarms of rounds come and go.
-    timers: Vec<(Instant, Timer)>,
-    /// The deadlines of cancelled timers that are not over yet.
-    cancelled: Vec<Instant>,
-}
-
-impl Armed {
-    /// Makes sure that the task is woken at `next`, or before. Returns `false` if that time has come already.
-    fn wake_at(&mut self, next: Instant, now: Instant, context: &mut Context<'_>) -> bool {
-        self.cancelled.retain(|at| *at > now);
-        while let Some((at, _)) =
-            self.timers.pop_if(|(at, _)| *at <= now || (*at < next && self.cancelled.len() < CANCELLED_MAX))
-        {
-            self.cancelled.extend(Some(at).filter(|at| *at > now));
-        }
-        if self.timers.last().is_some_and(|(at, _)| *at <= next) {
-            return true;
-        }
-        let mut timer = Timer::new(next - now);
-        let is_armed = Pin::new(&mut timer).poll(context).is_pending();
-        self.timers.push((next, timer));
-        is_armed
-    }
-}
-
-/// Wakes the sleepers of this executor for as long as it runs.
-async fn drive() {
-    let mut armed = Armed::default();
-    poll_fn(|context| {
-        SLEEPERS.with_borrow_mut(|sleepers| {
-            sleepers.driver.get_or_insert_with(|| context.waker().clone());
-            loop {
-                let now = Instant::now();
-                if sleepers.wake_due(now).is_none_or(|next| armed.wake_at(next, now, context)) {
-                    return Poll::<()>::Pending;
-                }
-            }
-        })
-    })
-    .await;
-}
-
 /// Yields to sockets, disk and timers between two slices of long work. The executor polls them only when no task is
-/// runnable, so the wake-up must come from glommio's own timer and not from the driver.
+/// runnable, so the wake-up must come from glommio's own timer and not from a task.
 pub(super) async fn between_slices() {
     Timer::new(BETWEEN_SLICES).await;
 }
@@ -165,6 +157,7 @@ mod tests {
     use std::task::Wake;
 
     use super::super::executor_builder;
+    use super::super::signal::Signal;
     use super::*;
 
     const HOUR: Duration = Duration::from_secs(3_600);
@@ -177,7 +170,11 @@ mod tests {
     }
 
     fn on_executor<F: Future<Output = ()> + 'static>(test: fn() -> F) {
-        executor_builder("timers", None, Duration::ZERO).spawn(test).unwrap().join().unwrap();
+        let run = move || async move {
+            start().unwrap();
+            test().await;
+        };
+        executor_builder("timers", None, Duration::ZERO).spawn(run).unwrap().join().unwrap();
     }
 
     #[test]
@@ -196,16 +193,45 @@ mod tests {
     }
 
     #[test]
-    fn glommio_holds_few_timers_even_if_none_is_really_cancelled() {
+    fn an_alarm_goes_off_once_at_the_time_that_was_set_last() {
         on_executor(|| async {
-            let (mut armed, now, context) = (Armed::default(), Instant::now(), &mut Context::from_waker(Waker::noop()));
-            for round in 0..10_000 {
-                assert!(armed.wake_at(now + 2 * HOUR, now, context), "the tick");
-                assert!(armed.wake_at(now + HOUR + Duration::from_micros(round), now, context), "an alarm");
+            let (rung, short) = (Signal::default(), Duration::from_millis(5));
+            let ring = rung.clone();
+            let alarm = Alarm::new(move || ring.raise()).unwrap();
+            for time in [short, short, Duration::ZERO] {
+                let begin = Instant::now();
+                alarm.set(Some(time), |time| time);
+                alarm.set(Some(time), |_| HOUR);
+                rung.wait().await;
+                assert!(begin.elapsed() >= time);
             }
-            assert_eq!((armed.timers.len(), armed.cancelled.len()), (2, CANCELLED_MAX));
-            assert!(armed.wake_at(now + 4 * HOUR, now + 3 * HOUR, context));
-            assert_eq!((armed.timers.len(), armed.cancelled.len()), (1, 0));
+            for later in [None, Some(HOUR), Some(Duration::MAX)] {
+                alarm.set(Some(Duration::ZERO), |time| time);
+                std::thread::sleep(short); // it has expired, but its task has not run
+                alarm.set(later, |time| time);
+                sleep(short).await;
+                assert!(futures_lite::future::poll_once(rung.wait()).await.is_none());
+            }
+        });
+    }
+
+    #[test]
+    fn long_work_in_slices_keeps_nobody_out() {
+        on_executor(|| async {
+            let others = Rc::new(Cell::new(0));
+            let count = Rc::clone(&others);
+            let _counting = glommio::spawn_local(async move {
+                loop {
+                    sleep(Duration::from_micros(100)).await;
+                    count.set(count.get() + 1);
+                }
+            });
+            for _ in 0..100 {
+                let begin = Instant::now();
+                while begin.elapsed() < Duration::from_micros(300) {}
+                between_slices().await;
+            }
+            assert!(others.get() > 20, "{} turns beside 100 slices", others.get());
         });
     }
 

@@ -11,8 +11,9 @@ use crate::nodes::NodeNews;
 use crate::recorder::ErrorKind;
 use crate::workload::LoadKind;
 
-/// A page is sent after this time, or when it has [`PAGE_OPERATIONS_MAX`] items.
-const PAGE_NS: u64 = 20_000_000;
+/// A page is sent after this time, or when it has [`PAGE_OPERATIONS_MAX`] items. Each page wakes the collector, which
+/// can delay a request.
+const PAGE_NS: u64 = 200_000_000;
 const PAGE_OPERATIONS_MAX: usize = 16_384;
 
 /// An operation that ended. Times are nanoseconds of the run's clock.

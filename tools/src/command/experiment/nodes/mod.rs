@@ -26,7 +26,7 @@ use news::News;
 use polling::{Received, ShardAddress, ShardPoller};
 
 /// How often the answers are collected. A thread that waited for them would have to be woken for each.
-const ROUND: Duration = Duration::from_millis(50);
+const ROUND: Duration = Duration::from_millis(100);
 /// How long the last answers may take.
 const LAST_PATIENCE: Duration = Duration::from_millis(800);
 /// The most answers that wait to be collected.

@@ -12,10 +12,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_lite::{AsyncReadExt, AsyncWriteExt};
-use glommio::io::DmaFile;
+use glommio::io::{DmaFile, PollableFd};
 use glommio::net::{TcpListener, TcpStream};
 use glommio::timer::sleep;
 use ringraft_engine::host::executor_builder;
+use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec};
 
 const ECHOES: u64 = 20_000;
 const FLUSHES: u64 = 2_000;
@@ -71,6 +72,20 @@ async fn flush(path: std::path::PathBuf, done: Rc<Cell<u64>>, progress: Arc<Atom
     done.set(done.get() + 1);
 }
 
+/// Waits as the host does, on a timer of the kernel.
+async fn tick(progress: &AtomicU64) {
+    let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK);
+    let timer = PollableFd::new(timer.expect("timerfd")).expect("pollable");
+    let once = Itimerspec { it_interval: Timespec::default(), it_value: Timespec { tv_sec: 0, tv_nsec: 2_000_000 } };
+    for _ in 0..TICKS {
+        rustix::time::timerfd_settime(timer.get_ref(), TimerfdTimerFlags::empty(), &once).expect("set");
+        while rustix::io::read(timer.get_ref(), &mut [0; 8]).is_err() {
+            timer.readable().await.expect("poll");
+        }
+        progress.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
 #[test]
 fn no_wake_is_lost_under_contention() {
     let stop = Arc::new(AtomicBool::new(false));
@@ -96,10 +111,7 @@ fn no_wake_is_lost_under_contention() {
             glommio::spawn_local(ask(address, Rc::clone(&done), Arc::clone(&counter))).detach();
         }
         glommio::spawn_local(flush(path, Rc::clone(&done), Arc::clone(&counter))).detach();
-        for _ in 0..TICKS {
-            sleep(Duration::from_millis(2)).await;
-            counter.fetch_add(1, Ordering::Relaxed);
-        }
+        tick(&counter).await;
         while done.get() < 3 {
             sleep(Duration::from_millis(5)).await;
         }

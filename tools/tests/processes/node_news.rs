@@ -84,7 +84,7 @@ fn a_pause_a_dead_leader_and_every_entry_are_told() {
         let load = Load::start(&cluster.file().endpoints(), 2, PATIENCE);
         (1..=3).for_each(|node| watch.wait_for_use(node));
         cluster.signal(paused, Signal::STOP).expect("it runs");
-        thread::sleep(Duration::from_millis(300));
+        thread::sleep(Duration::from_secs(1));
         cluster.signal(paused, Signal::CONT).expect("it runs");
         watch.wait_for(&format!("node {paused} did not answer for "));
         load.wait_for_more(50, PATIENCE);

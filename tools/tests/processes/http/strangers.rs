@@ -9,7 +9,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 
-use super::{PATIENCE, Reply, call, cluster, connect, exchange, get, http, send};
+use super::{Reply, call, cluster, connect, exchange, get, http, send};
 use crate::attacks::socket_from;
 use crate::harness::{TestCluster, eventually, shape};
 
@@ -133,16 +133,19 @@ fn too_many_requests_are_refused_at_once_and_probes_are_not() {
 #[test]
 fn clients_that_disconnect_leave_nothing_behind() {
     let (_cluster, address) = with(&["--http-requests-max=8"]);
-    for turn in 0..100 {
-        let mut stream = connect(&address);
-        let whole = b"PUT /kv/gone HTTP/1.1\r\nHost: x\r\nContent-Length: 13\r\n\r\n{\"value\":\"v\"}";
-        // Disconnect in the head, in the body, or before the reply.
-        stream.write_all(&whole[..[20, 60, whole.len()][turn % 3]]).unwrap();
+    // Less than the time after which the node gives a body up, which frees a place too.
+    let with_place = || eventually(Duration::from_secs(8), || begin_put(&address)).expect("a free place");
+    for _ in 0..30 {
+        // Disconnect in the head, in the body, and before the reply.
+        connect(&address).write_all(b"PUT /kv/k HTTP/1.1\r\n").unwrap();
+        with_place().write_all(&BODY[..5]).unwrap();
+        with_place().write_all(BODY).unwrap();
     }
-    // All request slots soon become free again: eight slow requests get one each.
-    let slow = [(); 8].map(|()| eventually(PATIENCE, || begin_put(&address)).expect("eight places"));
+    let slow = [(); 8].map(|()| with_place());
     slow.into_iter().for_each(finish_put);
 }
+
+const BODY: &[u8; 13] = b"{\"value\":\"v\"}";
 
 /// Sends the head of a put, and returns its connection if the node asks for the body: only then does it hold a place.
 /// Without that wait, a later request on another connection can overtake it.
@@ -156,7 +159,7 @@ fn begin_put(address: &str) -> Option<TcpStream> {
 }
 
 fn finish_put(mut stream: TcpStream) {
-    stream.write_all(b"{\"value\":\"v\"}").expect("it is open");
+    stream.write_all(BODY).expect("it is open");
     assert_eq!(Reply::read(&mut stream).expect("an answer").status, 200);
 }
 

@@ -87,10 +87,30 @@ fn pauses_begin_after_every_node_was_tried() {
     assert!(matches!(tick(&mut watcher, 20_000)[..], [Send(link, _)] if link == links[1]));
 }
 
+/// Lets `node` answer that it has forgotten the changes, and expects that the application hears nothing of it.
+#[track_caller]
+fn forgets(watcher: &mut Watcher, node: u64) {
+    let link = connects(watcher, node, 5);
+    watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
+    assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 5 }));
+}
+
 #[test]
-fn forgotten_changes_are_reported_and_the_watch_goes_on_behind_them() {
+fn changes_that_one_node_has_forgotten_come_from_another() {
     let mut watcher = watcher(1);
-    let link = connects(&mut watcher, 2, 5);
+    forgets(&mut watcher, 2);
+    let link = connects(&mut watcher, 3, 5);
+    watcher.receive(link, changes(8, &[7]), 0).unwrap();
+    assert!(matches!(&tick(&mut watcher, 0)[..], [_, Deliver(WatchMessage::Change(change), 8)] if change.index == 7));
+}
+
+#[test]
+fn changes_that_no_node_has_are_reported_and_the_watch_goes_on_behind_them() {
+    let mut watcher = watcher(1);
+    forgets(&mut watcher, 2);
+    let dead = connects(&mut watcher, 3, 5);
+    watcher.closed(dead, None, 0).unwrap();
+    let link = connects(&mut watcher, 1, 5);
     watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
     assert_eq!(watcher.poll_action(), Some(Deliver(WatchMessage::Compacted { group: 0, first_index: 40 }, 40)));
     assert!(matches!(&tick(&mut watcher, 0)[..], [Send(on, request)] if *on == link && request.from == 40));

@@ -253,6 +253,12 @@ impl Watcher {
                 let taken = group.progress.changes(number, next, &items, &mut messages);
                 taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
             }
+            // A replica that started from a snapshot lacks changes that the others may still have.
+            WatchEvent::Ended { end: WatchEnd::Compacted, .. }
+                if (group.attempts as usize) + 1 < self.info.nodes.len() =>
+            {
+                group.fail(self.info.nodes.len(), now_us);
+            }
             WatchEvent::Ended { end: WatchEnd::Compacted, index, .. } => {
                 group.link = None;
                 group.progress.compacted(number, index, &mut messages);

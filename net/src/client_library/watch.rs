@@ -1,7 +1,7 @@
 //! What a watch reports: every change of the keys with a prefix, across broken connections and leader changes.
 //!
 //! Invariants: each change is reported once, in the order of its group's log, whichever replica it comes from. There is no
-//! order between groups. If no replica has the next changes, the watch reports `Compacted`; it never skips them silently.
+//! order between groups. If the replicas lack changes, the watch reports `Compacted`; it never skips them silently.
 //! Of two changes of one key, the later one has the higher version.
 
 use crate::wire::items::{self, ItemsError, index_of_version};

@@ -38,8 +38,8 @@ impl WatchRequest {
 #[rkyv(derive(Clone, Copy, Debug))]
 #[repr(u8)]
 pub enum WatchEnd {
-    /// The requested changes are gone; `index` is the first entry still available. The client should read the keys
-    /// again and watch from there.
+    /// This replica has the changes only from `index` on. If no other has more, the client should read the keys again
+    /// and watch from there.
     Compacted = 1,
     /// The client read too slowly, and the next changes are no longer available.
     TooSlow = 2,

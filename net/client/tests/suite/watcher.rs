@@ -87,33 +87,50 @@ fn pauses_begin_after_every_node_was_tried() {
     assert!(matches!(tick(&mut watcher, 20_000)[..], [Send(link, _)] if link == links[1]));
 }
 
-/// Lets `node` answer that it has forgotten the changes, and expects that the application hears nothing of it.
+/// Answers that a node has the changes only from `first` on, and expects that the application hears nothing of it.
 #[track_caller]
-fn forgets(watcher: &mut Watcher, node: u64) {
-    let link = connects(watcher, node, 5);
-    watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
+fn lacks(watcher: &mut Watcher, link: WatchLinkId, first: u64) {
+    watcher.receive(link, ended(WatchEnd::Compacted, first), 0).unwrap();
     assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 5 }));
 }
 
 #[test]
-fn changes_that_one_node_has_forgotten_come_from_another() {
+fn changes_that_one_node_lacks_come_from_another_also_after_failures() {
     let mut watcher = watcher(1);
-    forgets(&mut watcher, 2);
-    let link = connects(&mut watcher, 3, 5);
+    for node in [2, 3] {
+        let link = connects(&mut watcher, node, 5);
+        watcher.closed(link, None, 0).unwrap();
+    }
+    let link = connects(&mut watcher, 1, 5);
+    lacks(&mut watcher, link, 40);
+    let link = connects(&mut watcher, 2, 5);
     watcher.receive(link, changes(8, &[7]), 0).unwrap();
     assert!(matches!(&tick(&mut watcher, 0)[..], [_, Deliver(WatchMessage::Change(change), 8)] if change.index == 7));
+    watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
+    assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 8 }), "a later gap has a search of its own");
 }
 
 #[test]
-fn changes_that_no_node_has_are_reported_and_the_watch_goes_on_behind_them() {
-    let mut watcher = watcher(1);
-    forgets(&mut watcher, 2);
-    let dead = connects(&mut watcher, 3, 5);
-    watcher.closed(dead, None, 0).unwrap();
-    let link = connects(&mut watcher, 1, 5);
-    watcher.receive(link, ended(WatchEnd::Compacted, 40), 0).unwrap();
-    assert_eq!(watcher.poll_action(), Some(Deliver(WatchMessage::Compacted { group: 0, first_index: 40 }, 40)));
-    assert!(matches!(&tick(&mut watcher, 0)[..], [Send(on, request)] if *on == link && request.from == 40));
+fn the_smallest_gap_is_reported_however_long_a_node_is_silent() {
+    let mut watcher = watcher(1).with_patience(1);
+    let [_, best] = [(2, 40), (3, 10)].map(|(node, first)| {
+        let link = connects(&mut watcher, node, 5);
+        lacks(&mut watcher, link, first);
+        link
+    });
+    let frozen = connects(&mut watcher, 1, 5);
+    watcher.closed(frozen, None, 6_000_000).unwrap();
+    // The node forgets more meanwhile. That starts no new search, which the watch would lose again.
+    for (from, first_index) in [(5, 11), (11, 12)] {
+        assert!(
+            matches!(&tick(&mut watcher, 6_000_000)[..], [Send(on, request)] if *on == best && request.from == from)
+        );
+        watcher.receive(best, ended(WatchEnd::Compacted, first_index), 6_000_000).unwrap();
+        assert_eq!(
+            watcher.poll_action(),
+            Some(Deliver(WatchMessage::Compacted { group: 0, first_index }, first_index))
+        );
+    }
 }
 
 #[test]

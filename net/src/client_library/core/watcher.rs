@@ -71,15 +71,36 @@ struct WatchedGroup {
     failing_since_us: Option<u64>,
     /// The node to ask, as an offset from the leader in the list of nodes.
     skip: usize,
+    /// Set from a node's `Compacted` until the next changes.
+    search: Option<Search>,
+}
+
+/// One round over the nodes for changes that one of them lacks, as it does after a restart or a received snapshot.
+#[derive(Debug)]
+struct Search {
+    unasked: usize,
+    /// The lowest first index that a node has named, and the `skip` of that node.
+    best: (u64, usize),
 }
 
 impl WatchedGroup {
+    /// Moves a search to the next node, or after the last one back to the best. Returns whether one was under way.
+    fn search_on(&mut self) -> bool {
+        let Some(search) = self.search.as_mut().filter(|search| search.unasked > 0) else { return false };
+        search.unasked -= 1;
+        (self.link, self.skip) = (None, if search.unasked > 0 { self.skip + 1 } else { search.best.1 });
+        true
+    }
+
     fn is_due(&self, now_us: u64) -> bool {
         self.link.is_none() && self.retry_at_us <= now_us
     }
 
     /// Moves on to the next node. Returns whether every node has been tried.
     fn fail(&mut self, nodes: usize, now_us: u64) -> bool {
+        if self.search_on() {
+            return false;
+        }
         (self.link, self.skip) = (None, self.skip + 1);
         self.failing_since_us.get_or_insert(now_us);
         // The first round over the nodes has no pauses.
@@ -140,7 +161,15 @@ impl Watcher {
     pub fn new(info: ClusterInfo, prefix: Vec<u8>, from: &WatchFrom, now_us: u64) -> Self {
         let watched = |group| {
             let progress = WatchProgress::new(from.of_group(group));
-            WatchedGroup { progress, link: None, retry_at_us: now_us, attempts: 0, failing_since_us: None, skip: 0 }
+            WatchedGroup {
+                progress,
+                link: None,
+                retry_at_us: now_us,
+                attempts: 0,
+                failing_since_us: None,
+                skip: 0,
+                search: None,
+            }
         };
         Self {
             groups: (0..info.groups).map(watched).collect(),
@@ -249,19 +278,18 @@ impl Watcher {
         let mut messages = Vec::new();
         match event {
             WatchEvent::Changes { next, items, .. } => {
-                (group.attempts, group.failing_since_us) = (0, None);
+                (group.attempts, group.failing_since_us, group.search) = (0, None, None);
                 let taken = group.progress.changes(number, next, &items, &mut messages);
                 taken.map_err(|error| ClientError::BadRequest { message: error.to_string() })?;
             }
-            // A replica that started from a snapshot lacks changes that the others may still have.
-            WatchEvent::Ended { end: WatchEnd::Compacted, .. }
-                if (group.attempts as usize) + 1 < self.info.nodes.len() =>
-            {
-                group.fail(self.info.nodes.len(), now_us);
-            }
             WatchEvent::Ended { end: WatchEnd::Compacted, index, .. } => {
-                group.link = None;
-                group.progress.compacted(number, index, &mut messages);
+                (group.link, group.attempts, group.failing_since_us) = (None, 0, None);
+                let here = (index, group.skip);
+                let search = group.search.get_or_insert(Search { unasked: self.info.nodes.len(), best: here });
+                search.best = search.best.min(here);
+                if !group.search_on() {
+                    group.progress.compacted(number, index, &mut messages);
+                }
             }
             WatchEvent::Ended { end: WatchEnd::TooSlow, .. } => group.link = None,
             WatchEvent::Ended { end: WatchEnd::BadRequest, message, .. } => {

@@ -13,6 +13,7 @@ use std::mem::ManuallyDrop;
 use std::os::fd::OwnedFd;
 use std::pin::Pin;
 use std::rc::{Rc, Weak};
+use std::sync::Once;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,15 @@ use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, 
 const SLEEP_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// Must exceed the time between creating a timer and polling it: a timer that has already expired does not yield.
 const BETWEEN_SLICES: Duration = Duration::from_micros(20);
+
+/// Waits until a timer or an epoll set is readable. It may end early: the caller then finds nothing, and waits again.
+pub(super) async fn readable(descriptor: &PollableFd<OwnedFd>) {
+    static REPORTED: Once = Once::new();
+    if let Err(error) = descriptor.readable().await {
+        REPORTED
+            .call_once(|| tracing::warn!(%error, "io_uring cannot wait for a timer or for clients; it tries again"));
+    }
+}
 
 /// A timeout that can be set again. It costs nothing while it stays as it is.
 pub(super) struct Alarm<T> {
@@ -42,7 +52,7 @@ impl<T: Copy + PartialEq + 'static> Alarm<T> {
         let watch = async move {
             loop {
                 // After an error, or if the alarm was set again meanwhile, the read finds nothing.
-                _ = watched.timer.readable().await;
+                readable(&watched.timer).await;
                 if rustix::io::read(watched.timer.get_ref(), &mut [0; 8]).is_ok() {
                     watched.at.set(None);
                     ring();

@@ -50,7 +50,7 @@ impl SocketSet {
     /// Waits until a socket has input, or has ended. The task must wait for nothing else meanwhile: glommio keeps one
     /// more waker for each poll, until the wait is over.
     pub(super) async fn readable(&self) {
-        _ = self.epoll.readable().await; // after an error the caller finds nothing, and waits again
+        crate::host::timers::readable(&self.epoll).await;
     }
 
     /// Wakes the readers of the sockets that have input. Returns whether there are any.

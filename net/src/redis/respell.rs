@@ -101,7 +101,6 @@ fn integer(word: &[u8]) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use proptest::test_runner::RngSeed;
 
     use super::*;
 
@@ -135,7 +134,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(46), ..ProptestConfig::default() })]
         #[test]
         fn name_and_keys_stay_and_once_is_enough(
             name in prop::sample::select(words("GETRANGE ZRANGE ZREVRANGE ZRANGESTORE ZCOUNT ZRANGEBYSCORE")),

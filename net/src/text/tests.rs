@@ -1,7 +1,6 @@
 //! Tests that a text is the same however it was saved.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -96,7 +95,6 @@ fn what_copying_leaves_is_named_with_its_line() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn lines_are_the_same_however_they_are_saved_and_cut(

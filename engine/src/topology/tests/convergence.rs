@@ -301,13 +301,8 @@ impl World {
     }
 }
 
-/// The number of cases. For a longer run, use `PROPTEST_CASES=2000 cargo test ...`.
-fn cases() -> u32 {
-    std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(40)
-}
-
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(cases()))]
+    #![proptest_config(ProptestConfig::with_cases(40))]
 
     #[test]
     fn the_controller_comes_to_rest_where_the_ring_wants_it(

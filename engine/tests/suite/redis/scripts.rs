@@ -1,7 +1,6 @@
 //! Scripts on the same keys take turns, share requests, and lose to other writes at most once.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 use ringraft_access::Access;
 
 use super::{Client, key};
@@ -108,7 +107,7 @@ fn scripts_that_share_a_request_have_the_rights_and_limits_of_their_own_users() 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(46), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
     fn every_increment_counts_once_whatever_happens_between_a_run_and_its_entry(
         steps in prop::collection::vec((0..4_usize, 0..4_usize), 1..30),

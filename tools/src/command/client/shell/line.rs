@@ -181,7 +181,6 @@ pub(crate) fn completions(typed: &str) -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use proptest::test_runner::RngSeed;
 
     use super::*;
 
@@ -204,7 +203,6 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
         fn quoting_says_any_key_and_value(key in "[aü \t\"'\\\\#$]{1,6}", value in "[aü \t\"'\\\\#$]{0,6}") {

@@ -2,7 +2,6 @@
 
 use clap::Parser;
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -257,7 +256,7 @@ fn tricky(parts: std::ops::Range<usize>) -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3_000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig::with_cases(3_000))]
 
     #[test]
     fn an_export_comes_back_exactly(pairs in prop::collection::vec((tricky(1..4), tricky(0..4)), 1..4)) {

@@ -278,7 +278,7 @@ pub(crate) fn quorum_grants_lease(core: &RaftCore, now_us: u64, end_us: impl Fn(
 // Quiescence
 
 /// A leader is idle, and may quiesce, when nothing is pending and every member holds the whole log and has answered the
-/// last read round.
+/// last read round. No member may be left out of new entries either: that ends with a tick, which the stand-in skips.
 #[inline]
 pub(crate) fn leader_is_idle(core: &RaftCore, leader: &Leader) -> bool {
     let Leader { peers, heartbeat_due, reads, transfer, left_joint, .. } = leader;
@@ -287,5 +287,6 @@ pub(crate) fn leader_is_idle(core: &RaftCore, leader: &Leader) -> bool {
     let has_all = |peer: &Progress| {
         peer.match_index == last_index && peer.is_idle() && peer.read_sequence == reads.closed_sequence
     };
-    !waits && core.commit_index >= last_index && !core.memberships.current().is_joint() && peers.iter().all(has_all)
+    let is_settled = core.commit_index >= last_index && !core.memberships.current().is_joint();
+    !waits && is_settled && !core.leaves_out_any() && peers.iter().all(has_all)
 }

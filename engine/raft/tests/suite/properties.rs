@@ -286,13 +286,30 @@ fn play(mut cluster: Cluster, events: &[(Event, u8)]) {
     cluster.oracle.logs_match(&cluster.nodes.values());
 }
 
-fn config() -> ProptestConfig {
-    let cases = std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(128);
-    ProptestConfig { cases, failure_persistence: None, max_shrink_iters: 4000, ..ProptestConfig::default() }
+fn joint_group_with_a_learner(seed: u64) -> Cluster {
+    let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
+    let membership = Membership::with(ids(&[1, 2, 3]), ids(&[2, 3, 4]), ids(&[5]));
+    Cluster::with(&membership, |id| small_config(id, seed))
+}
+
+#[test]
+fn a_leader_that_leaves_a_member_out_stays_awake() {
+    use Event::*;
+    let events = [
+        (TickAll(2), 0),
+        (ToQuorum(Some(0)), 0),
+        (TickAll(9), 27),
+        (Propose(1), 0),
+        (Deliver(0), 11),
+        (Compact(1, 26447), 0),
+        (ProposeTo(2, 1), 21),
+        (Tick(1), 0),
+    ];
+    play(joint_group_with_a_learner(12_630_425_075_298_436_298), &events);
 }
 
 proptest! {
-    #![proptest_config(config())]
+    #![proptest_config(ProptestConfig { cases: 128, max_shrink_iters: 4000, ..ProptestConfig::default() })]
 
     #[test]
     fn three_nodes_stay_safe_and_converge(seed: u64, events in prop::collection::vec(event(3), 1..500)) {
@@ -323,8 +340,6 @@ proptest! {
         seed: u64,
         events in prop::collection::vec(event(5), 1..400),
     ) {
-        let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
-        let membership = Membership::with(ids(&[1, 2, 3]), ids(&[2, 3, 4]), ids(&[5]));
-        play(Cluster::with(&membership, |id| small_config(id, seed)), &events);
+        play(joint_group_with_a_learner(seed), &events);
     }
 }

@@ -5,6 +5,7 @@
 //! Deliberately absent: long quiescence, which has its own test file; the cluster's own cores stay awake.
 
 use ringraft_raft::{Message, NodeId, QuiescedStep, RaftCore, Ready};
+use similar_asserts::SimpleDiff;
 
 /// Takes a core's messages, and asserts that its `ready` holds nothing else.
 pub fn said(core: &mut RaftCore) -> Vec<(NodeId, Message)> {
@@ -17,7 +18,10 @@ pub fn said(core: &mut RaftCore) -> Vec<(NodeId, Message)> {
 pub fn assert_same(mut awake: RaftCore, mut slept: RaftCore) {
     assert_eq!(said(&mut awake), [], "all was said");
     assert_eq!(said(&mut slept), [], "all messages were sent while quiesced");
-    assert_eq!(format!("{awake:?}"), format!("{slept:?}"));
+    if format!("{awake:?}") != format!("{slept:?}") {
+        let (awake, slept) = (format!("{awake:#?}"), format!("{slept:#?}"));
+        panic!("{}", SimpleDiff::from_str(&awake, &slept, "awake", "quiesced"));
+    }
 }
 
 /// Picks a sample of states to check, because comparing is slow.

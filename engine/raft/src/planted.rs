@@ -3,7 +3,7 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::{Mutant, is_active};
+use ringraft_mutants::internal::{Mutant, is_active};
 
 use crate::{
     core::{Outbox, RaftCore},
@@ -252,6 +252,11 @@ pub(crate) fn quorum_grants_lease(core: &RaftCore, now_us: u64, end_us: impl Fn(
 // Quiescence
 
 pub(crate) fn leader_is_idle(core: &RaftCore, leader: &Leader) -> bool {
+    if is_active(Mutant::IdleWhileMemberLags) {
+        let mut alone = leader.clone();
+        alone.peers.clear();
+        return sound::leader_is_idle(core, &alone);
+    }
     // A quiesced leader would stamp its heartbeats with the host's clock, not with the clock of this bug.
     !is_active(Mutant::LeaseIgnoresPauses) && sound::leader_is_idle(core, leader)
 }

@@ -25,9 +25,12 @@
 //! `checkers/mod.rs` lists the checkers and their properties.
 
 mod checkers;
+mod compat;
 mod disk;
 mod events;
 pub mod history;
+#[doc(hidden)]
+pub mod internal;
 pub mod kit;
 pub mod linearizability;
 pub mod matrix;

@@ -3,10 +3,10 @@
 //! It needs a build with the feature `mutants`.
 //! Invariant: one mutant is active at a time, for all threads. The unmutated code must pass the same seeds.
 
-pub use ringraft_mutants::Mutant;
-use ringraft_mutants::activate;
+use ringraft_mutants::internal::{Mutant as Listed, activate};
 
 use crate::checkers::Violation;
+pub use crate::compat::mutation::{Mutant, score};
 use crate::run_seed;
 use crate::runner::{Campaign, campaign};
 use crate::trace::TraceMode;
@@ -30,8 +30,9 @@ pub struct Score {
 }
 
 /// Searches for one mutant from every start.
+#[doc(hidden)]
 #[must_use]
-pub fn score(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
+pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
     activate(Some(mutant));
     let mut needed = Vec::new();
     let mut caught_by = Vec::new();

@@ -4,7 +4,7 @@
 mod sound;
 
 use ringraft_access::Access;
-use ringraft_mutants::{Mutant, is_active};
+use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::wire::{Condition, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 

@@ -3,7 +3,7 @@
 use crate::source::SourceFile;
 
 /// The file that declares the mutants.
-const LIST: &str = "engine/mutants/src/lib.rs";
+const LIST: &str = "engine/mutants/src/internal.rs";
 /// The only way for a crate to depend on the list.
 const DEPENDENCY: &str = "ringraft-mutants = { workspace = true, optional = true }";
 
@@ -13,7 +13,9 @@ fn is_planted(file: &SourceFile) -> bool {
 
 /// Only `planted.rs` files, the list and the `runners` name a mutant.
 pub(crate) fn only_in_planted_files(files: &[SourceFile], runners: &[&str]) -> Vec<String> {
-    let may = |file: &SourceFile| is_planted(file) || file.path == LIST || runners.contains(&file.path.as_str());
+    let may = |file: &SourceFile| {
+        is_planted(file) || file.is_under(&["engine/mutants/"]) || runners.contains(&file.path.as_str())
+    };
     let names_one = |file: &SourceFile| file.words.contains("Mutant") || file.words.contains("ringraft_mutants");
     let broken = files.iter().filter(|file| names_one(file) && !may(file));
     broken.map(|file| format!("{}: a mutant belongs in a planted.rs", file.path)).collect()

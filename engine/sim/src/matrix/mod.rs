@@ -42,6 +42,7 @@ pub use self::report::{CaseCounts, CaseOutcome, FullReport, MatrixReport, Matrix
 use self::report::{Ending, VIOLATIONS_MAX};
 pub use self::scenario::ClusterEnding;
 use self::scenario::{CrashScenario, KilledReplica};
+pub use crate::compat::run;
 
 /// How much of the matrix to run.
 #[derive(Clone, Copy, Debug)]
@@ -66,15 +67,7 @@ struct ReplicaFindings {
     violation_count: u64,
 }
 
-/// Runs the whole matrix.
-///
-/// # Errors
-/// The undamaged cluster does not do what it should.
-pub fn run(options: &MatrixOptions) -> Result<MatrixReport, String> {
-    run_full(options).map(|report| report.matrix)
-}
-
-/// Like [`run`], and tells which cases were repaired.
+/// Runs the whole matrix, and tells which cases were repaired.
 ///
 /// # Errors
 /// The undamaged cluster does not do what it should.

@@ -245,7 +245,8 @@ mod mutants {
 #[cfg(feature = "mutants")]
 mod mutants {
     use anyhow::Result;
-    use ringraft_sim::mutation::{Mutant, score, unmutated};
+    use ringraft_sim::internal::{Mutant, search_for};
+    use ringraft_sim::mutation::unmutated;
     use serde_json::json;
 
     use super::{CommandOutcome, Sim, Usage, jobs, table};
@@ -261,7 +262,7 @@ mod mutants {
         let wanted =
             |mutant: &&Mutant| arguments.only.is_empty() || arguments.only.iter().any(|name| name == mutant.name());
         for mutant in Mutant::ALL.iter().filter(wanted) {
-            let score = score(*mutant, arguments.seeds_max, jobs);
+            let score = search_for(*mutant, arguments.seeds_max, jobs);
             eprintln!("{}: {}", score.mutant, score.caught_by.first().map_or("survived", String::as_str));
             scores.push(score);
         }

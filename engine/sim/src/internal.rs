@@ -1,0 +1,7 @@
+//! What only the other crates of this repository use. It is no part of the promise.
+
+#[cfg(feature = "mutants")]
+pub use ringraft_mutants::internal::Mutant;
+
+#[cfg(feature = "mutants")]
+pub use crate::mutation::search_for;

@@ -9,7 +9,7 @@
 //! buffer ─── bytes of a connection                socket, glommio ── options, connections
 //! redis ──── Redis commands and replies           keys ──── bounds of key ranges
 //! pending ── connections in their handshake       text ──── files that people save, as text
-//! client_library ── the client                    client ── its interface of release e249d82
+//! client_library ── the client                    compat ── what only releases need
 //! ```
 //!
 //! Invariants: `frame`, `wire`, `handshake` and `link` use no I/O, clock or ambient randomness. Bytes from a socket
@@ -20,18 +20,20 @@
 //! Only the feature `glommio` needs io_uring, and only the engine turns it on.
 
 pub mod buffer;
-pub mod client;
 pub mod client_library;
+mod compat;
+mod excerpt;
 pub mod frame;
 #[cfg(feature = "glommio")]
 pub mod glommio;
 pub mod handshake;
+#[doc(hidden)]
+pub mod internal;
 pub mod keys;
 pub mod limits;
 pub mod link;
 pub mod pending;
 pub mod redis;
-mod retired;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod slots;
@@ -39,6 +41,8 @@ pub mod socket;
 pub mod text;
 pub mod tls;
 pub mod wire;
+
+pub use compat::client;
 
 /// Two lower-case hexadecimal digits for each byte.
 #[must_use]

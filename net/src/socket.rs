@@ -19,6 +19,8 @@ use std::{
     time::Duration,
 };
 
+pub use crate::compat::Options;
+
 /// The source that an address counts as. For IPv6 this is its /64 prefix, since one owner controls all of it.
 #[must_use]
 pub fn source(address: IpAddr) -> IpAddr {
@@ -45,9 +47,6 @@ pub struct SocketOptions {
     /// `SO_RCVBUF`; `None`: the kernel tunes it.
     pub receive_buffer_bytes: Option<usize>,
 }
-
-/// The name of [`SocketOptions`] in release e249d82.
-pub type Options = SocketOptions;
 
 impl Default for SocketOptions {
     fn default() -> Self {

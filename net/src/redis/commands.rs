@@ -4,6 +4,7 @@
 //! two releases must execute it identically. A new command needs a new peer protocol version, and a leader accepts
 //! it only when all members understand it. A wrong result is corrected before the log, in [`super::respell`].
 
+use super::added::AddedVerb;
 use super::command::{Strings, Words, strings};
 
 /// Longest name of a command.
@@ -178,6 +179,9 @@ pub struct Command {
     pub verb: Verb,
     /// The peer protocol version that introduced the command.
     pub since: u16,
+    /// What it is, if `verb` only resembles it.
+    #[doc(hidden)]
+    pub added: Option<AddedVerb>,
     class: Class,
     /// The reply reveals no values, so write permission without read permission is enough.
     is_blind: bool,
@@ -218,6 +222,10 @@ impl Command {
         Self { since, ..self }
     }
 
+    const fn added(self, verb: AddedVerb, since: u16) -> Self {
+        Self { added: Some(verb), since, ..self }
+    }
+
     /// The command's class, given its arguments.
     pub fn class<'a>(&self, words: impl Iterator<Item = &'a [u8]>) -> Class {
         let is_exchange = self.verb == Verb::Set && returns_value(words);
@@ -247,12 +255,17 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
 static ONCE: Command = write("once", 5, ONE, Verb::Once).since(6);
 
 /// `FLUSHKEYS` is `FLUSHALL`, but keeps the answers of `ONCE`. It is hidden from Redis clients and scripts.
-pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).since(7);
+pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).added(AddedVerb::FlushKeys, 7);
+
+/// The commands that replicas execute, but that Redis clients and scripts do not see. They are written in upper case.
+static HIDDEN: &[&Command] = &[&FLUSH_KEYS];
 
 /// Like [`find`], for a command that a replica executes.
 #[must_use]
 pub fn find_logged(name: &[u8]) -> Option<&'static Command> {
-    find(name).or_else(|| (name == b"FLUSHKEYS").then_some(&FLUSH_KEYS))
+    let is_named =
+        |command: &&Command| command.name.bytes().map(|byte| byte.to_ascii_uppercase()).eq(name.iter().copied());
+    find(name).or_else(|| HIDDEN.iter().copied().find(is_named))
 }
 
 fn find_any(name: &[u8]) -> Option<&'static Command> {
@@ -332,20 +345,20 @@ const PAIRS: (i32, i32, i32) = (1, -1, 2);
 const GROUP: (i32, i32, i32) = (0, 0, 0);
 
 const fn read(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Read, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Read, is_blind: false }
 }
 
 /// A write whose reply reveals no values.
 const fn blind(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Write, is_blind: true }
+    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Write, is_blind: true }
 }
 
 const fn write(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Write, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Write, is_blind: false }
 }
 
 const fn exchange(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, class: Class::Exchange, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 5, added: None, class: Class::Exchange, is_blind: false }
 }
 
 /// All commands, sorted by name.

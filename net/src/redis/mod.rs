@@ -10,6 +10,7 @@
 //! Invariants: no input causes a panic; a command parses the same however the stream was split; the content of a reply
 //! can never split it in two.
 
+pub(crate) mod added;
 mod answer;
 pub mod collection;
 mod command;

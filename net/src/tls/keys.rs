@@ -96,6 +96,7 @@ pub struct Dialing {
     pub(super) client: Arc<ClientConfig>,
     /// The token to present if there is no certificate.
     pub(super) token: Option<Token>,
+    left_out: Arc<[String]>,
 }
 
 impl Dialing {
@@ -104,9 +105,17 @@ impl Dialing {
     /// # Errors
     /// [`KeysError`]
     pub fn with_token(cluster: [u8; 16], authorities: &Path, token: Token) -> Result<Self, KeysError> {
-        let (known, _) = read_authorities(authorities)?;
+        let mut left_out = Vec::new();
+        let (known, _) = read_authorities(authorities, &mut left_out)?;
         let client = dialing(cluster, &known, None).map_err(|error| content(authorities, error))?;
-        Ok(Self { cluster, client: Arc::new(client), token: Some(token) })
+        Ok(Self { cluster, client: Arc::new(client), token: Some(token), left_out: left_out.into() })
+    }
+
+    /// A warning for each certificate in its files that cannot be read.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn left_out(&self) -> &[String] {
+        &self.left_out
     }
 }
 
@@ -149,27 +158,39 @@ impl Keys {
     /// # Errors
     /// [`KeysError`], also if the key does not match the certificate or no trusted authority signed it.
     pub fn read(cluster: [u8; 16], files: &Files) -> Result<Self, KeysError> {
-        let (authorities, mut known) = read_authorities(&files.authorities)?;
-        let chain = read(&files.certificate, pem::certificates)?;
+        let mut left_out = Vec::new();
+        let (authorities, mut known) = read_authorities(&files.authorities, &mut left_out)?;
+        let chain = read_certificates(&files.certificate, &mut left_out)?;
         if chain.len() > 1 + BETWEEN_MAX {
             let problem = format!("there are more than {} certificates in it", 1 + BETWEEN_MAX);
             return Err(content(&files.certificate, problem));
         }
         check_private(&files.key)?;
         let key = read_key(&files.key)?;
+        // A certificate that was left out is the likely cause.
+        let unusable = |problem: &str| {
+            content(&files.certificate, left_out.iter().fold(problem.to_owned(), |all, one| all + ". " + one))
+        };
         let examined = examine(&chain, &known, provider().signature_verification_algorithms.all)
-            .map_err(|problem| content(&files.certificate, problem))?;
+            .map_err(|problem| unusable(&problem))?;
         let own = chain[0].clone();
         let takes_tokens = Arc::<AtomicBool>::default();
-        let wrong = |error| content(&files.certificate, error);
+        let wrong = |error: String| unusable(&error);
         let client = dialing(cluster, &authorities, Some((&chain, &key))).map_err(wrong)?;
         let server = accepting(cluster, &authorities, &chain, &key, &takes_tokens).map_err(wrong)?;
         let mut http = server.clone();
         http.alpn_protocols = HTTP_PROTOCOLS.map(Vec::from).to_vec();
         let (server, http) = (Arc::new(server), Arc::new(http));
-        let dialing = Dialing { cluster, client: Arc::new(client), token: None };
+        let dialing = Dialing { cluster, client: Arc::new(client), token: None, left_out: left_out.into() };
         known.extend(chain);
         Ok(Self { server, http, dialing, takes_tokens, own, read: known, examined })
+    }
+
+    /// See [`Dialing::left_out`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn left_out(&self) -> &[String] {
+        self.dialing.left_out()
     }
 
     /// When the certificate, an intermediate one or their authority expires, whichever is first; in Unix seconds.
@@ -272,9 +293,19 @@ pub fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, KeysError> {
     read(path, pem::key)
 }
 
+/// The certificates in a file. Adds a warning to `left_out` for each that cannot be read.
+fn read_certificates(path: &Path, left_out: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, KeysError> {
+    let (found, problems) = read(path, pem::certificates)?;
+    left_out.extend(problems.iter().map(|problem| format!("{}: a certificate is left out: {problem}", path.display())));
+    Ok(found)
+}
+
 /// The authorities in a file, and their certificates.
-fn read_authorities(path: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer<'static>>), KeysError> {
-    let (mut authorities, known) = (RootCertStore::empty(), read(path, pem::certificates)?);
+fn read_authorities(
+    path: &Path,
+    left_out: &mut Vec<String>,
+) -> Result<(Arc<RootCertStore>, Vec<CertificateDer<'static>>), KeysError> {
+    let (mut authorities, known) = (RootCertStore::empty(), read_certificates(path, left_out)?);
     for authority in known.clone() {
         authorities.add(authority).map_err(|error| content(path, error))?;
     }

@@ -1,12 +1,16 @@
 //! Reads certificates and keys from PEM files, and says what a file is if it is something else.
 //!
-//! Invariant: a certificate in a file is either read, or is an error that names its line.
+//! Invariant: a certificate in a file is either read, or left out with a remark that names its line.
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 
 use crate::text;
 
 const BEGIN: &str = "-----BEGIN ";
+/// Longer than every label in use.
+const LABEL_CHARS_MAX: usize = 64;
+/// Of the certificates that are left out, this many are named.
+const LEFT_OUT_MAX: usize = 4;
 
 /// One block of a PEM file, up to the next.
 struct Section {
@@ -46,7 +50,7 @@ fn sections(file: &[u8]) -> Vec<Section> {
                 let is_label = |letter: &char| letter.is_ascii_uppercase() || letter.is_ascii_digit() || *letter == ' ';
                 sections.push(Section {
                     line,
-                    label: label.chars().take_while(is_label).collect(),
+                    label: label.chars().take_while(is_label).take(LABEL_CHARS_MAX).collect(),
                     text: String::new(),
                 });
             }
@@ -58,18 +62,27 @@ fn sections(file: &[u8]) -> Vec<Section> {
     sections
 }
 
-/// The certificates of a file: at least one.
-pub(super) fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+/// The certificates of a file, at least one, and for each that cannot be read the reason.
+pub(super) fn certificates(file: &[u8]) -> Result<(Vec<CertificateDer<'static>>, Vec<String>), String> {
     let sections = sections(file);
-    if let Some(Section { line, label, .. }) = sections.iter().find(|section| section.label.ends_with(" CERTIFICATE")) {
-        return Err(format!("line {line} has `BEGIN {label}`; convert that one with `openssl x509 -in FILE -out NEW`"));
+    let (mut found, mut left_out) = (Vec::new(), Vec::new());
+    for section @ Section { line, label, .. } in &sections {
+        if label == "CERTIFICATE" {
+            match section.parse::<CertificateDer<'static>>(|der| der) {
+                Ok(certificate) => found.push(certificate),
+                Err(problem) => left_out.push(problem),
+            }
+        } else if label.ends_with(" CERTIFICATE") {
+            left_out.push(format!(
+                "line {line} has `BEGIN {label}`; convert that one with `openssl x509 -in FILE -out NEW`"
+            ));
+        }
     }
-    let found = sections
-        .iter()
-        .filter(|section| section.label == "CERTIFICATE")
-        .map(|section| section.parse::<CertificateDer<'static>>(|der| der));
-    let found: Vec<_> = found.collect::<Result<_, _>>()?;
-    if found.is_empty() { Err(instead("certificate", "x509", file, &sections)) } else { Ok(found) }
+    left_out.truncate(LEFT_OUT_MAX);
+    if found.is_empty() {
+        return Err(left_out.into_iter().next().unwrap_or_else(|| instead("certificate", "x509", file, &sections)));
+    }
+    Ok((found, left_out))
 }
 
 /// The first private key of a file.

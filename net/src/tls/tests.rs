@@ -323,3 +323,29 @@ fn a_file_of_another_kind_is_named_as_such() {
         fs::write(path, good).unwrap();
     }
 }
+
+#[test]
+fn a_certificate_that_cannot_be_read_is_left_out_with_a_warning() {
+    let (authority, other) = (Authority::new("kept"), Authority::new("left-out"));
+    let (files, _) = of_company(&authority, &[], [30, 20, 10]);
+    let pem = other.issuer.pem();
+    let unreadable = [
+        (pem.replace("CERTIFICATE", "TRUSTED CERTIFICATE"), "`BEGIN TRUSTED CERTIFICATE`"),
+        (pem.replace('\n', " ") + "\n", "has lost its line breaks"),
+        (format!("{}\n", &pem[..100]), "not whole"),
+    ];
+    for path in [&files.authorities, &files.certificate] {
+        let good = fs::read_to_string(path).unwrap();
+        for (bad, says) in &unreadable {
+            for text in [format!("{bad}{good}"), format!("{good}{bad}")] {
+                fs::write(path, text).unwrap();
+                let keys = Keys::read(CLUSTER, &files).unwrap();
+                assert!(matches!(keys.left_out(), [warning] if warning.contains(says)), "{:?}", keys.left_out());
+                let of_other =
+                    Files { authorities: files.authorities.clone(), ..of_company(&other, &[], [30, 20, 10]).0 };
+                assert!(Keys::read(CLUSTER, &of_other).is_err(), "what is left out is not trusted");
+            }
+        }
+        fs::write(path, good).unwrap();
+    }
+}

@@ -43,6 +43,7 @@ mod reply;
 mod report;
 mod request;
 mod session;
+pub(crate) mod tagged;
 mod watch;
 
 pub use admin::{AdminRefusal, AdminReply, AdminRequest, EntryTimes, view_admin_reply, view_admin_request};

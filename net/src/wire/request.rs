@@ -8,7 +8,6 @@
 //! It neither routes nor queues requests.
 
 use super::archive::{self, AsVec, WireError};
-use super::session::PROTOCOL_VERSION;
 use crate::{
     frame::{self, FrameKind},
     redis::{commands, respell},
@@ -450,12 +449,16 @@ impl ArchivedRequest {
         matches!(self.operations.last(), Some(ArchivedOperation::Command { .. }))
     }
 
-    /// Whether the request has a command that nodes of the protocol version before this one do not understand.
+    /// The peer protocol version that introduced the newest of its commands; 0 if it has none.
+    #[doc(hidden)]
     #[inline]
     #[must_use]
-    pub fn is_new(&self) -> bool {
-        let is_new = |text| commands::parse(text).is_some_and(|(command, _)| command.since == PROTOCOL_VERSION);
-        self.operations().any(|operation| matches!(operation, OperationRef::Command { text, .. } if is_new(text)))
+    pub fn since(&self) -> u16 {
+        let since = |operation| match operation {
+            OperationRef::Command { text, .. } => commands::parse(text).map(|(command, _)| command.since),
+            _ => None,
+        };
+        self.operations().filter_map(since).max().unwrap_or(0)
     }
 
     /// The time in a leader's `Clock` request; `None` for other requests.

@@ -1,4 +1,4 @@
-//! The tokio client with the interface of release e249d82.
+//! The tokio client with the interface of the first release.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! The client with the interface of release e249d82. New programs use the crate `ringraft-client`.
+//! The client with the interface of the first release. New programs use the crate `ringraft-client`.
 //!
 //! Programs of that release match on every variant of its errors, and may name every field of its structs. So the types
 //! that have more of them in [`client_library`](library) stand here as that release has them, and so do the types whose
@@ -44,7 +44,7 @@ pub mod watch {
 
     /// The messages of a watch.
     pub mod tokio {
-        pub use crate::client::tokio::Watch;
+        pub use crate::compat::client::tokio::Watch;
     }
 }
 

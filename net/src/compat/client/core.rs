@@ -1,4 +1,4 @@
-//! The client core with the interface of release e249d82.
+//! The client core with the interface of the first release.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::OnceLock;

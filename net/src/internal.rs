@@ -1,0 +1,5 @@
+//! What only the other crates of this repository use. It is no part of the promise.
+
+pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
+pub use crate::redis::added::AddedVerb;
+pub use crate::wire::tagged::{CONDITIONS_SINCE, Tagged};

@@ -1,0 +1,66 @@
+//! The messages that travel in `Report` frames, whose correlation says which one it is.
+//!
+//! `FrameKind` is frozen, so every new message is one of these.
+//! Invariants: a tag keeps its meaning and its archive for ever. A message goes only to a side that speaks the protocol
+//! version which introduced it.
+
+use super::archive::WireError;
+use super::condition::{CONDITION, Condition, view_condition};
+use super::repair::{
+    REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
+};
+use super::report::{Report, view_report};
+use crate::frame::Frame;
+
+const REPORT: u32 = 0;
+
+/// The peer protocol version that introduced conditions, the questions and answers of a repair, and the key
+/// `\0ringraft/ahead`.
+pub const CONDITIONS_SINCE: u16 = 7;
+
+/// The content of a `Report` frame.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Tagged {
+    /// The status of a node and of the groups that it leads.
+    Report(Report),
+    /// The clock, the room and the disk of a shard.
+    Condition(Condition),
+    /// A shard has given up its log.
+    RepairQuestion(RepairQuestion),
+    /// What it may have promised.
+    RepairAnswer(RepairAnswer),
+}
+
+impl Tagged {
+    /// Reads a `Report` frame.
+    ///
+    /// # Errors
+    /// The tag is unknown, or the head is malformed.
+    pub fn read(frame: &Frame<'_>) -> Result<Self, WireError> {
+        match frame.correlation {
+            REPORT => view_report(frame.head).map(Self::Report),
+            CONDITION => view_condition(frame.head).map(Self::Condition),
+            REPAIR_QUESTION => view_repair_question(frame.head).map(Self::RepairQuestion),
+            REPAIR_ANSWER => view_repair_answer(frame.head).map(Self::RepairAnswer),
+            _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frame;
+    use crate::limits::Limits;
+
+    #[test]
+    fn the_tag_decides_how_a_head_is_read() {
+        let mut bytes = Vec::new();
+        Condition::UNBOUNDED.append_frame(&mut bytes);
+        let frame = frame::parse(&bytes, &Limits::PEER).unwrap().unwrap();
+        assert_eq!(Tagged::read(&frame), Ok(Tagged::Condition(Condition::UNBOUNDED)));
+        for correlation in [REPAIR_QUESTION, u32::MAX] {
+            assert!(Tagged::read(&Frame { correlation, ..frame }).is_err(), "{correlation}");
+        }
+    }
+}

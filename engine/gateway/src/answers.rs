@@ -153,13 +153,7 @@ impl Lane {
     fn new(settings: &Settings, bytes_max: usize) -> Self {
         let room_max = units(bytes_max);
         let room = Arc::new(Semaphore::new(room_max as usize));
-        Self {
-            places: None,
-            room,
-            room_max,
-            bodies: Bodies::new(settings.bodies_bytes_max),
-            settings: Arc::new(settings.clone()),
-        }
+        Self { places: None, room, room_max, bodies: Bodies::new(settings), settings: Arc::new(settings.clone()) }
     }
 
     /// A lane that shares this byte budget but has its own concurrency limit.

@@ -1,40 +1,73 @@
 //! Bounds the memory that the bodies of all requests in progress take together.
 //!
-//! Invariants: a body counts from its first byte until its request is answered. One that would pass the bound breaks
-//! off, so its request has no effect. A short body always fits, and so does one that is alone.
+//! A body counts from its first byte until its request is answered. One that would pass the bound is not read on until
+//! others have given their bytes back. If all of them waited half read, none would end. So one body at a time gets the
+//! *pass*, with which it may go beyond the bound.
+//!
+//! Invariants: a short body never waits. One that has waited too long breaks off, so its request has no effect.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::time::Duration;
 
-use axum::body::{Body, HttpBody};
+use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
+use axum::http::Version;
 use http_body_util::{BodyStream, StreamBody};
+use hyper::body::Frame;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep_until};
 use tokio_stream::StreamExt;
 
 use crate::errors::{Code, Failure};
+use crate::settings::Settings;
 
 /// The number of requests bounds the bodies up to this size.
 const SHORT_BYTES: usize = 4 << 10;
+/// How many bodies of HTTP/2 may wait. Each has a window of unread bytes in memory; those of HTTP/1 stay in the socket.
+const STREAMS_WAITING_MAX: usize = 256;
+/// The window with which HTTP/2 begins, and the one that hyper offers by default.
+const STREAM_WINDOW_BYTES: (usize, usize) = (64 << 10, 1 << 20);
+
+/// The windows of HTTP/2, of a stream and of a connection. The waiting streams together hold about as much as the bound.
+/// They never use up the window of their connection, which would starve the stream that they wait for.
+pub(crate) fn http2_windows(settings: &Settings) -> (u32, u32) {
+    let stream = (settings.bodies_bytes_max / STREAMS_WAITING_MAX).clamp(STREAM_WINDOW_BYTES.0, STREAM_WINDOW_BYTES.1);
+    (stream as u32, (stream * 2 * STREAMS_WAITING_MAX) as u32)
+}
 
 /// The bytes of all bodies.
 #[derive(Debug)]
 pub(crate) struct Bodies {
-    bytes: AtomicUsize,
-    bytes_max: usize,
+    bytes: Semaphore,
+    pass: Semaphore,
+    streams_waiting: Semaphore,
+    /// From the beginning of a request, how long its body may wait.
+    patience: Duration,
 }
 
-/// The bytes of one body. Dropping it gives them back.
+/// What one body holds. Dropping it gives that back.
 #[derive(Debug)]
 pub(crate) struct BodyShare {
     all: Arc<Bodies>,
-    bytes: AtomicUsize,
+    is_stream: bool,
+    until: Instant,
+    read_bytes: AtomicUsize,
+    held_bytes: AtomicUsize,
+    has_pass: AtomicBool,
     is_refused: AtomicBool,
 }
 
 impl Bodies {
-    pub(crate) fn new(bytes_max: usize) -> Arc<Self> {
-        Arc::new(Self { bytes: AtomicUsize::new(0), bytes_max })
+    pub(crate) fn new(settings: &Settings) -> Arc<Self> {
+        Arc::new(Self {
+            bytes: Semaphore::new(settings.bodies_bytes_max.min(Semaphore::MAX_PERMITS)),
+            pass: Semaphore::new(1),
+            streams_waiting: Semaphore::new(STREAMS_WAITING_MAX),
+            // The other half is left for reading it.
+            patience: settings.body_timeout / 2,
+        })
     }
 
     /// Counts the body of `request` while it is read. The caller keeps the share until it has the answer.
@@ -42,25 +75,57 @@ impl Bodies {
         if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SHORT_BYTES as u64) {
             return (request, None);
         }
-        let share = Arc::new(BodyShare { all: Arc::clone(self), bytes: 0.into(), is_refused: false.into() });
+        let share = Arc::new(BodyShare {
+            all: Arc::clone(self),
+            is_stream: request.version() == Version::HTTP_2,
+            until: Instant::now() + self.patience,
+            read_bytes: 0.into(),
+            held_bytes: 0.into(),
+            has_pass: false.into(),
+            is_refused: false.into(),
+        });
         let kept = Arc::clone(&share);
-        let frames = |body| {
-            BodyStream::new(body).map(move |frame: Result<hyper::body::Frame<axum::body::Bytes>, axum::Error>| {
-                let bytes = frame.as_ref().ok().and_then(|frame| frame.data_ref()).map_or(0, |data| data.len());
-                if share.take(bytes) { frame } else { Err(axum::Error::new("there is no memory for it")) }
-            })
-        };
+        let frames = |body| BodyStream::new(body).then(move |frame| Arc::clone(&share).admit(frame));
         (request.map(|body| Body::new(StreamBody::new(frames(body)))), Some(kept))
     }
 }
 
 impl BodyShare {
-    fn take(&self, bytes: usize) -> bool {
-        let (own, all) =
-            (self.bytes.fetch_add(bytes, Relaxed) + bytes, self.all.bytes.fetch_add(bytes, Relaxed) + bytes);
-        let fits = own <= SHORT_BYTES || all <= self.all.bytes_max.max(own);
-        self.is_refused.fetch_or(!fits, Relaxed);
-        fits
+    async fn admit(self: Arc<Self>, frame: Result<Frame<Bytes>, axum::Error>) -> Result<Frame<Bytes>, axum::Error> {
+        let frame = frame?;
+        let bytes = frame.data_ref().map_or(0, Bytes::len);
+        let is_short = self.read_bytes.fetch_add(bytes, Relaxed) + bytes <= SHORT_BYTES;
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+        // Boxed, so that the many bodies which never wait have a small future.
+        if is_short || self.has_pass.load(Relaxed) || self.take(bytes) || Box::pin(self.wait(bytes)).await {
+            return Ok(frame);
+        }
+        self.is_refused.store(true, Relaxed);
+        Err(axum::Error::new("there is no memory for it"))
+    }
+
+    fn take(&self, bytes: u32) -> bool {
+        self.all.bytes.try_acquire_many(bytes).map(|permit| self.hold(permit)).is_ok()
+    }
+
+    fn hold(&self, bytes: tokio::sync::SemaphorePermit<'_>) {
+        self.held_bytes.fetch_add(bytes.num_permits(), Relaxed);
+        bytes.forget();
+    }
+
+    /// Waits for `bytes` or for the pass. Returns whether it got one of them.
+    async fn wait(&self, bytes: u32) -> bool {
+        let Ok(_place) = self.all.streams_waiting.try_acquire_many(self.is_stream.into()) else { return false };
+        tokio::select! {
+            biased;
+            Ok(permit) = self.all.bytes.acquire_many(bytes) => self.hold(permit),
+            Ok(pass) = self.all.pass.acquire() => {
+                pass.forget();
+                self.has_pass.store(true, Relaxed);
+            }
+            () = sleep_until(self.until) => return false,
+        }
+        true
     }
 
     /// The answer for a request whose body did not fit.
@@ -74,34 +139,63 @@ impl BodyShare {
 
 impl Drop for BodyShare {
     fn drop(&mut self) {
-        self.all.bytes.fetch_sub(*self.bytes.get_mut(), Relaxed);
+        self.all.bytes.add_permits(*self.held_bytes.get_mut());
+        self.all.pass.add_permits((*self.has_pass.get_mut()).into());
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::convert::Infallible;
+
     use http_body_util::BodyExt;
+    use tokio::task::{JoinSet, yield_now};
 
     use super::*;
     use crate::fake::run;
 
-    async fn read(bodies: &Arc<Bodies>, bytes: usize) -> (bool, Option<Arc<BodyShare>>) {
-        let (request, share) = bodies.count(Request::new(Body::from(vec![0; bytes])));
+    const PIECE_BYTES: usize = 5_000;
+
+    fn bodies(pieces: usize, body_timeout: Duration) -> Arc<Bodies> {
+        Bodies::new(&Settings { bodies_bytes_max: pieces * PIECE_BYTES, body_timeout, ..Settings::default() })
+    }
+
+    /// Reads a body whose pieces arrive in turns with those of others. Returns its share if it was read whole.
+    async fn read(bodies: Arc<Bodies>, pieces: usize) -> Option<Arc<BodyShare>> {
+        let piece = async |_| {
+            yield_now().await;
+            Ok::<_, Infallible>(vec![0_u8; PIECE_BYTES])
+        };
+        let (request, share) = bodies.count(Request::new(Body::from_stream(tokio_stream::iter(0..pieces).then(piece))));
         let is_whole = request.into_body().collect().await.is_ok();
         assert_eq!(BodyShare::check(share.as_deref()).is_ok(), is_whole);
-        (is_whole, share)
+        share.filter(|_| is_whole)
     }
 
     #[test]
-    fn long_bodies_share_the_bound_until_they_are_answered() {
+    fn bodies_that_do_not_fit_together_wait_their_turn() {
         run(async {
-            let bodies = Bodies::new(25_000);
-            let held = [read(&bodies, 10_000).await, read(&bodies, 10_000).await];
-            assert!(held.iter().all(|(is_whole, _)| *is_whole));
-            assert!(!read(&bodies, 10_000).await.0);
-            assert!(read(&bodies, 5_000).await.0 && read(&bodies, 100).await.0);
-            drop(held);
-            assert!(read(&bodies, 100_000).await.0, "it is alone");
+            let bodies = bodies(12, Duration::from_secs(600));
+            let mut reads = JoinSet::new();
+            (0..32).for_each(|_| _ = reads.spawn(read(Arc::clone(&bodies), 10)));
+            while let Some(share) = reads.join_next().await {
+                assert!(share.unwrap().is_some());
+            }
+            assert_eq!((bodies.bytes.available_permits(), bodies.pass.available_permits()), (12 * PIECE_BYTES, 1));
+        });
+    }
+
+    #[test]
+    fn only_one_body_goes_beyond_the_bound_and_the_next_does_not_wait_for_ever() {
+        run(async {
+            let bodies = bodies(2, Duration::from_millis(20));
+            let read = async |pieces| read(Arc::clone(&bodies), pieces).await;
+            let (within, beyond) = (read(2).await, read(100).await);
+            assert!(within.is_some() && beyond.is_some() && read(1).await.is_none());
+            let short = bodies.count(Request::new(Body::from(vec![0; SHORT_BYTES]))).0;
+            assert!(short.into_body().collect().await.is_ok());
+            drop(within);
+            assert!(read(2).await.is_some() && read(3).await.is_none());
         });
     }
 }

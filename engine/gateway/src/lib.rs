@@ -21,12 +21,15 @@ mod answers;
 mod bodies;
 mod callers;
 mod commands;
+mod compat;
 mod errors;
 #[cfg(test)]
 mod fake;
 mod gate;
 pub mod grpc;
 pub mod http;
+#[doc(hidden)]
+pub mod internal;
 mod leftovers;
 mod listen;
 mod once;
@@ -42,9 +45,10 @@ mod unverified;
 mod view;
 mod watching;
 
+pub use compat::{start, start_on_threads};
 pub use errors::{Code, Failure};
 pub use operator::{AdminAnswer, Operator};
-pub use running::{Addresses, Running, StartError, start, start_on_threads};
+pub use running::{Addresses, Running, StartError};
 pub use settings::{CpuProfile, Profiler, ReplicaChange, Settings, Sources, Telemetry};
 pub use state::{GatewayState, WriteRoute};
 pub use view::{ClusterView, ElsewhereView, FollowerView, NodeView, ReplicaView};

@@ -36,6 +36,7 @@ use tokio_rustls::server::TlsStream;
 use tracing::{debug, warn};
 
 use crate::answers::ClientOutbox;
+use crate::bodies::http2_windows;
 use crate::callers::ClientIdentity;
 use crate::gate::{Answering, Entrance};
 use crate::origin::{AtLoopback, Secured};
@@ -294,7 +295,7 @@ async fn connection<S: HttpSocket>(
     let ticket = Cell::new(Some(place.ticket()));
     let service = OfConnection { routes, ticket, client, connection: Arc::clone(&connection), at_loopback, secured };
     tokio::select! {
-        served = serve(stream, is_http2, service, watcher, settings.head_timeout) => served,
+        served = serve(stream, is_http2, service, watcher, settings) => served,
         () = place.is_displaced() => Err("it has sent no request, and its place is needed".into()),
         () = is_idle => Err("its client has shown neither a certificate nor a token".into()),
         () = connection.is_stalled(settings.write_timeout) => {
@@ -341,17 +342,19 @@ async fn serve(
     is_http2: bool,
     service: OfConnection,
     watcher: Watcher,
-    head_timeout: Duration,
+    settings: &Settings,
 ) -> Result<(), AnyError> {
     if is_http2 {
         let mut builder = http2::Builder::new(TokioExecutor::new());
         builder.timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX);
         builder.max_header_list_size(HEAD_BYTES_MAX as u32);
+        let (of_stream, of_connection) = http2_windows(settings);
+        builder.initial_stream_window_size(of_stream).initial_connection_window_size(of_connection);
         builder.keep_alive_interval(PING_INTERVAL).keep_alive_timeout(PING_TIMEOUT);
         watcher.watch(builder.serve_connection(stream, service)).await?;
     } else {
         let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(head_timeout);
+        builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
         // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
         builder.max_buf_size(HEAD_BYTES_MAX).max_headers(HEADERS_MAX);
         watcher.watch(builder.serve_connection(stream, service)).await?;
@@ -380,8 +383,8 @@ mod tests {
 
     use super::*;
     use crate::fake::{Fake, NODE, run, serve};
-    use crate::grpc::proto::admin::GetNodeInfoRequest;
-    use crate::grpc::proto::admin::admin_service_client::AdminServiceClient;
+    use crate::grpc::generated::admin::GetNodeInfoRequest;
+    use crate::grpc::generated::admin::admin_service_client::AdminServiceClient;
 
     #[test]
     fn a_connection_that_begins_as_http2_and_goes_no_further_is_closed() {

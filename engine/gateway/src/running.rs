@@ -113,19 +113,21 @@ impl Drop for Running {
     }
 }
 
-/// Starts the gateway on a thread of its own; returns when everything is bound.
-///
-/// # Errors
-/// [`StartError`].
-pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError> {
-    start_on_threads(settings, sources, NonZero::<usize>::MIN)
+/// All that a gateway starts with. [`Settings`] and [`Sources`] are frozen, so a new setting is a field here.
+pub struct Launch {
+    /// Addresses and limits.
+    pub settings: Settings,
+    /// What it learns from its node.
+    pub sources: Sources,
+    /// The connections are spread over this many threads.
+    pub threads: NonZero<usize>,
 }
 
-/// Like [`start`], but spreads the connections over several threads.
+/// Starts the gateway on threads of its own; returns when everything is bound.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn start_on_threads(settings: Settings, sources: Sources, threads: NonZero<usize>) -> Result<Running, StartError> {
+pub fn launch(Launch { settings, sources, threads }: Launch) -> Result<Running, StartError> {
     check(&settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();

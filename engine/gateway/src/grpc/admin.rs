@@ -9,8 +9,8 @@ use tonic::{Request, Response, Status};
 
 use super::call::CallContext;
 use super::cluster::{self, TopologyDocument, TopologyNode};
-use super::proto::admin::admin_service_server::AdminService;
-use super::proto::admin::{
+use super::generated::admin::admin_service_server::AdminService;
+use super::generated::admin::{
     AddNodeRequest, ChangeResponse, GetClusterStatusRequest, GetClusterStatusResponse, GetNodeInfoRequest,
     GetNodeInfoResponse, JoinRequest, JoinResponse, RemoveNodeRequest, ReplaceNodeRequest, TakeSnapshotRequest,
     TakeSnapshotResponse, TransferLeadershipRequest, TransferLeadershipResponse,

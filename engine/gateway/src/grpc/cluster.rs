@@ -10,7 +10,7 @@ use serde::Deserialize;
 use tokio::task::JoinSet;
 use tonic::Status;
 
-use super::proto::admin::{
+use super::generated::admin::{
     GetClusterStatusResponse, GetNodeInfoResponse, GroupStatus, NodeStatus, ReplicaStatus, ReplicationProgress, Role,
 };
 use super::status::{self, Problem};

@@ -9,9 +9,9 @@ use tonic::{Request, Response, Status};
 use super::batch;
 use super::call::{CallContext, Freshness, unexpected, version};
 use super::execute;
-use super::proto::kv::compare_and_set_request::Expected;
-use super::proto::kv::kv_service_server::KvService;
-use super::proto::kv::{
+use super::generated::kv::compare_and_set_request::Expected;
+use super::generated::kv::kv_service_server::KvService;
+use super::generated::kv::{
     CompareAndSetRequest, CompareAndSetResponse, DeleteBatchRequest, DeleteBatchResponse, DeleteRequest,
     DeleteResponse, ExecuteRequest, ExecuteResponse, GetBatchRequest, GetBatchResponse, GetRequest, GetResponse,
     PutBatchRequest, PutBatchResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, WatchRequest,

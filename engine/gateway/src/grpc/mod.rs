@@ -1,7 +1,7 @@
 //! gRPC: the key-value, admin, health and reflection services, as routes that are merged with the HTTP routes.
 //!
 //! ```text
-//!   proto/*.proto ──generated─▶ proto::{kv, admin}: messages and service traits
+//!   proto/*.proto ──generated─▶ generated::{kv, admin}: messages and service traits
 //!   call ──▶ kv.rs, batch.rs, watch.rs, admin.rs ──▶ State ──▶ answer, or status.rs: code and details
 //! ```
 //!
@@ -14,9 +14,10 @@ mod admin;
 mod batch;
 mod call;
 mod cluster;
-mod codec;
+pub(crate) mod codec;
 mod deadline;
 mod execute;
+pub(crate) mod generated;
 mod health;
 mod kv;
 mod range;
@@ -28,25 +29,12 @@ use tonic::server::NamedService;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_reflection::server::Builder as ReflectionBuilder;
 
+use self::generated::admin::admin_service_server::AdminServiceServer;
+use self::generated::kv::kv_service_server::KvServiceServer;
 use self::health::HealthService;
-use self::proto::admin::admin_service_server::AdminServiceServer;
-use self::proto::kv::kv_service_server::KvServiceServer;
 use crate::answers::Bounded;
+pub use crate::compat::proto;
 use crate::state::GatewayState;
-
-/// Code generated from the `.proto` files by `tests/generated.rs`.
-#[allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic, reason = "generated")]
-pub mod proto {
-    /// `kv.v1`.
-    pub mod kv {
-        include!("../../proto/generated/kv.v1.rs");
-    }
-
-    /// `admin.v1`.
-    pub mod admin {
-        include!("../../proto/generated/admin.v1.rs");
-    }
-}
 
 /// The `.proto` files, compiled.
 const DESCRIPTORS: &[u8] = include_bytes!("../../proto/generated/descriptors.bin");
@@ -108,6 +96,6 @@ mod tests {
 
     #[test]
     fn the_path_of_keys_is_that_of_the_service() {
-        assert_eq!(KEYS_PATH, format!("/{}/", proto::kv::kv_service_server::SERVICE_NAME));
+        assert_eq!(KEYS_PATH, format!("/{}/", generated::kv::kv_service_server::SERVICE_NAME));
     }
 }

@@ -16,7 +16,8 @@ use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry, start_on_threads};
+use ringraft_gateway::internal::{Launch, launch};
+use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 use rustix::thread::{CpuSet, sched_getaffinity};
@@ -37,7 +38,7 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
         return Ok(None);
     }
     let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
-    let running = start_on_threads(settings, sources, threads)?;
+    let running = launch(Launch { settings, sources, threads })?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
     tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");

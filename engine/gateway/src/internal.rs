@@ -1,0 +1,4 @@
+//! What only the other crates of this repository use. It is no part of the promise.
+
+pub use crate::grpc::generated::{admin, kv};
+pub use crate::running::{Launch, launch};

@@ -19,6 +19,7 @@
 pub mod arguments;
 pub mod clock;
 mod collector;
+mod compat;
 pub mod conditions;
 pub mod driver;
 pub mod duration;
@@ -30,6 +31,8 @@ pub mod hgrm;
 mod hlog;
 pub mod host;
 pub mod html;
+#[doc(hidden)]
+pub mod internal;
 pub mod machine;
 pub mod merge;
 pub mod nodes;
@@ -57,10 +60,8 @@ mod verification;
 pub mod workload;
 
 pub use arguments::{BenchArgs, Protocol, TargetName};
+pub use compat::{run, run_until, run_with};
 pub use report::{BenchReport, Floor};
-pub use run::{
-    BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run, run_sampled,
-    run_until, run_with,
-};
+pub use run::{BenchError, ClusterUnderLoad, Ended, RunSignals, Sampled, check_rights, prepare_output, run_sampled};
 pub use run_arguments::RunArgs;
 pub use system::ServerProcess;

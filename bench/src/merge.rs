@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::text;
 use thiserror::Error;
 
@@ -25,7 +26,7 @@ const SHARED_MIN: f64 = 0.9;
 
 /// Why reports cannot be merged.
 #[derive(Debug, Error)]
-#[error("{}: {problem}", path.display())]
+#[error("{}: {}", excerpt(path.display(), MESSAGE_CHARS_MAX), excerpt(problem, MESSAGE_CHARS_MAX))]
 pub struct MergeError {
     path: PathBuf,
     problem: String,

@@ -14,6 +14,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use self::rounds::SystemRounds;
 use crate::arguments::{BenchArgs, TargetName};
 use crate::clock::MonotonicClock;
+pub use crate::compat::{run, run_until, run_with};
 use crate::driver::LoadSpec;
 pub use crate::ended::{Ended, prepare_output};
 pub use crate::error::BenchError;
@@ -57,32 +58,25 @@ pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
     if args.steal.is_some() { steal::check().map_err(BenchError::Steal) } else { Ok(()) }
 }
 
-/// Runs the load that the flags describe. `servers` are the processes of the ringraft cluster and `endpoints` its
-/// addresses, as in [`ClusterUnderLoad`]. Call [`Ended::write`] to write the output files.
-pub fn run(args: &BenchArgs, servers: &[ServerProcess], endpoints: &[String]) -> Result<Ended, BenchError> {
-    let cluster = ClusterUnderLoad { servers, endpoints, ..ClusterUnderLoad::default() };
-    run_until(args, &cluster, RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) })
+/// All that a run needs. What else it must be given becomes a field here.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct Run<'a> {
+    /// The frozen flags.
+    pub args: &'a BenchArgs,
+    /// The other flags, which must have passed [`RunArgs::validate`].
+    pub more: &'a RunArgs,
+    /// The ringraft cluster.
+    pub cluster: &'a ClusterUnderLoad<'a>,
+    /// Brings the events, costs and steps of that cluster.
+    pub watch_nodes: Option<&'a WatchNodes<'a>>,
+    /// Tell when the first window begins, and end the run early with a partial report.
+    pub signals: RunSignals<'a>,
 }
 
-/// Like [`run`], but sets `begun` when the first window begins, and ends early with a partial report when `stop`
-/// becomes true.
-pub fn run_until(
-    args: &BenchArgs,
-    cluster: &ClusterUnderLoad<'_>,
-    signals: RunSignals<'_>,
-) -> Result<Ended, BenchError> {
-    run_with(args, &RunArgs::default(), cluster, None, signals)
-}
-
-/// Like [`run_until`], with the further flags, which must have passed [`RunArgs::validate`]. `watch_nodes` brings the
-/// events, costs and steps of a ringraft cluster.
-pub fn run_with(
-    args: &BenchArgs,
-    more: &RunArgs,
-    cluster: &ClusterUnderLoad<'_>,
-    watch_nodes: Option<&WatchNodes<'_>>,
-    signals: RunSignals<'_>,
-) -> Result<Ended, BenchError> {
+/// Runs the load that the flags describe. Call [`Ended::write`] to write the output files.
+#[doc(hidden)]
+pub fn measure(Run { args, more, cluster, watch_nodes, signals }: Run<'_>) -> Result<Ended, BenchError> {
     let args = &more.applied_to(args);
     args.validate()?;
     check_rights(args)?;

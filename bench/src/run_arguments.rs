@@ -14,7 +14,7 @@ use crate::workload::{KeyDistribution, LoadKind, MARK_BYTES, Mix, Variety};
 const VERIFIED_KEYS_MAX: u64 = 10_000_000;
 const START_DELAY_MAX: Duration = Duration::from_secs(86_400);
 
-/// Further flags of `ringraft bench`, beside [`BenchArgs`].
+/// Further flags of `ringraft bench`, beside [`BenchArgs`], which is frozen. A new flag is a field here.
 #[derive(Args, Clone, Debug)]
 #[non_exhaustive]
 pub struct RunArgs {

@@ -6,21 +6,15 @@ use std::fmt::Write as _;
 use comfy_table::presets::UTF8_FULL_CONDENSED;
 use comfy_table::{Cell, CellAlignment, Table};
 
+pub use crate::compat::format;
 use crate::figures::{LatencyPercentiles, count, time};
-use crate::findings::{Findings, WholeReport, WholeSystem, goal};
+use crate::findings::{WholeReport, WholeSystem, goal};
 use crate::nodes::EventKind;
-use crate::report::{BenchReport, NodeReport, SystemReport};
+use crate::report::{NodeReport, SystemReport};
 use crate::steps;
 
 /// More events than this are only counted.
 const EVENTS_SHOWN_MAX: usize = 6;
-
-/// Formats a report.
-#[must_use]
-pub fn format(report: &BenchReport) -> String {
-    let nothing = Findings::default();
-    format_whole(&WholeReport::new(report, |_| &nothing))
-}
 
 pub(crate) fn format_whole(report: &WholeReport<'_>) -> String {
     let mut table = Table::new();

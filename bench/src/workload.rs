@@ -61,11 +61,6 @@ pub enum OperationKind {
     Delete,
 }
 
-impl OperationKind {
-    /// All kinds with their names in reports.
-    pub const NAMED: [(Self, &'static str); 3] = [(Self::Put, "put"), (Self::Get, "get"), (Self::Delete, "delete")];
-}
-
 /// One operation, borrowed from the workload's buffers.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation<'a> {

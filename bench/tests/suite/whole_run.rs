@@ -214,6 +214,11 @@ fn two_reports_merge_into_one_and_wrong_ones_are_refused() {
     assert!(refusal(&folders).contains("redis.hlog: it is cut off"));
     fs::copy(folders[0].join("redis.hlog"), folders[1].join("redis.hlog")).unwrap();
     assert!(refusal(&folders).contains("redis.hlog: "));
+    let mut foreign = report(&folders[1]);
+    foreign["target"] = "\u{1b}[2J\n".repeat(100_000).into();
+    fs::write(folders[1].join("report.json"), foreign.to_string()).unwrap();
+    let said = refusal(&folders);
+    assert!(said.contains("report.json") && said.len() < 4_000 && !said.contains(char::is_control), "{}", said.len());
 }
 
 #[test]

@@ -12,6 +12,7 @@ use anyhow::{Context, Error, Result, ensure};
 use clap::builder::ArgPredicate;
 use clap::{Args, Subcommand};
 use ringraft_bench::conditions::FailCondition;
+use ringraft_bench::internal::{Run, measure};
 use ringraft_bench::machine::CountFlushes;
 use ringraft_bench::nodes::WatchNodes;
 use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
@@ -228,8 +229,13 @@ fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) ->
     let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&bench.endpoints, clock, stop, tell);
     // The addresses of the gateways answer no administrative requests of the native protocol.
     let watch = matches!(bench.protocol, Protocol::Native | Protocol::Redis).then_some(watch);
-    let ended =
-        ringraft_bench::run_with(bench, more, &cluster, watch, RunSignals { begun: &AtomicBool::new(false), stop });
+    let ended = measure(Run {
+        args: bench,
+        more,
+        cluster: &cluster,
+        watch_nodes: watch,
+        signals: RunSignals { begun: &AtomicBool::new(false), stop },
+    });
     let keys = ended.as_ref().map_or(bench.keys, Ended::keys_written);
     let cleaned = if is_cleaned { remove_keys(&bench.endpoints, first_key..first_key + keys) } else { Ok(()) };
     let trouble =
@@ -274,7 +280,8 @@ fn with_local_cluster(arguments: &Bench, stop: &AtomicBool) -> Result<(Ended, Op
         count_flushes,
         ask_times: None,
     };
-    let mut ended = ringraft_bench::run_with(&bench, &arguments.more, &cluster, Some(watch), signals);
+    let mut ended =
+        measure(Run { args: &bench, more: &arguments.more, cluster: &cluster, watch_nodes: Some(watch), signals });
     let nodes_ended = report_ended(&mut local.cluster);
     let mut trouble = None;
     if let (Some(before), Ok(ended)) = (floor_before, &mut ended) {

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use comfy_table::Table;
 use ringraft_bench::clock::MonotonicClock;
+use ringraft_bench::internal::{Run, measure};
 use ringraft_bench::nodes::WatchNodes;
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunArgs, RunSignals};
 use ringraft_tools::credentials;
@@ -186,7 +187,9 @@ fn measured(
     let endpoints = context.cluster.file().endpoints();
     let all = ClusterUnderLoad { endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&endpoints, clock, stop, tell);
-    let run = |signals: RunSignals<'_>| Ok(ringraft_bench::run_with(load, more, &all, Some(watch), signals)?);
+    let run = |signals: RunSignals<'_>| {
+        Ok(measure(Run { args: load, more, cluster: &all, watch_nodes: Some(watch), signals })?)
+    };
     let taken = run_under_load(run, BEFORE, stop, || {
         let start = Instant::now();
         take(context, outage, step).map(|name| (name, start.elapsed()))

@@ -17,6 +17,7 @@ use clap::parser::ValueSource;
 use clap::{Args, Command, FromArgMatches};
 use inferno::flamegraph::color::{MultiPalette, Palette};
 use inferno::flamegraph::{self, Options};
+use ringraft_bench::internal::{Run, measure};
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, RunSignals, duration};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::perf::{self, FREQUENCY, Process, RecordMode, Recording, Stacks};
@@ -245,7 +246,7 @@ fn under_load(
     let cluster = ClusterUnderLoad { servers: &servers, endpoints: &endpoints, ..ClusterUnderLoad::default() };
     let endless = BenchArgs { duration: LOAD_MAX, tls: ringraft_tools::credentials::tls_of(&endpoints), ..bench.bench };
     let load = |signals: RunSignals<'_>| {
-        let ended = ringraft_bench::run_with(&endless, &bench.more, &cluster, None, signals)?;
+        let ended = measure(Run { args: &endless, more: &bench.more, cluster: &cluster, watch_nodes: None, signals })?;
         Ok(serde_json::from_value::<reports::ParsedReport>(serde_json::to_value(&ended.report)?)?.system)
     };
     let recorded = run_under_load(load, BEFORE, stop, || record(processes));

@@ -3,12 +3,15 @@
 //! `ARCHITECTURE.md` beside this crate walks the path of a write through it.
 
 pub mod address;
+mod compat;
 pub mod config;
 mod durable;
 pub mod exit;
 pub(crate) mod group;
 pub mod host;
 pub mod identity;
+#[doc(hidden)]
+pub mod internal;
 pub mod limits;
 pub mod metrics;
 mod opening;
@@ -25,5 +28,4 @@ pub mod snapshot;
 pub mod state_machine;
 pub mod topology;
 
-/// Another name of [`server`].
-pub use server as node;
+pub use compat::node;

@@ -9,7 +9,7 @@
 //!  0        4                 4+n      8+n
 //!  | n: u32 | archive, n bytes | m: u32 | archive, m bytes | ...      little endian, no alignment, no padding
 //! ```
-//! The highest bit of a length is ignored. Release 22220e2 sets it for requests that protocol 5 did not have.
+//! The highest bit of a length is ignored. Nodes of protocol 6 set it for requests that protocol 5 did not have.
 
 /// Bytes before each request: its length as little-endian u32.
 pub const REQUEST_PREFIX_BYTES: usize = 4;

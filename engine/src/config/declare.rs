@@ -37,6 +37,12 @@ impl SettingInfo {
         self.bounds.starts_with("a path")
     }
 
+    /// Whether the value is one of a few words.
+    pub(super) fn is_choice(&self) -> bool {
+        self.unit == "text"
+            && self.bounds.split([',', ' ']).next().is_some_and(|first| ["off", "on", "auto", "none"].contains(&first))
+    }
+
     /// The kind of value, for the help.
     fn value_name(&self) -> String {
         let name = match (self.key, self.unit, self.bounds) {
@@ -158,82 +164,68 @@ macro_rules! is_reloaded {
     };
 }
 
+/// The settings of two lists, one after the other.
+pub(super) const fn joined<const COUNT: usize>(first: &[SettingInfo], second: &[SettingInfo]) -> [SettingInfo; COUNT] {
+    let mut all = [first[0]; COUNT];
+    let (front, back) = all.split_at_mut(first.len());
+    front.copy_from_slice(first);
+    back.copy_from_slice(second);
+    all
+}
+
+/// Declares a struct with a field for each setting, and their list as its `SETTINGS`.
+///
 /// `numbers`: `name: type = default, lowest..=highest, "unit", "ENVIRONMENT", shared or own;`
 /// `texts`: `name: type = "default", "form", "ENVIRONMENT", shared or own;` with a type that implements `SettingText`.
 /// `own` may be followed by `+ reload` (a change needs no restart) and by aliases of the flag: `| "node-id"`.
 macro_rules! settings {
     (
+        $(#[$attribute:meta])* $visible:vis struct $config:ident { $($(#[$switch_doc:meta])* $switch:ident: bool,)* }
         numbers { $( $(#[doc = $doc:literal])+
             $name:ident: $type:ty = $default:literal, $low:literal ..= $high:literal, $unit:literal, $env:literal, $shared:ident
             $(+ $reload:ident)? $(| $flag:literal)*; )+ }
         texts { $( $(#[doc = $text_doc:literal])+
             $text_name:ident: $text_type:ty = $text_default:tt, $form:literal, $text_env:literal, $text_shared:ident
-            $(+ $text_reload:ident)? $(| $text_flag:literal)*; )+ }
+            $(+ $text_reload:ident)? $(| $text_flag:literal)*; )* }
     ) => {
-        /// The settings of a node as flags and environment variables; the configuration file has the same keys.
-        #[derive(Clone, Debug, Default, clap::Args)]
-        pub struct NodeArgs {
-            /// Configuration file in TOML, YAML or JSON, by its extension. It has the keys of the flags, with
-            /// underscores for dashes.
-            ///
-            /// `ringraft config default` prints one. If a setting is given in several places, the flag wins, then the
-            /// environment variable, then the file, then the default.
-            #[arg(long, env = "RINGRAFT_CONFIG", value_name = "FILE")]
-            pub config: Option<PathBuf>,
-            /// Create the node in empty directories. Use this only at the first start.
-            ///
-            /// This flag has no file key and no environment variable on purpose: a node that lost its disk must not
-            /// come back empty under its old id.
-            #[arg(long)]
-            pub init: bool,
-            /// One flag for each of [`SETTINGS`].
-            #[command(flatten)]
-            pub settings: GivenSettings,
-            /// Flags of other programs that stand for several settings.
-            #[command(flatten)]
-            pub documents: ForeignFlags,
-        }
-
-        /// The settings of a node, typed, not yet checked; see [`NodeConfig::validate`].
+        $(#[$attribute])*
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub struct NodeConfig {
-            /// Create the node in empty directories.
-            pub init: bool,
-            $( $(#[doc = $text_doc])+ pub $text_name: $text_type, )+
+        $visible struct $config {
+            $( $(#[$switch_doc])* pub $switch: bool, )*
+            $( $(#[doc = $text_doc])+ pub $text_name: $text_type, )*
             $( $(#[doc = $doc])+ pub $name: $type, )+
         }
 
-        /// Every setting but `config` and `init`.
-        pub const SETTINGS: &[SettingInfo] = &[
-            $( SettingInfo {
-                key: stringify!($text_name), environment: $text_env, text: concat!($($text_doc),+), unit: "text",
-                default: $text_default, bounds: $form, shared: is_shared!($text_shared),
-                reload: is_reloaded!($($text_reload)?), aliases: &[$($text_flag),*],
-                long_help: help_of_text!($text_default, $form, $text_shared, $($text_doc),+),
-            }, )+
-            $( SettingInfo {
-                key: stringify!($name), environment: $env, text: concat!($($doc),+), unit: $unit,
-                default: stringify!($default), bounds: stringify!($low to $high),
-                shared: is_shared!($shared), reload: is_reloaded!($($reload)?), aliases: &[$($flag),*],
-                long_help: help_text!($unit, stringify!($default), stringify!($low to $high), $shared, $($doc),+),
-            }, )+
-        ];
-
-        impl Default for NodeConfig {
+        impl Default for $config {
             fn default() -> Self {
                 Self {
-                    init: false,
-                    $( $text_name: <$text_type as SettingText>::read($text_default).expect("tested"), )+
+                    $( $switch: false, )*
+                    $( $text_name: <$text_type as SettingText>::read($text_default).expect("tested"), )*
                     $( $name: $default, )+
                 }
             }
         }
 
-        impl NodeConfig {
+        impl $config {
+            pub(super) const SETTINGS: &'static [SettingInfo] = &[
+                $( SettingInfo {
+                    key: stringify!($text_name), environment: $text_env, text: concat!($($text_doc),+), unit: "text",
+                    default: $text_default, bounds: $form, shared: is_shared!($text_shared),
+                    reload: is_reloaded!($($text_reload)?), aliases: &[$($text_flag),*],
+                    long_help: help_of_text!($text_default, $form, $text_shared, $($text_doc),+),
+                }, )*
+                $( SettingInfo {
+                    key: stringify!($name), environment: $env, text: concat!($($doc),+), unit: $unit,
+                    default: stringify!($default), bounds: stringify!($low to $high),
+                    shared: is_shared!($shared), reload: is_reloaded!($($reload)?), aliases: &[$($flag),*],
+                    long_help: help_text!($unit, stringify!($default), stringify!($low to $high), $shared, $($doc),+),
+                }, )+
+            ];
+
             /// Reads one value; the error says what is wrong with it.
-            fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
+            pub(super) fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
                 match key {
-                    $( stringify!($text_name) => self.$text_name = SettingText::read(text)?, )+
+                    $( stringify!($text_name) => self.$text_name = SettingText::read(text)?, )*
                     $( stringify!($name) => self.$name = values::number(text, $low, $high, $unit)?
                         .try_into().map_err(|_| String::from("it is out of range"))?, )+
                     _ => return Err(String::from("there is no such setting")),
@@ -241,17 +233,17 @@ macro_rules! settings {
                 Ok(())
             }
 
-            /// Every setting and its value, in the order of [`SETTINGS`].
+            /// Each of these settings and its value, in the order of [`SETTINGS`](crate::config::SETTINGS).
             #[must_use]
             pub fn values(&self) -> Vec<(&'static str, String)> {
                 vec![
-                    $( (stringify!($text_name), SettingText::show(&self.$text_name)), )+
+                    $( (stringify!($text_name), SettingText::show(&self.$text_name)), )*
                     $( (stringify!($name), self.$name.to_string()), )+
                 ]
             }
 
             /// Reports the first number that is out of bounds. Code may have set the fields directly.
-            fn check_bounds(&self) -> Result<(), NodeConfigError> {
+            pub(super) fn check_bounds(&self) -> Result<(), NodeConfigError> {
                 $( values::within(u64::from(self.$name), $low, $high, $unit).map_err(|problem| {
                     NodeConfigError::value(stringify!($name), &self.$name.to_string(), "the program", problem)
                 })?; )+

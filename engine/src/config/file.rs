@@ -8,6 +8,7 @@ use std::fmt::{self, Write as _};
 use std::io;
 use std::path::{self, Path};
 
+use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
 use ringraft_net::text::explained;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Map, Value};
@@ -61,7 +62,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeC
     let value = match format {
         Format::Toml => text
             .parse::<toml::Table>()
-            .map_err(|error| error.to_string())
+            .map_err(|error| toml_problem(&error, text))
             .and_then(|table| serde_json::to_value(table).map_err(|error| error.to_string())),
         Format::Yaml => {
             yaml::parse(text).map_err(|error| error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
@@ -78,6 +79,15 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Map<String, Value>, NodeC
         path: path.into(),
         problem: format!("as {}: {}", format.name(), explained(problem, text)),
     })
+}
+
+/// The parser's complaint on one line, with the line of the file that it is about.
+fn toml_problem(error: &toml::de::Error, text: &str) -> String {
+    let Some(before) = error.span().and_then(|span| text.get(..span.start)) else { return error.message().to_owned() };
+    let number = before.matches('\n').count();
+    let column = before.chars().rev().take_while(|character| *character != '\n').count();
+    let line = excerpt(text.lines().nth(number).unwrap_or_default(), VALUE_CHARS_MAX);
+    format!("{} at line {}, column {}: `{line}`", error.message().trim_end(), number + 1, column + 1)
 }
 
 /// The first key that a JSON object has twice. The parsers of the other formats refuse that themselves.
@@ -121,7 +131,7 @@ const DERIVED: &str = "groups";
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
 pub fn default_file(format: Format) -> String {
-    let (values, required) = (NodeConfig::default().values(), NodeConfig::default().missing());
+    let (values, required) = (Resolved::default().values(), NodeConfig::default().missing());
     if format == Format::Json {
         let table: Map<String, Value> = values
             .into_iter()
@@ -161,7 +171,7 @@ pub fn default_file(format: Format) -> String {
 pub fn complete_file(resolved: &Resolved) -> io::Result<String> {
     let mut text =
         String::from("# Configuration of a ringraft node. `ringraft config default` explains all settings.\n");
-    for (info, (key, value)) in SETTINGS.iter().zip(resolved.config.values()) {
+    for (info, (key, value)) in SETTINGS.iter().zip(resolved.values()) {
         if !resolved.is_set(key) {
             continue;
         }

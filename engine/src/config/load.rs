@@ -93,13 +93,13 @@ impl NodeArgs {
         Ok(resolved)
     }
 
-    /// Runs [`NodeArgs::resolve`] and [`NodeConfig::validate`]. Also returns the warnings for the operator.
+    /// Runs [`NodeArgs::resolve`] and [`Resolved::validate`]. Also returns the warnings for the operator.
     ///
     /// # Errors
     /// The errors of those two functions.
     pub fn load(&self) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         let resolved = self.resolve()?;
-        Ok((resolved.config.validate()?, resolved.warnings))
+        Ok((resolved.validate()?, resolved.warnings))
     }
 
     /// Like `load`, but lowers the connection limits so that `open_files` leaves enough descriptors for the log, and the
@@ -113,12 +113,13 @@ impl NodeArgs {
         let lowered = resolved.config.keep_within(open_files);
         resolved.warnings.extend(lowered);
         resolved.warnings.extend(resolved.config.budget_warning());
-        Ok((resolved.config.validate()?, resolved.warnings))
+        Ok((resolved.validate()?, resolved.warnings))
     }
 }
 
 impl NodeConfig {
-    /// Applies every key of a configuration file. `path` selects the format and appears in messages.
+    /// Applies the keys of a configuration file that have a field here, and checks the others. `path` selects the
+    /// format and appears in messages.
     ///
     /// # Errors
     /// See [`NodeArgs::resolve`].

@@ -6,8 +6,11 @@
 //! - The cluster digest covers the values that all nodes must share: the `shared` settings and the node ids.
 //! - Settings marked `reload` can change while the node runs. All others need a restart.
 //!
+//! The list in this file is frozen: a new setting goes into `added.rs`.
 //! This module writes no files. The data directory is managed by `identity.rs`.
 
+pub(crate) mod added;
+mod certificates;
 mod declare;
 mod descriptors;
 mod file;
@@ -20,12 +23,14 @@ mod valid;
 mod values;
 mod yaml;
 
+use std::fmt::Display;
 use std::path::PathBuf;
 
+use added::AddedSettings;
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
-pub use foreign::{ForeignFlags, ForeignFlags as DocumentFlags};
+pub use foreign::ForeignFlags;
 pub(crate) use groups::IDENTITY_FILE;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
@@ -33,11 +38,50 @@ pub(crate) use valid::digest_of;
 use values::SettingText;
 pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, Repair, ServiceName, Switch};
 
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
 use crate::address::Address;
+pub use crate::compat::DocumentFlags;
+
+/// The settings of a node as flags and environment variables; the configuration file has the same keys.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub struct NodeArgs {
+    /// Configuration file in TOML, YAML or JSON, by its extension. It has the keys of the flags, with
+    /// underscores for dashes.
+    ///
+    /// `ringraft config default` prints one. If a setting is given in several places, the flag wins, then the
+    /// environment variable, then the file, then the default.
+    #[arg(long, env = "RINGRAFT_CONFIG", value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// Create the node in empty directories. Use this only at the first start.
+    ///
+    /// This flag has no file key and no environment variable on purpose: a node that lost its disk must not
+    /// come back empty under its old id.
+    #[arg(long)]
+    pub init: bool,
+    /// One flag for each of [`SETTINGS`].
+    #[command(flatten)]
+    pub settings: GivenSettings,
+    /// Flags of other programs that stand for several settings.
+    #[command(flatten)]
+    pub documents: ForeignFlags,
+}
+
+/// Every setting but `config` and `init`: first those of [`NodeConfig`], then the added ones.
+pub const SETTINGS: &[SettingInfo] = &declare::joined::<{ NodeConfig::SETTINGS.len() + AddedSettings::SETTINGS.len() }>(
+    NodeConfig::SETTINGS,
+    AddedSettings::SETTINGS,
+);
 
 settings! {
+    /// The settings of a node, typed, not yet checked; see [`NodeConfig::validate`].
+    ///
+    /// It gets no new fields. Later settings are read from files, flags and variables, and stand in [`Resolved`].
+    pub struct NodeConfig {
+        /// Create the node in empty directories.
+        init: bool,
+    }
     numbers {
         /// Id of this node. Each node has its own, and an id is never reused.
         id: u64 = 0, 0..=18_446_744_073_709_551_615, "a number, at least 1", "RINGRAFT_ID", own | "node-id" | "node_id";
@@ -268,7 +312,7 @@ pub enum NodeConfigError {
     #[error(
         "{key} = `{value}` (from {origin}): {problem}; allowed: {bounds}; \
          set it with --{flag}, {environment} or `{key} = ...` in the configuration file",
-        flag = key.replace('_', "-")
+        flag = key.replace('_', "-"), value = short(value), origin = long(origin), problem = long(problem)
     )]
     Value {
         /// The setting.
@@ -301,7 +345,7 @@ pub enum NodeConfigError {
         environment: &'static str,
     },
     /// A key of the file that is not a setting.
-    #[error("{path}: there is no setting `{key}`{hint}", path = path.display())]
+    #[error("{path}: there is no setting `{key}`{hint}", path = long(path.display()), key = short(key))]
     UnknownKey {
         /// The file.
         path: PathBuf,
@@ -311,7 +355,7 @@ pub enum NodeConfigError {
         hint: String,
     },
     /// The file cannot be read or parsed.
-    #[error("cannot read the configuration file {path}: {problem}", path = path.display())]
+    #[error("cannot read the configuration file {path}: {problem}", path = long(path.display()), problem = long(problem))]
     File {
         /// The file.
         path: PathBuf,
@@ -319,7 +363,7 @@ pub enum NodeConfigError {
         problem: String,
     },
     /// A setting of another program that cannot be honoured here.
-    #[error("{name} (from {origin}): {problem}")]
+    #[error("{} (from {}): {}", short(name), long(origin), long(problem))]
     Foreign {
         /// The setting's name in the other program.
         name: String,
@@ -329,8 +373,18 @@ pub enum NodeConfigError {
         problem: String,
     },
     /// Two values conflict.
-    #[error("{0}")]
+    #[error("{}", long(.0))]
     Relation(String),
+}
+
+/// A value or a key in a message.
+fn short(text: impl Display) -> String {
+    excerpt(text, VALUE_CHARS_MAX)
+}
+
+/// A part of a message that may quote the user.
+fn long(text: impl Display) -> String {
+    excerpt(text, MESSAGE_CHARS_MAX)
 }
 
 impl NodeConfigError {

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
+use super::added::AddedSettings;
 use super::{NodeConfig, NodeConfigError, Switch, values};
 use crate::address::Address;
 
@@ -13,8 +15,10 @@ pub(super) type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// A configuration that is not yet validated, with the origins of its values.
 #[derive(Clone, Debug, Default)]
 pub struct Resolved {
-    /// The values.
+    /// The values of the settings that [`NodeConfig`] has a field for. [`Resolved::values`] has all.
     pub config: NodeConfig,
+    /// The values of the others.
+    pub(super) added: AddedSettings,
     /// The origin of each non-default value: a flag, an environment variable, a file, or another setting.
     pub origins: BTreeMap<&'static str, String>,
     /// Warnings for the operator about settings that do not take effect as given.
@@ -26,6 +30,18 @@ pub struct Resolved {
 }
 
 impl Resolved {
+    /// Every setting and its value, in the order of [`SETTINGS`](super::SETTINGS).
+    #[must_use]
+    pub fn values(&self) -> Vec<(&'static str, String)> {
+        [self.config.values(), self.added.values()].concat()
+    }
+
+    /// Reads one value; the error says what is wrong with it.
+    pub(super) fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
+        let is_added = AddedSettings::SETTINGS.iter().any(|info| info.key == key);
+        if is_added { self.added.assign(key, text) } else { self.config.assign(key, text) }
+    }
+
     /// Sets one setting.
     pub(super) fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), NodeConfigError> {
         let info = super::info(key);
@@ -39,10 +55,12 @@ impl Resolved {
         } else if info.bounds == "host:port or empty" && text.starts_with(':') {
             self.without_host.insert(info.key, text.clone());
             text.insert_str(0, "0.0.0.0");
+        } else if info.is_choice() {
+            text.make_ascii_lowercase();
         } else if let Some(number) = values::node_number(value).filter(|_| key == "id") {
             text = number.to_string();
         }
-        let assigned = self.config.assign(info.key, &text);
+        let assigned = self.assign(info.key, &text);
         assigned.map_err(|problem| NodeConfigError::value(info.key, value, origin, problem))?;
         self.origins.insert(info.key, origin.to_owned());
         Ok(())
@@ -75,29 +93,7 @@ impl Resolved {
 
     /// Adds a warning for the operator.
     pub(super) fn warn(&mut self, text: String) {
-        self.warnings.push(text);
-    }
-
-    /// Checks values and relations. Missing settings get placeholders, because flags may supply them later.
-    ///
-    /// # Errors
-    /// See [`NodeConfig::validate`].
-    pub fn check(&self) -> Result<(), NodeConfigError> {
-        let mut config = self.config.clone();
-        let first = config.peers.0.keys().next().copied();
-        for key in self.config.missing() {
-            let id = if config.id == 0 { first.unwrap_or(1) } else { config.id };
-            let value = match key {
-                "id" => id.to_string(),
-                "cluster_id" => "1".repeat(32),
-                "peers" => format!("{id}=localhost:1024"),
-                _ => String::from("."),
-            };
-            config
-                .assign(key, &value)
-                .map_err(|problem| NodeConfigError::value(super::info(key).key, &value, "check", problem))?;
-        }
-        config.validate().map(drop)
+        self.warnings.push(excerpt(text, MESSAGE_CHARS_MAX));
     }
 }
 

@@ -44,9 +44,9 @@ fn defaults_are_within_their_bounds_and_environment_names_follow_the_keys() {
     for info in SETTINGS {
         assert_eq!(info.environment, format!("RINGRAFT_{}", info.key.to_uppercase()));
         assert!(info.text.trim().ends_with('.'), "{}", info.key);
-        let mut config = NodeConfig::default();
-        config.assign(info.key, info.default).unwrap_or_else(|problem| panic!("{}: {problem}", info.key));
-        assert_eq!(config, NodeConfig::default(), "{}", info.key);
+        let mut resolved = Resolved::default();
+        resolved.assign(info.key, info.default).unwrap_or_else(|problem| panic!("{}: {problem}", info.key));
+        assert_eq!(resolved.values(), Resolved::default().values(), "{}", info.key);
     }
 }
 
@@ -416,4 +416,44 @@ fn what_looks_like_a_typing_mistake_gets_a_warning() {
     ] {
         assert!(read_file(name, text.as_bytes()).unwrap().warnings.concat().contains(says), "{text}");
     }
+}
+
+#[test]
+fn a_word_of_a_choice_may_be_in_any_case() {
+    let config = loaded(&with_required(&["--log-level=DEBUG", "--scripts=Off", "--flush-method=DSYNC", "--cpus=None"]));
+    assert_eq!((&*config.log_level.0, config.scripts, config.flush_method), ("debug", Switch::Off, FlushMethod::Dsync));
+    assert_eq!(loaded(&with_required(&["--tracing-service-name=Shop"])).tracing_service_name.0, "Shop");
+}
+
+#[test]
+fn a_message_quotes_little_and_only_as_text() {
+    for hostile in [String::from(r"a\n\u001b[2J"), String::from("a\u{1b}[2J"), "x".repeat(1 << 20)] {
+        for (name, text) in [
+            ("a.toml", format!("tick_ms = \"{hostile}\"")),
+            ("a.toml", format!("\"{hostile}\" = 1")),
+            ("a.toml", format!("tick_ms = {hostile}")),
+            ("a.toml", format!("peers = \"{hostile}\"")),
+            ("a.toml", format!("data_dir = \" {hostile}\"")),
+            ("a.yaml", format!("\"{hostile}\": 1\n\"{hostile}\": 2")),
+            ("a.yaml", format!("storage: {{\"{hostile}\": 1}}")),
+            ("a.yaml", format!("tick_ms: [{hostile}")),
+            ("a.json", format!("{{\"log_level\": \"{hostile}\"}}")),
+        ] {
+            let said = read_file(name, text.as_bytes()).map_or_else(|error| error, |read| read.warnings.concat());
+            let shown: String = said.chars().take(300).collect();
+            assert!((1..3_000).contains(&said.len()) && !said.contains(char::is_control), "{name}: {shown:?}");
+        }
+    }
+}
+
+#[test]
+fn an_added_setting_is_read_shown_and_handed_on_like_the_others() {
+    assert_eq!(loaded(&with_required(&[])).tuning(), crate::ports::settings::Tuning::default());
+    let config = loaded(&with_required(&["--redis-keys-max=7"]));
+    assert_eq!(config.tuning().redis_keys_max, 7);
+    assert_eq!(config.with(NodeConfig { groups: 9, ..NodeConfig::clone(&config) }).unwrap().added(), config.added());
+    assert!(
+        complete_file(&read_file("a.yaml", b"redis_keys_max: 8").unwrap()).unwrap().contains("redis_keys_max = 8\n")
+    );
+    assert!(error(&["--redis-keys-max=100001"]).contains("above 100000"));
 }

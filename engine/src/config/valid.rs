@@ -7,15 +7,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ringraft_net::slots::SLOTS;
-use ringraft_net::tls::{self, Files, Keys, Mode};
+use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::added::AddedSettings;
 use super::memory::BUDGET_BYTES_MIN;
-use super::{NodeConfig, NodeConfigError, SETTINGS, Switch};
+use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, Switch};
 use crate::address::Address;
 use crate::limits::Limits;
-use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
+use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings, Tuning};
 use crate::shard::board::{Reloaded, Services};
 use crate::shard::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
 use crate::snapshot::ChunkBytes;
@@ -35,7 +36,7 @@ const RECORD_OVERHEAD_BYTES: usize = 4096;
 
 /// A checked configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ValidNodeConfig(NodeConfig);
+pub struct ValidNodeConfig(NodeConfig, AddedSettings);
 
 impl std::ops::Deref for ValidNodeConfig {
     type Target = NodeConfig;
@@ -65,16 +66,22 @@ impl NodeConfig {
         }
     }
 
-    /// Checks every bound and every relation between settings.
+    /// Checks every bound and every relation between settings. Those that have no field here get their defaults;
+    /// [`Resolved::validate`] keeps them.
     ///
     /// # Errors
     /// The first violation, with its remedy.
     pub fn validate(self) -> Result<ValidNodeConfig, NodeConfigError> {
+        self.validate_with(AddedSettings::default())
+    }
+
+    fn validate_with(self, added: AddedSettings) -> Result<ValidNodeConfig, NodeConfigError> {
         self.check_bounds()?;
+        added.check_bounds()?;
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
-        let config = ValidNodeConfig(self);
+        let config = ValidNodeConfig(self, added);
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
             String::from(
@@ -241,7 +248,52 @@ impl NodeConfig {
     }
 }
 
+impl Resolved {
+    /// Checks every bound and every relation between settings.
+    ///
+    /// # Errors
+    /// The first violation, with its remedy.
+    pub fn validate(&self) -> Result<ValidNodeConfig, NodeConfigError> {
+        self.config.clone().validate_with(self.added.clone())
+    }
+
+    /// Checks values and relations. Missing settings get placeholders, because flags may supply them later.
+    ///
+    /// # Errors
+    /// See [`NodeConfig::validate`].
+    pub fn check(&self) -> Result<(), NodeConfigError> {
+        let mut config = self.config.clone();
+        let first = config.peers.0.keys().next().copied();
+        for key in self.config.missing() {
+            let id = if config.id == 0 { first.unwrap_or(1) } else { config.id };
+            let value = match key {
+                "id" => id.to_string(),
+                "cluster_id" => "1".repeat(32),
+                "peers" => format!("{id}=localhost:1024"),
+                _ => String::from("."),
+            };
+            config
+                .assign(key, &value)
+                .map_err(|problem| NodeConfigError::value(super::info(key).key, &value, "check", problem))?;
+        }
+        config.validate_with(self.added.clone()).map(drop)
+    }
+}
+
 impl ValidNodeConfig {
+    /// The settings that [`NodeConfig`] has no field for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn added(&self) -> &AddedSettings {
+        &self.1
+    }
+
+    /// This configuration with other values for the fields of [`NodeConfig`].
+    #[doc(hidden)]
+    pub fn with(&self, config: NodeConfig) -> Result<Self, NodeConfigError> {
+        config.validate_with(self.1.clone())
+    }
+
     /// This node.
     #[must_use]
     pub fn node(&self) -> NodeId {
@@ -307,39 +359,6 @@ impl ValidNodeConfig {
         let own = self.listen.as_ref().unwrap_or(&self.peers.0[&self.id]);
         let given = [Some(own), self.http_address.as_ref(), self.grpc_address.as_ref()];
         given.into_iter().flatten().find(|address| !address.is_loopback()).map(|address| address.of_shard(0))
-    }
-
-    /// Loads the certificates of this node; `None` if TLS is off.
-    ///
-    /// # Errors
-    /// The certificates are unusable, belong to another node, or do not allow what this node does with them.
-    pub fn tls_keys(&self) -> Result<Option<Keys>, String> {
-        let files = (&self.tls_certificate, &self.tls_key, &self.tls_authorities);
-        let (Some(certificate), Some(key), Some(authorities)) = files else { return Ok(None) };
-        if self.tls == Mode::Off {
-            return Ok(None);
-        }
-        let files = Files { certificate: certificate.clone(), key: key.clone(), authorities: authorities.clone() };
-        let keys = Keys::read(self.cluster_id.0, &files).map_err(|error| error.to_string())?;
-        let path = certificate.display();
-        let lacks = |node: Option<u64>| {
-            let (id, name) = (self.id, tls::name(self.cluster_id.0, node));
-            format!(
-                "{path} is not the certificate of node {id}: it lacks the name {name}; make one with `ringraft tls node`"
-            )
-        };
-        if !keys.is_of_node(self.id) {
-            return Err(lacks(Some(self.id)));
-        }
-        if self.tls == Mode::Require && !keys.is_of_cluster() {
-            return Err(lacks(None));
-        }
-        keys.check_serving().map_err(|problem| format!("{path}: {problem}"))?;
-        let dials = self.peers.0.len() > 1 || self.http_address.is_some() || self.grpc_address.is_some();
-        if dials && self.tls != Mode::Accept {
-            keys.check_dialing().map_err(|problem| format!("{path}: {problem}"))?;
-        }
-        Ok(Some(keys))
     }
 
     /// The advertised HTTP and gRPC addresses. A wildcard listen address is replaced by this node's host in `peers`.
@@ -408,6 +427,11 @@ impl ValidNodeConfig {
         }
     }
 
+    /// The added settings of a shard.
+    pub(crate) fn tuning(&self) -> Tuning {
+        Tuning { redis_keys_max: self.added().redis_keys_max as usize }
+    }
+
     /// The settings of one shard. `topology` and `initial` come from the data directory. `incarnation` identifies this
     /// run of the process.
     #[must_use]
@@ -448,9 +472,13 @@ impl ValidNodeConfig {
     /// # Errors
     /// The new values conflict with settings that cannot be reloaded.
     pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), NodeConfigError> {
-        let mut next = self.0.clone();
+        let resolved =
+            |valid: &Self| Resolved { config: valid.0.clone(), added: valid.1.clone(), ..Resolved::default() };
+        let mut next = resolved(self);
         let mut reloaded = Reloaded::default();
-        for (info, ((key, before), (_, after))) in SETTINGS.iter().zip(self.values().into_iter().zip(new.values())) {
+        for (info, ((key, before), (_, after))) in
+            SETTINGS.iter().zip(next.values().into_iter().zip(resolved(new).values()))
+        {
             if before == after {
                 continue;
             }

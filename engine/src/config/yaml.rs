@@ -16,6 +16,7 @@ use super::SETTINGS;
 pub(super) fn parse(text: &str) -> Result<Value, serde_saphyr::Error> {
     let mut options = Options::default();
     options.non_finite_float_policy = NonFiniteFloatPolicy::AsString; // 12e3456... may be a cluster id
+    options.with_snippet = false; // an error is one line
     let mut value = serde_saphyr::from_str_with_options(text, options.clone())?;
     if let Value::Object(table) = &mut value {
         serde_saphyr::with_deserializer_from_str_with_options(text, options, |file| Spelling(table).deserialize(file))?;

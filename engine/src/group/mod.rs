@@ -134,13 +134,13 @@ impl Group {
             && core.term_at(index).is_some_and(|term| EntryId { term, index } >= core.votes_withheld_until())
     }
 
-    /// Whether every node is known to run this release, so that the log may hold what older ones do not understand.
-    pub(crate) fn all_speak_newest(&self, peers: &Peers) -> bool {
+    /// Whether every node is known to understand what the protocol version `since` introduced, so that the log may hold it.
+    pub(crate) fn all_understand(&self, since: u16, peers: &Peers) -> bool {
         let members = self.core().membership().members();
         members
             .into_iter()
             .chain(peers.nodes())
-            .all(|node| node == self.core().config().id || peers.speaks_newest(node))
+            .all(|node| node == self.core().config().id || peers.understands(node, since))
     }
 
     /// The number of writes and reads that wait for a reply.

@@ -8,6 +8,7 @@
 //! - A message of `Ready::after_flush` leaves only when all earlier records of the replica are durable.
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
+use ringraft_net::internal::CONDITIONS_SINCE;
 use ringraft_raft::{Index, Membership, Ready};
 use ringraft_wal::{Disk, SnapshotMark};
 
@@ -134,7 +135,7 @@ impl Group {
     /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
     fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
         if let Some(ahead_ms) = self.state.unrecorded_ahead_ms(io.now())
-            && self.all_speak_newest(&io.peers)
+            && self.all_understand(CONDITIONS_SINCE, &io.peers)
         {
             self.writes.queue_ahead(ahead_ms, io.now_us);
         }

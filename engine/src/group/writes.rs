@@ -170,7 +170,7 @@ impl Writes {
         if !self.contains(Requester::AHEAD) {
             let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
             let (key, value) = (AHEAD_KEY, &ahead_ms.to_le_bytes());
-            // Release 22220e2 must not find the key: its `FLUSHALL` would remove it.
+            // A node of protocol 6 must not find the key: its `FLUSHALL` would remove it.
             let operation = if ahead_ms == 0 { OperationRef::Delete { key } } else { OperationRef::Put { key, value } };
             self.proposals.push_first(Proposal::own(operation, Requester::AHEAD, now_us));
             clock.into_iter().for_each(|clock| self.proposals.push_first(clock));

@@ -73,14 +73,6 @@ fn pin(core: usize, allowed: &CpuSet) -> Result<(), HostError> {
     sched_setaffinity(None, &wanted).map_err(|error| refused(error.to_string()))
 }
 
-/// Builds the executor of a node with the default settings, and ends it.
-///
-/// # Errors
-/// The reason why io_uring cannot be used, with the remedy.
-pub fn try_io_uring() -> Result<(), HostError> {
-    super::try_executors(&NodeConfig::default(), async || Ok(()))
-}
-
 /// The builder of an executor with the rings and buffers of a shard.
 pub(super) fn sized_builder(name: &str, cpu: Option<usize>, config: &NodeConfig) -> glommio::LocalExecutorBuilder {
     executor_builder(name, cpu, Duration::from_micros(config.spin_before_park_us))

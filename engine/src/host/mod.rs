@@ -63,8 +63,9 @@ use crate::shard::shutdown::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 
-pub use self::environment::{locked_bytes, on_all_cores, raise_limit, try_io_uring, usable_cores};
+pub use self::environment::{locked_bytes, on_all_cores, raise_limit, usable_cores};
 pub use self::observer::{Observer, RoleChange};
+pub use crate::compat::try_io_uring;
 
 /// Why a node ended other than by a graceful stop.
 #[derive(Debug, thiserror::Error)]

@@ -1,7 +1,7 @@
 //! A view of a running node for the other threads of the process.
 //!
 //! It reads the board and never wakes an executor.
-//! Invariant: a reader blocks a shard only for the time it takes to copy one pointer per shard.
+//! Invariant: a reader blocks a shard only for the time it takes to copy a pointer and the counters of each shard.
 
 use std::fs;
 use std::sync::{Arc, OnceLock};
@@ -14,8 +14,10 @@ use super::NodeContext;
 use super::clock::now_us;
 use super::standard_error;
 use crate::config::ValidNodeConfig;
+use crate::metrics::added::WholeSample;
+use crate::metrics::exposition::render_whole;
 use crate::metrics::record::Transition;
-use crate::metrics::{NodeSample, ProcessSample, render};
+use crate::metrics::{NodeSample, ProcessSample};
 
 /// A view of a node. It is created before the node runs, and attached to it at startup.
 #[derive(Clone, Default)]
@@ -42,12 +44,16 @@ impl Observer {
     /// The node's metrics as OpenMetrics text ([`crate::metrics::CONTENT_TYPE`]). They are up to a second old.
     #[must_use]
     pub fn metrics(&self) -> String {
-        let Some(node) = self.node.get() else { return render(NodeSample::new(Vec::new(), process())) };
+        let Some(node) = self.node.get() else {
+            return render_whole(WholeSample { frozen: NodeSample::new(Vec::new(), process()), added: Vec::new() });
+        };
         let certificate_ends_us = node.tls.keys().map_or(0, |keys| keys.expires().saturating_mul(1_000_000));
         let (plain_connections, plain_connections_ever) = node.tls.plain();
         let process = ProcessSample { certificate_ends_us, plain_connections, plain_connections_ever, ..process() };
-        let samples = node.board().samples();
-        render(NodeSample::new(samples, process))
+        let board = node.board();
+        let (samples, added) = (board.samples(), board.added_samples());
+        drop(board);
+        render_whole(WholeSample { frozen: NodeSample::new(samples, process), added })
     }
 
     /// The current access rights. Before the node runs, only nodes have rights, unless TLS is off.

@@ -1,4 +1,4 @@
-//! Refuses to convert a log of version 1 while another node of the cluster runs release e249d82.
+//! Refuses to convert a log of version 1 while another node of the cluster runs the first release.
 //!
 //! That release and this one refuse each other, and it cannot read a converted log. A node that converted would serve
 //! with neither binary.
@@ -20,11 +20,11 @@ use super::{HostError, NodeContext};
 use crate::config::ValidNodeConfig;
 use crate::exit;
 
-/// The only protocol version of e249d82.
+/// The only protocol version of the first release.
 const OLD_PROTOCOL: u16 = 3;
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Fails if a log would be converted although a peer runs e249d82.
+/// Fails if a log would be converted although a peer runs that release.
 pub(super) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), HostError> {
     let is_old = |shard: &u16| {
         let file = fs::read(config.wal_directory().join(format!("shard-{shard}")).join(meta::FILE_NAME));
@@ -44,9 +44,9 @@ pub(super) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), 
     drop(found);
     let Ok((peer, address)) = old_peers.recv_timeout(PATIENCE) else { return Ok(()) };
     let reason = format!(
-        "node {peer} at {address} runs release e249d82 (protocol {OLD_PROTOCOL}), which cannot talk to this one. The log is not \
+        "node {peer} at {address} runs the first release (protocol {OLD_PROTOCOL}), which cannot talk to this one. The log is not \
          converted, so you can start this node with the old binary again. To upgrade, stop all nodes first \
-         (tools/docs/upgrade.md, From e249d82)"
+         (tools/docs/upgrade.md, From protocol 3)"
     );
     Err(HostError::Start { shard, reason, exit_code: exit::USAGE })
 }

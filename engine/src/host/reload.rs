@@ -91,7 +91,9 @@ impl Reloader {
             }
         }
         let live = outcome.is_ok().then(|| self.current.live());
-        node.board().reloaded(asked.unwrap_or(0), live, outcome);
+        let mut board = node.board();
+        board.tuning = Some(self.current.tuning());
+        board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 
     /// Puts the memory budget on the board, now and then and after a reload.
@@ -109,10 +111,16 @@ impl Reloader {
         if let Some(keys) = next.tls_keys()? {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
             let (old, left) = (tls.keys(), keys.chain_expires().checked_sub(now));
+            let path = next.tls_certificate.as_deref().unwrap_or(Path::new("")).display();
             if left.is_none() && old.as_ref().is_none_or(|old| !old.have_own_of(&keys)) {
-                let path = next.tls_certificate.as_deref().unwrap_or(Path::new("")).display();
                 return Err(format!("{path}: this certificate has ended; {}", renewal(next.id, &keys)));
             }
+            // The node serves with its present certificate, so one that can do less must not replace it.
+            let lacked = old.as_ref().map(|old| next.tls_lacks(old)).unwrap_or_default();
+            if let Some(lack) = next.tls_lacks(&keys).into_iter().find(|lack| !lacked.contains(lack)) {
+                return Err(format!("{path}: {lack}"));
+            }
+            next.tls_warnings(&keys).iter().for_each(|warning| warn!("{warning}"));
             if old.is_none_or(|old| !old.are_as(&keys)) {
                 let days = keys.expires().saturating_sub(now) / 86_400;
                 reloaded.changed.push((String::from("certificates"), format!("valid for {days} days")));

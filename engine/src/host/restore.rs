@@ -26,6 +26,7 @@ use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
 
 use super::timers::{self, sleep};
 use super::{environment, users};
+pub use crate::compat::restore;
 use crate::config::ValidNodeConfig;
 use crate::durable;
 use crate::exit;
@@ -192,18 +193,7 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
 
 /// Creates the first node of a new cluster. Together, the backups must contain each group exactly once. `tell` receives
 /// the progress in the current file: bytes read and total bytes.
-///
-/// # Errors
-/// [`RestoreError`]
-pub fn restore(
-    config: &ValidNodeConfig,
-    backups: &[PathBuf],
-    tell: impl FnMut(u64, u64),
-) -> Result<Restored, RestoreError> {
-    restore_with_users(config, backups, tell).map(|(restored, _)| restored)
-}
-
-/// Like [`restore`], and says what became of the users and roles.
+/// Also says what became of the users and roles.
 ///
 /// # Errors
 /// [`RestoreError`]

@@ -95,6 +95,7 @@ async fn run_shard(
     let Some(mut machine) = built else { return Ok(()) };
     drop(wake_timer);
     machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
+    machine.tune(config.tuning());
     machine.cpu_clock = Some(super::clock::cpu_us);
     let listener = listen(shard, config).await.map_err(start_error)?;
     let local = Local {

@@ -10,17 +10,18 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, MetricEncod
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 
+use super::added::WholeSample;
 use super::histogram::Histogram;
 use super::list::{METRICS, Metric, MetricKind, Values};
 use super::record::ReplicaState;
-use super::sample::{NodeSample, by_reason};
+use super::sample::by_reason;
+pub use crate::compat::render;
 
 /// The `Content-Type` of the text.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All metrics of a node as text.
-#[must_use]
-pub fn render(node: NodeSample) -> String {
+pub(crate) fn render_whole(node: WholeSample) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Exposition(node)));
     let mut out = String::with_capacity(64 << 10);
@@ -31,7 +32,7 @@ pub fn render(node: NodeSample) -> String {
 }
 
 #[derive(Debug)]
-struct Exposition(NodeSample);
+struct Exposition(WholeSample);
 
 impl Collector for Exposition {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
@@ -39,7 +40,7 @@ impl Collector for Exposition {
     }
 }
 
-fn encode(metric: &Metric, node: &NodeSample, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
+fn encode(metric: &Metric, node: &WholeSample, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
     let unit = match metric.unit() {
         "seconds" => Some(Unit::Seconds),
         "bytes" => Some(Unit::Bytes),
@@ -63,7 +64,7 @@ struct Family<'a, 'e> {
 }
 
 impl Family<'_, '_> {
-    fn write(mut self, node: &NodeSample) -> Result<(), fmt::Error> {
+    fn write(mut self, node: &WholeSample) -> Result<(), fmt::Error> {
         match self.metric.values {
             Values::Node(number) => self.plain(number(node)),
             Values::NodeAndGroups(of_node, of_group) => {

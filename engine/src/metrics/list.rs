@@ -4,12 +4,13 @@
 //! Values shown in seconds are stored in microseconds.
 //! Names that begin with `raft_` are those of common Raft dashboards. Our own begin with `ringraft_`.
 
+use super::added::WholeSample;
 use super::histogram::Histogram;
 use super::record::Tally;
 use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
 
 /// Extracts a value from a node's sample.
-type OfNode = fn(&NodeSample) -> u64;
+type OfNode = fn(&WholeSample) -> u64;
 /// Extracts a value from a replica's sample.
 type OfGroup = fn(&GroupSample) -> u64;
 
@@ -27,13 +28,13 @@ pub(super) enum Values {
     /// One per `shard`.
     Shards(fn(&ShardSample) -> u64),
     /// Counts by `reason`.
-    Reasons(fn(&NodeSample) -> &Tally),
+    Reasons(fn(&WholeSample) -> &Tally),
     /// Counts by `group` and `reason`.
     GroupReasons,
     /// Replicas by `state`.
     States,
     /// A histogram, with the lowest and highest bucket to show.
-    Histogram(fn(&NodeSample) -> &Histogram, u64, u64),
+    Histogram(fn(&WholeSample) -> &Histogram, u64, u64),
     /// The value 1 with `node` and `version`.
     Info,
 }
@@ -143,6 +144,8 @@ pub const METRICS: &[Metric] = &[
         "Write requests of clients that this node proposed as a leader."),
     metric("ringraft_applied_entries_total", Node(|node| node.tally.applied), "Entries applied."),
     metric("ringraft_reads_total", Node(|node| node.sum(|shard| shard.counters.reads)), "Reads answered."),
+    metric("ringraft_redis_keys_refused_total", Node(|node| node.sum_added(|shard| shard.counters.redis_keys_refused)),
+        "`KEYS` commands that were refused because of `redis_keys_max`."),
     metric("ringraft_lease_reads_total", Node(|node| node.sum(|shard| shard.counters.lease_reads)),
         "Reads that this node answered as a leader with a lease."),
     metric("ringraft_follower_reads_total", Node(|node| node.sum(|shard| shard.counters.follower_reads)),

@@ -13,6 +13,7 @@
 //! [`GROUPS_MAX`] and by the numbers of nodes and shards.
 //! The metrics are declared in `list.rs` and documented in `tools/docs/monitor.md`.
 
+pub(crate) mod added;
 pub mod counters;
 pub mod exposition;
 pub mod histogram;
@@ -21,9 +22,10 @@ pub mod record;
 pub mod sample;
 pub(crate) mod timeline;
 
-pub use self::exposition::{CONTENT_TYPE, render};
+pub use self::exposition::CONTENT_TYPE;
 pub use self::list::{METRICS, Metric, MetricKind};
 pub use self::sample::{GROUPS_MAX, NodeSample, ProcessSample, ShardSample};
+pub use crate::compat::render;
 
 #[cfg(test)]
 mod tests;

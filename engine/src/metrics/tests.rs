@@ -190,5 +190,5 @@ fn the_document_lists_every_metric() {
         std::fs::write(&path, whole).expect("monitor.md can be written");
         return;
     }
-    assert_eq!(table, expected, "RINGRAFT_WRITE_DOCUMENTS=1 cargo test -p ringraft-engine writes it");
+    assert!(table == expected, "RINGRAFT_WRITE_DOCUMENTS=1 cargo test -p ringraft-engine writes it");
 }

@@ -19,9 +19,10 @@ use super::losses::Losses;
 use super::peers::Peers;
 use super::room::Room;
 use super::settings::SnapshotSettings;
+use super::settings::Tuning;
 use super::storage::Storage;
 use super::warnings::Warnings;
-use crate::metrics::counters::Counters;
+use crate::metrics::added::AllCounters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::rounds::{RoundEvent, Rounds};
 use crate::state_machine::Applied;
@@ -72,8 +73,9 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) storage: Storage<D>,
     pub(crate) clients: Clients,
     pub(crate) peers: Peers,
-    pub(crate) counters: Counters,
+    pub(crate) counters: AllCounters,
     pub(crate) metrics: Recorder,
+    pub(crate) tuning: Tuning,
     /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
     pub(crate) snapshots: Budget,
@@ -140,7 +142,7 @@ impl<D: Disk> Io<D> {
 /// Lets a replica append entries to the log and count them.
 pub(crate) struct AppendPort<'a, D: Disk> {
     pub(crate) storage: &'a mut Storage<D>,
-    pub(crate) counters: &'a mut Counters,
+    pub(crate) counters: &'a mut AllCounters,
     pub(crate) metrics: &'a mut Recorder,
     tally: &'a mut Tally,
     pub(crate) now_us: u64,
@@ -166,7 +168,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
     pub(crate) peers: &'a mut Peers,
     pub(crate) budget: &'a mut Budget,
     pub(crate) room: &'a mut Room,
-    pub(crate) counters: &'a mut Counters,
+    pub(crate) counters: &'a mut AllCounters,
     pub(crate) warnings: &'a mut Warnings,
     /// See [`Io::more_work`].
     pub(crate) more_work: &'a mut bool,
@@ -175,7 +177,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
 /// Lets a replica reply to clients. It counts every reply.
 pub(crate) struct Replies<'a> {
     pub(crate) clients: &'a mut Clients,
-    pub(crate) counters: &'a mut Counters,
+    pub(crate) counters: &'a mut AllCounters,
     metrics: &'a mut Recorder,
     rounds: &'a mut Rounds,
     tally: &'a mut Tally,

@@ -5,8 +5,9 @@
 //! loss. When a link breaks, its queue is discarded.
 //! Reconnecting and backoff are in `server/dialed.rs`.
 
+use ringraft_net::internal::CONDITIONS_SINCE;
 use ringraft_net::link::Outgoing;
-use ringraft_net::wire::{self, PROTOCOL_VERSION};
+use ringraft_net::wire;
 use ringraft_raft::{GroupId, Message, NodeId};
 
 use super::conditions::Conditions;
@@ -109,15 +110,14 @@ impl Peers {
         }
     }
 
-    /// Whether `node` spoke an older protocol on its latest link.
-    #[must_use]
-    pub fn speaks_older(&self, node: NodeId) -> bool {
-        self.peers.iter().any(|peer| peer.node == node && (1..PROTOCOL_VERSION).contains(&peer.protocol))
+    /// The protocol version of the latest link to `node`; `None` if there was no link yet.
+    pub(crate) fn protocol(&self, node: NodeId) -> Option<u16> {
+        self.peers.iter().find(|peer| peer.node == node).map(|peer| peer.protocol).filter(|protocol| *protocol > 0)
     }
 
-    /// Whether `node` spoke the protocol of this release on its latest link. One that has not been linked may not.
-    pub(crate) fn speaks_newest(&self, node: NodeId) -> bool {
-        self.peers.iter().any(|peer| peer.node == node && peer.protocol == PROTOCOL_VERSION)
+    /// Whether `node` is known to understand what the protocol version `since` introduced.
+    pub(crate) fn understands(&self, node: NodeId, since: u16) -> bool {
+        self.protocol(node) >= Some(since)
     }
 
     /// The link to `node` broke.
@@ -235,12 +235,12 @@ impl Peers {
     /// Queues this shard's condition for a peer that understands it.
     pub(crate) fn send_condition(&mut self, to: NodeId, condition: wire::Condition) {
         let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
-        self.send_newest(to, |out| condition.append_frame(out));
+        self.send_since(CONDITIONS_SINCE, to, |out| condition.append_frame(out));
     }
 
-    /// Queues a frame that older releases do not understand, unless the peer may run one.
-    pub(crate) fn send_newest(&mut self, to: NodeId, append_frame: impl FnOnce(&mut Vec<u8>) -> usize) {
-        if self.speaks_newest(to) {
+    /// Queues a frame that the protocol version `since` introduced, unless the peer may speak an older one.
+    pub(crate) fn send_since(&mut self, since: u16, to: NodeId, append_frame: impl FnOnce(&mut Vec<u8>) -> usize) {
+        if self.understands(to, since) {
             self.push(to, |out| _ = append_frame(out));
         }
     }

@@ -92,3 +92,18 @@ impl Default for LiveSettings {
         }
     }
 }
+
+/// The settings of a shard that the frozen `ShardSettings` and [`LiveSettings`] have no field for.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tuning {
+    /// Limit on the keys that `KEYS` examines, over all groups.
+    pub redis_keys_max: usize,
+}
+
+impl Default for Tuning {
+    /// The defaults of the node configuration.
+    fn default() -> Self {
+        Self { redis_keys_max: 100_000 }
+    }
+}

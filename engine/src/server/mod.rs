@@ -48,11 +48,7 @@ pub use self::accepted::{AcceptedConnection, AfterReceive, Greeting, Proof, READ
 pub use self::connection_limits::HANDSHAKES_MAX;
 pub use self::dialed::{AfterGreeting, NotLinked, SenderStep};
 pub use self::send_buffers::{OutgoingBuffer, To};
-
-/// Another name of [`AcceptedConnection`].
-pub type Guest<L> = AcceptedConnection<L>;
-/// Another name of [`OutgoingBuffer`].
-pub type Parcel<L> = OutgoingBuffer<L>;
+pub use crate::compat::{Guest, Parcel};
 
 /// Identifies the sender that maintains the link to a peer. It is valid while the peer's address stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -123,11 +123,6 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         None
     }
 
-    /// Another name of [`ShardServer::next_outgoing`].
-    pub fn next_parcel(&mut self) -> Option<OutgoingBuffer<L>> {
-        self.next_outgoing()
-    }
-
     /// Records that `count` bytes of a buffer were sent. Returns `false` if the connection's writer must send the rest,
     /// which it gets from [`ShardServer::next_unsent`].
     pub fn sent(&mut self, mut buffer: OutgoingBuffer<L>, count: usize) -> bool {

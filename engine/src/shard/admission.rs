@@ -11,7 +11,8 @@ use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{Frame, FrameKind};
 use ringraft_net::slots;
 use ringraft_net::wire::{
-    self, ArchivedRequest, Consistency, OperationRef, Outcome, Position, RequestClass, RequestRef,
+    self, ArchivedRequest, Consistency, OperationRef, Outcome, PROTOCOL_VERSION_BEFORE, Position, RequestClass,
+    RequestRef,
 };
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
@@ -154,7 +155,8 @@ impl<'a, D: Disk> Admission<'a, D> {
                 Outcome::NotLeader { group: group.0, leader: replica.core().leader().map(|node| node.0) }.into()
             );
         }
-        if class == RequestClass::Write && request.is_new() && !replica.all_speak_newest(&self.io.peers) {
+        let is_unknown = |since| since > PROTOCOL_VERSION_BEFORE && !replica.all_understand(since, &self.io.peers);
+        if class == RequestClass::Write && is_unknown(request.since()) {
             let message =
                 String::from("a member may run an older release, which does not know this command: upgrade it first");
             return Err(Outcome::Unavailable { message }.into());

@@ -24,8 +24,9 @@ use ringraft_raft::{GroupId, NodeId};
 use super::introductions::Introductions;
 use super::shutdown::NodeLife;
 use crate::metrics::ShardSample;
+use crate::metrics::added::AddedSample;
 use crate::metrics::record::Transition;
-use crate::ports::settings::LiveSettings;
+use crate::ports::settings::{LiveSettings, Tuning};
 use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
 
@@ -100,6 +101,7 @@ struct ShardPost {
     requests: u64,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
+    added_sample: Option<AddedSample>,
     memory: MemoryUse,
 }
 
@@ -157,6 +159,8 @@ pub struct NodeBoard {
     life: NodeLife,
     transitions: VecDeque<Transition>,
     reloading: Reloading,
+    /// Replaces that of every shard, once the configuration was reloaded.
+    pub(crate) tuning: Option<Tuning>,
 }
 
 /// Access to a node's board, which may involve a lock.
@@ -188,6 +192,7 @@ impl NodeBoard {
             life: NodeLife::default(),
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
+            tuning: None,
         }
     }
 
@@ -340,9 +345,10 @@ impl NodeBoard {
     }
 
     /// Publishes a shard's metrics.
-    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample) {
+    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample, added: AddedSample) {
         if let Some(place) = self.places.get_mut(usize::from(shard)) {
             place.sample = Some(Arc::new(sample));
+            place.added_sample = Some(added);
         }
     }
 
@@ -350,6 +356,11 @@ impl NodeBoard {
     #[must_use]
     pub fn samples(&self) -> Vec<Arc<ShardSample>> {
         self.places.iter().filter_map(|place| place.sample.clone()).collect()
+    }
+
+    /// What [`Self::samples`] has no fields for.
+    pub(crate) fn added_samples(&self) -> Vec<AddedSample> {
+        self.places.iter().filter_map(|place| place.added_sample.clone()).collect()
     }
 
     /// The groups that this node leads.

@@ -38,6 +38,7 @@ impl<D: Disk> Shard<D> {
                 replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
             }
         }
+        self.io.tuning = board.tuning.unwrap_or(self.io.tuning);
         if let Some(live) = self.reloads.exchange(board, &mut port!(self)) {
             self.settings.live = live;
         }
@@ -45,7 +46,7 @@ impl<D: Disk> Shard<D> {
         if self.settings.is_report_due(self.ticks) {
             self.control.gossip.publish(board, &port!(self));
             self.io.metrics.end_second();
-            board.publish_sample(self.settings.shard, self.sample());
+            board.publish_sample(self.settings.shard, self.sample(), self.added_sample());
             board.note_transitions(self.io.metrics.take_transitions());
             self.follow_topology();
         }

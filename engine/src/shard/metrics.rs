@@ -5,13 +5,20 @@
 use ringraft_wal::Disk;
 
 use super::{Shard, scrub};
-use crate::metrics::counters::Counters;
+use crate::metrics::added::{AddedSample, AllCounters};
 use crate::metrics::sample::{GROUPS_MAX, GroupSums, ShardSample};
 
 impl<D: Disk> Shard<D> {
     /// The shard's counters, including those kept by the client connections.
-    pub(super) fn counters(&self) -> Counters {
-        Counters { clients_overflowed: self.io.clients.overflowed(), ..self.io.counters }
+    pub(super) fn counters(&self) -> AllCounters {
+        let mut counters = self.io.counters;
+        counters.clients_overflowed = self.io.clients.overflowed();
+        counters
+    }
+
+    /// What [`Self::sample`] has no field for.
+    pub(super) fn added_sample(&self) -> AddedSample {
+        AddedSample { counters: self.counters() }
     }
 
     /// Takes a sample of this shard.
@@ -32,7 +39,7 @@ impl<D: Disk> Shard<D> {
             groups,
             sums,
             tally: io.metrics.tally,
-            counters: self.counters(),
+            counters: *self.counters(),
             latencies: io.metrics.latencies.clone(),
             waiting_max: io.metrics.waiting.clone(),
             wal: self.wal_status(),

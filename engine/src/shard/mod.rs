@@ -60,7 +60,7 @@ use self::room::Gauges;
 use self::scrub::Scrub;
 use self::unpin::Shrinking;
 use crate::group::leadership::LeaderChange;
-use crate::metrics::counters::Counters;
+use crate::metrics::added::AllCounters;
 use crate::metrics::record::Recorder;
 use crate::ports::clients::Clients;
 use crate::ports::fatal::Fatal;
@@ -68,15 +68,16 @@ use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::room::Room;
+use crate::ports::settings::Tuning;
 use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
 use crate::rounds::Rounds;
 
+pub use crate::compat::{life, live};
 pub use crate::group::membership::encode::ConfigurationError;
 pub use crate::group::membership::plan::{TARGET_NODES_MAX, Target, TargetError};
 pub use repair::{RepairStatus, RepairStep};
 pub use settings::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
-pub use {reload as live, shutdown as life};
 
 /// One shard of a node.
 pub struct Shard<D: Disk> {
@@ -114,7 +115,7 @@ impl<D: Disk> Shard<D> {
         let live = &settings.live;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
         let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
-        let (counters, rounds) = (Counters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
+        let (counters, rounds) = (AllCounters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);
         Self {
             settings,
@@ -128,6 +129,7 @@ impl<D: Disk> Shard<D> {
                 peers,
                 counters,
                 metrics: Recorder::default(),
+                tuning: Tuning::default(),
                 rounds,
                 snapshots: Budget::default(),
                 room: Room::default(),
@@ -154,6 +156,12 @@ impl<D: Disk> Shard<D> {
             founding,
             changes: Changes::default(),
         }
+    }
+
+    /// Sets the added settings, before the first event.
+    #[doc(hidden)]
+    pub fn tune(&mut self, tuning: Tuning) {
+        self.io.tuning = tuning;
     }
 
     /// Why the node must stop, once something fatal has happened.

@@ -3,6 +3,7 @@
 //! Data path 6b/9.
 
 use ringraft_net::frame::{self, Frame, FrameKind};
+use ringraft_net::internal::Tagged;
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage};
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
@@ -41,27 +42,26 @@ impl<D: Disk> Shard<D> {
             if parsed.kind == FrameKind::Append {
                 self.redis.note_others(self.io.now_us);
             }
-            let (shard, head) = (&mut port!(self), parsed.head);
             match parsed.kind {
-                FrameKind::Report if parsed.correlation == wire::CONDITION => {
-                    self.gauges.on_condition(from, head, shard)
-                }
-                // A new node may stand in for one that has lost its data, so it is no witness.
-                FrameKind::Report if parsed.correlation == wire::REPAIR_QUESTION && self.founding.is_newcomer() => {
-                    Ok(())
-                }
-                FrameKind::Report if parsed.correlation == wire::REPAIR_QUESTION => {
-                    self.repair.on_question(from, head, shard)
-                }
-                FrameKind::Report if parsed.correlation == wire::REPAIR_ANSWER => {
-                    self.repair.on_answer(from, head, shard)
-                }
-                FrameKind::Report => self.control.gossip.on_report(from, head, shard),
-                FrameKind::TransferWish => self.control.gossip.on_transfer_request(head, shard),
-                _ => replica_frame(from, &parsed, shard),
+                FrameKind::Report => self.tagged_message(from, Tagged::read(&parsed)?),
+                FrameKind::TransferWish => self.control.gossip.on_transfer_request(parsed.head, &port!(self)),
+                _ => replica_frame(from, &parsed, &mut port!(self)),
             }?;
         }
         Ok(start)
+    }
+
+    fn tagged_message(&mut self, from: NodeId, message: Tagged) -> Result<(), PeerError> {
+        let shard = &mut port!(self);
+        match message {
+            Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
+            Tagged::Condition(condition) => self.gauges.on_condition(from, condition, shard),
+            // A new node may stand in for one that has lost its data, so it is no witness.
+            Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
+            Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),
+            Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
+        }
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@
 //! The log may have what is left. Older snapshots stay only while there is space (`unpin.rs`).
 //! Invariant: the data never grows into the space that a snapshot needs, because only a snapshot frees the log.
 
-use ringraft_net::wire::{self, Condition};
+use ringraft_net::wire::Condition;
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
@@ -15,7 +15,6 @@ use super::board::{MemoryUse, NodeBoard};
 use super::fitness::Fitness;
 use super::port::ShardPort;
 use super::rules;
-use crate::ports::protocol_error::PeerError;
 use crate::ports::room::{self, Room};
 use crate::ports::warnings::SNAPSHOTS;
 
@@ -185,13 +184,7 @@ impl Gauges {
     }
 
     /// Takes a peer's condition. One without an echo is answered at once, so that the peer can trust this clock.
-    pub(super) fn on_condition<D: Disk>(
-        &self,
-        from: NodeId,
-        head: &[u8],
-        shard: &mut ShardPort<'_, D>,
-    ) -> Result<(), PeerError> {
-        let condition = wire::view_condition(head)?;
+    pub(super) fn on_condition<D: Disk>(&self, from: NodeId, condition: Condition, shard: &mut ShardPort<'_, D>) {
         shard.io.peers.conditions.record(from, condition);
         if condition.echo_us == 0 && condition.sent_us > 0 {
             self.tell_condition_to(from, shard);
@@ -199,7 +192,6 @@ impl Gauges {
         if condition.memory_room_bytes <= 0 || condition.disk_room_bytes <= 0 {
             shard.io.room.credit_bytes = 0;
         }
-        Ok(())
     }
 
     /// Once a second: tells the operator what is short, and which clock is wrong.

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use ringraft_wal::Disk;
+use serde_json::{Map, Value};
 
 use super::control::{ElsewhereStatus, NodeStatus};
 use super::{RepairStatus, Shard, scrub};
+use crate::metrics::added::AllCounters;
 use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
@@ -81,11 +83,14 @@ pub struct ShardStatus {
     pub wal: WalStatus,
 }
 
-/// What a client gets: the state of the shard, and what only the host knows.
+/// What a client gets. [`ShardStatus`] is frozen, so every new key is a field here.
 #[derive(serde::Serialize)]
 struct HostedStatus {
+    /// The keys of the [`ShardStatus`], without those that stand below.
     #[serde(flatten)]
-    shard: ShardStatus,
+    shard: Map<String, Value>,
+    groups: Vec<GroupStatus>,
+    counters: AllCounters,
     /// The CPU time of the node's process since its start, all shards together.
     process_cpu_us: Option<u64>,
 }
@@ -105,7 +110,7 @@ impl<D: Disk> Shard<D> {
                 .iter()
                 .map(|group| group.inspect().status(self.io.storage.snapshot_index(group.id())))
                 .collect(),
-            counters: self.counters(),
+            counters: *self.counters(),
             peer_messages_dropped: self.io.peers.dropped(),
             topology_epoch: self.settings.topology.epoch(),
             nodes: self.control.gossip.node_statuses(self.ticks, &self.settings),
@@ -217,7 +222,12 @@ impl<D: Disk> Shard<D> {
     }
 
     pub(super) fn status_json(&self) -> String {
-        let status = HostedStatus { shard: self.status(), process_cpu_us: self.cpu_clock.map(|read| read()) };
+        let mut frozen = self.status();
+        let groups = std::mem::take(&mut frozen.groups); // a thousand of them would be slow as a `Value`
+        let Ok(Value::Object(mut shard)) = serde_json::to_value(frozen) else { unreachable!("a struct is an object") };
+        shard.retain(|key, _| !["groups", "counters"].contains(&key.as_str()));
+        let process_cpu_us = self.cpu_clock.map(|read| read());
+        let status = HostedStatus { shard, groups, counters: self.counters(), process_cpu_us };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))
     }
 

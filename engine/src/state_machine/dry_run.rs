@@ -62,12 +62,6 @@ impl StateMachine {
         let (seen, pre_images, writes) = Default::default();
         DryRun { machine: self, copies, seen, pre_images, writes, value_bytes: 0, slot, changes: 0, written_bytes: 0 }
     }
-
-    /// Another name of [`StateMachine::dry_run`].
-    #[must_use]
-    pub fn try_out(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
-        self.dry_run(slot, now_ms)
-    }
 }
 
 impl DryRun<'_> {

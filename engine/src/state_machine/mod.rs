@@ -46,6 +46,7 @@ pub use self::stream::load_error::{LoadError, LoadProblem};
 pub use self::stream::loader::StateLoader;
 pub use self::stream::records::RecordError;
 pub use self::stream::writer::SnapshotRuns;
+pub use crate::compat::Trial;
 use crate::limits::Limits;
 use crate::opening::session_salt;
 use crate::payload::PayloadError;
@@ -67,9 +68,6 @@ const LASTING_KEYS: [&[u8]; 3] = [TOPOLOGY_KEY, ACCESS_KEY, AHEAD_KEY];
 
 /// The outcome of a request, borrowed from the state machine, ready to be encoded.
 pub type Applied<'a> = OutcomeRef<'a>;
-
-/// Another name of [`DryRun`].
-pub type Trial<'a> = DryRun<'a>;
 
 /// When a client whose session is full should try again.
 const WINDOW_RETRY_AFTER_US: u64 = 1_000;
@@ -382,12 +380,6 @@ impl StateMachine {
     /// Builds a bounded part of the sorted key index. Returns whether it is complete; it then stays complete.
     pub fn build_order(&mut self) -> bool {
         self.store.build_order()
-    }
-
-    /// Whether the log has a time or a key has an expiry time. If so, all members of the group support both.
-    #[must_use]
-    pub fn knows_time(&self) -> bool {
-        self.store.now_ms() > 0 || self.store.expiring() > 0
     }
 
     /// The earliest expiry time of any key that is not removed yet, in milliseconds since 1970.

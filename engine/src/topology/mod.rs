@@ -27,6 +27,7 @@ mod leaders;
 mod ring;
 mod valid;
 
+pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
 pub use controller::{ControllerPlan, GroupReport, LiveNode, PlanBounds, PlannedTransfer, plan};
 use ring::Ring;
@@ -41,9 +42,6 @@ pub const CONTROL_GROUP: GroupId = GroupId(0);
 
 /// Maximum number of voters in group 0. All other nodes are its learners.
 pub const CONTROL_VOTERS_MAX: usize = 5;
-
-/// Replicas of a group unless the cluster was made with another number.
-pub const REPLICATION_FACTOR_DEFAULT: u32 = 3;
 
 /// Epoch of the topology that a cluster is made with.
 pub const FIRST_EPOCH: u64 = 1;

@@ -191,10 +191,9 @@ impl Gossip {
     pub(in crate::shard) fn on_report<D: Disk>(
         &mut self,
         from: NodeId,
-        head: &[u8],
+        report: wire::Report,
         shard: &ShardPort<'_, D>,
     ) -> Result<(), PeerError> {
-        let report = wire::view_report(head)?;
         if shard.settings.shard != 0 || report.node != from.0 {
             return Err(PeerError::ForeignReport { from, node: report.node, shard: shard.settings.shard });
         }

@@ -12,7 +12,7 @@
 //! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that exists throughout the
 //! scan. It may find some twice, as with Redis.
 
-use ringraft_net::redis::commands::{Class, Command, Verb};
+use ringraft_net::redis::commands::{Class, Command, FLUSH_KEYS, Verb};
 use ringraft_net::redis::{Words, reply};
 use ringraft_raft::GroupId;
 
@@ -24,8 +24,6 @@ use crate::ports::clients::{Merge, ScanCursor, Then};
 
 /// For this long after a leader change, all replicas of a group report its keys.
 const RECENT_US: u64 = 300_000_000;
-/// Limit on the keys that `KEYS` examines, over all groups.
-const KEYS_MAX: usize = 100_000;
 
 pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<'_>) -> Next {
     if !client.queue.is_idle() {
@@ -44,7 +42,10 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
         Verb::Scan => return scan(client, &groups, words),
         Verb::RandomKey => return choose(client, &groups, last, keys),
         Verb::DbSize => Merge::Sum,
-        Verb::Keys if keys > KEYS_MAX => return client.refuse("ERR there are too many keys for KEYS: use SCAN"),
+        Verb::Keys if keys > shard.tuning.redis_keys_max => {
+            client.shard.counters.redis_keys_refused += 1;
+            return client.refuse("ERR there are too many keys for KEYS: use SCAN");
+        }
         Verb::Keys => Merge::List,
         _ => Merge::Ok,
     };
@@ -53,7 +54,10 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     let flush_keys = (command.verb == Verb::FlushAll)
         .then(|| reply::command(&[&b"FLUSHKEYS"[..]].into_iter().chain(words.from(1)).collect::<Vec<_>>()));
     for group in groups {
-        let text = flush_keys.as_deref().filter(|_| group.all_speak_newest(client.shard.peers)).unwrap_or(words.text());
+        let text = flush_keys
+            .as_deref()
+            .filter(|_| group.all_understand(FLUSH_KEYS.since, client.shard.peers))
+            .unwrap_or(words.text());
         let then = if group.id() == last { Then::Last(merge) } else { Then::Part(merge) };
         ask_group(client, group.id(), text, class, then);
     }

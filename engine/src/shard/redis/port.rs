@@ -10,11 +10,12 @@ use ringraft_wal::Disk;
 
 use super::cluster;
 use crate::group::Group;
-use crate::metrics::counters::Counters;
+use crate::metrics::added::AllCounters;
 use crate::metrics::record::Tally;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Now;
 use crate::ports::peers::Peers;
+use crate::ports::settings::Tuning;
 use crate::shard::admission::RequestBatch;
 use crate::shard::control::Leaders;
 use crate::shard::groups::Groups;
@@ -34,6 +35,7 @@ pub(in crate::shard) enum RedisAction {
 /// The shard, as the front end sees it.
 pub(in crate::shard) struct RedisPort<'a> {
     pub(super) settings: &'a ShardSettings,
+    pub(super) tuning: &'a Tuning,
     pub(super) groups: &'a Groups,
     pub(super) leaders: &'a Leaders,
     pub(super) peers: &'a Peers,
@@ -41,7 +43,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) now: Now,
     pub(super) ticks: u64,
     pub(super) clients: &'a mut Clients,
-    pub(super) counters: &'a mut Counters,
+    pub(super) counters: &'a mut AllCounters,
     pub(super) tally: &'a mut Tally,
     pub(super) more_work: &'a mut bool,
 }
@@ -61,6 +63,7 @@ impl<'a> RedisPort<'a> {
         let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
         Self {
             settings,
+            tuning: &io.tuning,
             groups,
             leaders,
             peers,

@@ -14,6 +14,7 @@
 mod answers;
 mod inquiry;
 
+use ringraft_net::internal::CONDITIONS_SINCE;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Beginning, Disk, WalError};
@@ -93,21 +94,19 @@ impl Repair {
     pub(super) fn on_question<D: Disk>(
         &mut self,
         from: NodeId,
-        head: &[u8],
+        question: wire::RepairQuestion,
         shard: &mut ShardPort<'_, D>,
-    ) -> Result<(), PeerError> {
+    ) {
         let has_log = self.has_log();
-        self.answers.on_question(from, wire::view_repair_question(head)?, has_log, shard);
-        Ok(())
+        self.answers.on_question(from, question, has_log, shard);
     }
 
     pub(super) fn on_answer<D: Disk>(
         &mut self,
         from: NodeId,
-        head: &[u8],
+        answer: wire::RepairAnswer,
         shard: &ShardPort<'_, D>,
     ) -> Result<(), PeerError> {
-        let answer = wire::view_repair_answer(head)?;
         if ![0, shard.groups.ids().count()].contains(&answer.groups.len()) {
             return Err(PeerError::RepairAnswer { from, groups: answer.groups.len() });
         }
@@ -132,7 +131,10 @@ impl Repair {
                     None if shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks) > 0 => {}
                     None => {
                         for node in missing {
-                            shard.io.peers.send_newest(*node, |out| inquiry.question.append_frame(out));
+                            shard
+                                .io
+                                .peers
+                                .send_since(CONDITIONS_SINCE, *node, |out| inquiry.question.append_frame(out));
                         }
                     }
                 }
@@ -199,7 +201,9 @@ impl Repair {
                         "repair: links",
                         format!("{nodes}. Every node must answer: start one that is down. {TROUBLESHOOT}"),
                     )
-                } else if let Some(nodes) = those(&|node| peers.speaks_older(node)) {
+                } else if let Some(nodes) =
+                    those(&|node| peers.protocol(node).is_some_and(|spoken| spoken < CONDITIONS_SINCE))
+                {
                     ("repair: release", format!("{nodes}, whose release cannot help with a repair: upgrade it"))
                 } else if let Some(nodes) = those(&|node| inquiry.repairing.contains(&node)) {
                     ("repair: other damage", format!("{nodes}, whose log is damaged too. {TROUBLESHOOT}"))

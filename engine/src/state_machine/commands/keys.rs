@@ -1,6 +1,5 @@
 //! Commands about all keys of a group.
 
-use ringraft_net::redis::commands::{Command, FLUSH_KEYS};
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::store::POSITION_BITS;
@@ -104,7 +103,7 @@ pub(super) fn any(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) 
 /// `FLUSHKEYS` keeps the answers of idempotent requests.
 pub(super) fn clear(
     keys: &mut Keyspace<'_>,
-    command: &Command,
+    keeps_answers: bool,
     words: &Words<'_>,
     out: &mut Vec<u8>,
 ) -> Result<(), Failed> {
@@ -112,7 +111,7 @@ pub(super) fn clear(
     if words.len() > 2 || !words.from(1).all(is_known) {
         return Err(Failed::syntax());
     }
-    if command.name == FLUSH_KEYS.name {
+    if keeps_answers {
         keys.store.clear_except(super::once::FOLDER);
     } else {
         keys.store.clear();

@@ -16,6 +16,7 @@ mod once;
 mod pattern;
 mod strings;
 
+use ringraft_net::internal::AddedVerb;
 use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::{self, Command, Verb};
 use ringraft_net::redis::{Arguments, Read, Version, Words, reply};
@@ -248,6 +249,11 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
 
 fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
+    if let Some(verb) = command.added {
+        return match verb {
+            AddedVerb::FlushKeys => keys::clear(keys, true, words, out),
+        };
+    }
     match command.verb {
         Verb::Set => strings::set(keys, words, out),
         Verb::SetEx | Verb::PSetEx => strings::set_expiring(keys, command, words, out),
@@ -273,7 +279,7 @@ fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, ou
         Verb::Expire | Verb::PExpire | Verb::ExpireAt | Verb::PExpireAt => expiry::expire(keys, command, words, out),
         Verb::Persist => expiry::persist(keys, key, out),
         Verb::Rename | Verb::RenameNx | Verb::Copy => strings::copy(keys, command.verb, words, out),
-        Verb::FlushAll => keys::clear(keys, command, words, out),
+        Verb::FlushAll => keys::clear(keys, false, words, out),
         verb => {
             if command.blocks() {
                 commands::wait_s(command, words).map_err(Failed::new)?;

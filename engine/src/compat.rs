@@ -1,0 +1,86 @@
+//! Paths, aliases and entry points that releases export and the product does not use. They only forward.
+
+use std::path::PathBuf;
+
+use ringraft_net::wire::PROTOCOL_VERSION;
+use ringraft_raft::NodeId;
+use ringraft_wal::Disk;
+
+pub use crate::config::ForeignFlags as DocumentFlags;
+use crate::config::{NodeConfig, ValidNodeConfig};
+use crate::host::restore::{RestoreError, Restored, restore_with_users};
+use crate::host::{HostError, try_executors};
+use crate::metrics::NodeSample;
+use crate::metrics::added::WholeSample;
+use crate::metrics::exposition::render_whole;
+use crate::ports::peers::Peers;
+/// Another name of [`server`](crate::server).
+pub use crate::server as node;
+use crate::server::{AcceptedConnection, OutgoingBuffer, ShardServer};
+pub use crate::shard::{reload as live, shutdown as life};
+use crate::state_machine::{DryRun, StateMachine};
+
+/// Another name of [`AcceptedConnection`].
+pub type Guest<L> = AcceptedConnection<L>;
+/// Another name of [`OutgoingBuffer`].
+pub type Parcel<L> = OutgoingBuffer<L>;
+/// Another name of [`DryRun`].
+pub type Trial<'a> = DryRun<'a>;
+
+/// Replicas of a group unless the cluster was made with another number.
+pub const REPLICATION_FACTOR_DEFAULT: u32 = 3;
+
+/// Builds the executor of a node with the default settings, and ends it.
+///
+/// # Errors
+/// The reason why io_uring cannot be used, with the remedy.
+pub fn try_io_uring() -> Result<(), HostError> {
+    try_executors(&NodeConfig::default(), async || Ok(()))
+}
+
+/// Like [`restore_with_users`], but does not say what became of the users and roles.
+///
+/// # Errors
+/// [`RestoreError`]
+pub fn restore(
+    config: &ValidNodeConfig,
+    backups: &[PathBuf],
+    tell: impl FnMut(u64, u64),
+) -> Result<Restored, RestoreError> {
+    restore_with_users(config, backups, tell).map(|(restored, _)| restored)
+}
+
+/// All metrics of a node as text. Those that a [`NodeSample`] has no field for are 0.
+#[must_use]
+pub fn render(node: NodeSample) -> String {
+    render_whole(WholeSample { frozen: node, added: Vec::new() })
+}
+
+impl<D: Disk, L: Clone> ShardServer<D, L> {
+    /// Another name of [`ShardServer::next_outgoing`].
+    pub fn next_parcel(&mut self) -> Option<OutgoingBuffer<L>> {
+        self.next_outgoing()
+    }
+}
+
+impl StateMachine {
+    /// Another name of [`StateMachine::dry_run`].
+    #[must_use]
+    pub fn try_out(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
+        self.dry_run(slot, now_ms)
+    }
+
+    /// Whether the log has a time or a key has an expiry time. If so, all members of the group support both.
+    #[must_use]
+    pub fn knows_time(&self) -> bool {
+        self.now_ms() > 0 || self.next_due_ms().is_some()
+    }
+}
+
+impl Peers {
+    /// Whether `node` spoke an older protocol on its latest link.
+    #[must_use]
+    pub fn speaks_older(&self, node: NodeId) -> bool {
+        self.protocol(node).is_some_and(|spoken| spoken < PROTOCOL_VERSION)
+    }
+}

@@ -1,0 +1,4 @@
+//! What only the other crates of this repository use. It is no part of the promise.
+
+pub use crate::config::added::AddedSettings;
+pub use crate::ports::settings::Tuning;

@@ -1,0 +1,60 @@
+//! The open home of what a shard measures. [`Counters`] and the samples are frozen, so every new value is a field here.
+//!
+//! Data path: additions.
+
+use std::ops::{Deref, DerefMut};
+
+use super::counters::Counters;
+use super::sample::NodeSample;
+
+/// All counts since the shard started. They never decrease, and the field names are JSON keys of `status`.
+#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
+pub(crate) struct AllCounters {
+    #[serde(flatten)]
+    frozen: Counters,
+    /// `KEYS` commands refused because of `redis_keys_max`.
+    pub(crate) redis_keys_refused: u64,
+}
+
+impl Deref for AllCounters {
+    type Target = Counters;
+
+    fn deref(&self) -> &Counters {
+        &self.frozen
+    }
+}
+
+impl DerefMut for AllCounters {
+    fn deref_mut(&mut self) -> &mut Counters {
+        &mut self.frozen
+    }
+}
+
+/// What a shard publishes beside its `ShardSample`: its counters, and every new gauge or histogram.
+#[derive(Clone, Debug)]
+pub(crate) struct AddedSample {
+    pub(crate) counters: AllCounters,
+}
+
+/// Everything that the metrics of a node are made of.
+#[derive(Debug)]
+pub(crate) struct WholeSample {
+    pub(crate) frozen: NodeSample,
+    /// One for each shard.
+    pub(crate) added: Vec<AddedSample>,
+}
+
+impl WholeSample {
+    /// The sum of an added number over all shards.
+    pub(super) fn sum_added(&self, number: impl Fn(&AddedSample) -> u64) -> u64 {
+        self.added.iter().map(number).sum()
+    }
+}
+
+impl Deref for WholeSample {
+    type Target = NodeSample;
+
+    fn deref(&self) -> &NodeSample {
+        &self.frozen
+    }
+}

@@ -110,7 +110,7 @@ impl Credentials {
     pub fn dialing(&self) -> Result<Dialing> {
         let cluster = u128::from_str_radix(&self.cluster_id, 16).context("cluster_id is no cluster id")?;
         let (cluster, authorities) = (cluster.to_be_bytes(), self.authorities.clone());
-        Ok(match (self.certificate.clone(), self.key.clone(), &self.token) {
+        let dialing: Dialing = match (self.certificate.clone(), self.key.clone(), &self.token) {
             (Some(certificate), Some(key), None) => {
                 let files = Files { certificate, key, authorities };
                 let keys = Keys::read(cluster, &files)?;
@@ -121,7 +121,9 @@ impl Credentials {
                 Dialing::with_token(cluster, &authorities, Token::parse(token).ok().context(TOKEN_RULE)?)?
             }
             _ => bail!("credentials need either `certificate` and `key`, or `token`"),
-        })
+        };
+        dialing.left_out().iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
+        Ok(dialing)
     }
 }
 

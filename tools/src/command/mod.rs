@@ -26,7 +26,7 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use anyhow::Result;
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
@@ -186,7 +186,10 @@ impl CliCommand {
 
 /// Runs the command. Errors go to standard error with their chain of causes.
 pub(crate) fn run(cli: Cli) -> ExitCode {
-    let named = env::var_os("RINGRAFT_CREDENTIALS").filter(|path| !path.is_empty()).map(PathBuf::from);
+    for warning in shared::variables::unknown(env::vars_os().map(|(name, _)| name), Cli::command) {
+        eprintln!("ringraft: warning: {warning}");
+    }
+    let named = env::var_os(shared::variables::CREDENTIALS).filter(|path| !path.is_empty()).map(PathBuf::from);
     if let Some(Err(error)) = cli.credentials.or(named).as_deref().map(credentials::take) {
         return report(Err(error));
     }
@@ -250,7 +253,6 @@ fn report(result: Result<ExitCode>) -> ExitCode {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
 
     use super::*;
 
@@ -366,17 +368,7 @@ mod tests {
 
     #[test]
     fn the_manual_has_the_versions_of_this_release() {
-        let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
-        let page = include_str!("../../docs/upgrade.md");
-        for (what, version) in [
-            ("protocol between nodes", format!("{PROTOCOL_VERSION} | {PROTOCOL_VERSION_BEFORE}")),
-            ("protocol of clients", format!("{CLIENT_PROTOCOL_VERSION} | ")),
-            ("write-ahead log", format!("{log} | ")),
-            ("snapshot", format!("{snapshot} | ")),
-            ("backup", format!("{backup} | ")),
-        ] {
-            assert!(page.contains(&format!("| {what} | {version}")), "{what}: {version}");
-        }
+        assert!(include_str!("../../docs/upgrade.md").contains(&format!("ringraft {}\n", *VERSIONS)), "{}", *VERSIONS);
     }
 
     /// The command lines of a help text, without leading variables, redirections and trailing remarks.

@@ -1,4 +1,4 @@
-//! A node on machines unlike the developer's: other disks, limits, masks of cores, certificates and clients.
+//! A node on machines unlike the developer's: other disks, limits, masks of cores and clients.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -15,7 +15,7 @@ use crate::client::Session;
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft, shape, text};
 
 /// Writes the configuration of a lone node with further settings. Returns its path and the node's address.
-fn configure(folder: &Path, data: &Path, further: &str) -> (String, String) {
+pub(crate) fn configure(folder: &Path, data: &Path, further: &str) -> (String, String) {
     let (path, address) = (folder.join("node.toml"), format!("127.0.0.1:{}", ports::free_run(2).expect("ports")));
     let settings = format!(
         "id = 1\ncluster_id = '000102030405060708090a0b0c0d0e0f'\npeers = '1={address}'\ndata_dir = {data:?}\n\
@@ -46,7 +46,7 @@ fn entry(output: &Output, list: &str, check: &str) -> Value {
 }
 
 /// A node that is killed at the end of the test.
-struct LoneNode(Child);
+pub(crate) struct LoneNode(pub(crate) Child);
 
 impl LoneNode {
     fn start(config: &str, more: &[&str]) -> Self {
@@ -212,29 +212,4 @@ fn a_prepared_folder_starts_a_secured_node_and_is_never_overwritten() {
     let put = ["put", "key", "value", &endpoints, "--credentials", &credentials];
     assert!(eventually(START_PATIENCE, || ringraft(&put).status.success().then_some(())).is_some());
     assert!(!ringraft(&["status", &endpoints]).status.success(), "without credentials");
-}
-
-#[test]
-fn a_node_whose_certificate_cannot_reach_its_own_shards_does_not_start() {
-    let (_place, folder) = (place(), folder());
-    let mut root = rcgen::CertificateParams::default();
-    root.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-    let [key, root_key] = [(); 2].map(|()| rcgen::KeyPair::generate().expect("a key"));
-    let root = rcgen::CertifiedIssuer::self_signed(root, root_key).expect("an authority");
-    let names = [Some(1), None].map(|node| ringraft_net::tls::name(std::array::from_fn(|byte| byte as u8), node));
-    let mut own = rcgen::CertificateParams::new(names).expect("names");
-    own.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ServerAuth];
-    let own = own.signed_by(&key, &root).expect("a certificate");
-    let mut settings = format!("tls = 'require'\nhttp_address = '127.0.0.1:{}'\n", ports::free_run(1).expect("a port"));
-    for (name, text) in [("certificate", own.pem()), ("key", key.serialize_pem()), ("authorities", root.pem())] {
-        let path = folder.path().join(name);
-        ringraft_tools::authority::write(&path, &text, false).expect("a file");
-        settings.push_str(&format!("tls_{name} = {path:?}\n"));
-    }
-    let node = behind(
-        &[],
-        &["node", "--init", "--config", &configure(folder.path(), &folder.path().join("data"), &settings).0],
-    );
-    let said = String::from_utf8_lossy(&node.stderr);
-    assert!(node.status.code() == Some(64) && said.contains("lacks clientAuth"), "{said}");
 }

@@ -13,6 +13,7 @@ mod command_line;
 mod data_folder;
 mod environment;
 mod failover;
+mod flawed_certificates;
 mod founders;
 mod grpc;
 mod harness;

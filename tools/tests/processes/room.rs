@@ -1,12 +1,20 @@
 //! A node at its memory budget refuses, says why, and does everything else. `ringraft chaos` does it under real limits.
+//! The other tests are about limits that keep a node within it.
 
 use std::io::{Read, Write};
+use std::sync::Barrier;
+use std::{fs, thread};
 
+use ringraft_gateway::grpc::proto::kv::PutRequest;
+use ringraft_gateway::grpc::proto::kv::kv_service_client::KvServiceClient;
 use ringraft_net::redis::reply;
 use ringraft_tools::local_cluster::{Http, Shape};
+use serde_json::Value;
+use tokio::task::JoinSet;
+use tonic::transport::Endpoint;
 
 use crate::backup::does;
-use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, ringraft, shape};
+use crate::harness::{START_PATIENCE, TestCluster, eventually, folder, ringraft, shape, text};
 use crate::http;
 
 fn redis(cluster: &TestCluster, line: &str) -> String {
@@ -65,7 +73,7 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
     let once =
         || http::call(&http::http(&cluster, 1), "PUT /kv/once", &[("Idempotency-Key", "k")], br#"{"value":"v"}"#).ok();
     let bytes = || -> u64 {
-        let files = std::fs::read_dir(cluster.data_directory(1).join("wal/shard-0")).expect("a folder");
+        let files = fs::read_dir(cluster.data_directory(1).join("wal/shard-0")).expect("a folder");
         files.filter_map(|file| file.ok()?.metadata().ok()).map(|file| file.len()).sum()
     };
     once();
@@ -75,4 +83,55 @@ fn an_emptied_store_gives_its_files_back_and_keeps_the_answers_of_idempotent_req
     assert!(eventually(START_PATIENCE, || (bytes() < 100 << 20).then_some(())).is_some(), "{} bytes", bytes());
     once();
     assert_eq!(redis(&cluster, "EXISTS once"), ":0\r\n", "it was not done again");
+}
+
+#[test]
+fn long_bodies_that_do_not_fit_together_wait_their_turn_over_http_and_grpc() {
+    let mut shape = Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) };
+    shape.node_arguments.push(String::from("--memory-bytes-max=400MiB"));
+    let cluster = TestCluster::start(&shape);
+    let address = http::http(&cluster, 1);
+    put(&cluster, 0).ok();
+    let (value, start) = (vec![b'v'; 1_000_000], Barrier::new(32));
+    thread::scope(|scope| {
+        for _ in 0..32 {
+            scope.spawn(|| {
+                start.wait();
+                http::call(&address, "PUT /kv/long", &[("Content-Type", "text/plain")], &value).ok();
+            });
+        }
+    });
+    // These share one connection, and its window.
+    tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime").block_on(async {
+        let client =
+            KvServiceClient::new(Endpoint::from_shared(format!("http://{address}")).expect("a URL").connect_lazy());
+        let mut puts = JoinSet::new();
+        for _ in 0..32 {
+            let (mut client, put) =
+                (client.clone(), PutRequest { key: b"long".into(), value: value.clone(), ttl_ms: 0 });
+            puts.spawn(async move { client.put(put).await });
+        }
+        puts.join_all().await.into_iter().for_each(|answer| _ = answer.expect("it had its turn"));
+    });
+}
+
+#[test]
+fn the_limit_of_keys_is_reloaded_and_its_refusals_are_counted() {
+    let folder = folder();
+    let file = folder.path().join("node.toml");
+    fs::write(&file, "redis_keys_max = 1").expect("a file");
+    let mut shape = Shape { http: Http::Free, groups: 1, shards: 1, ..shape(1) };
+    shape.node_arguments.push(format!("--config={}", file.display()));
+    let cluster = TestCluster::start(&shape);
+    assert_eq!(redis(&cluster, "MSET {a}1 v {a}2 v"), "+OK\r\n");
+    assert!(redis(&cluster, "KEYS *").contains("too many keys"));
+    let status = text(&ringraft(&["status", "--json", "--addr", &cluster.address(1)]));
+    let counters = &serde_json::from_str::<Value>(&status).expect("JSON")["shards"][0]["counters"];
+    assert!(counters["redis_keys_refused"] == 1 && counters["turns"].as_u64() > Some(0), "{counters}");
+    let metrics = || http::get(&http::http(&cluster, 1), "/metrics").text();
+    let is_counted = || metrics().contains("\nringraft_redis_keys_refused_total 1\n").then_some(());
+    assert!(eventually(START_PATIENCE, is_counted).is_some());
+    fs::write(&file, "redis_keys_max = 100").expect("a file");
+    does(&["config", "reload", "--addr", &cluster.address(1)]);
+    assert!(redis(&cluster, "KEYS *").starts_with("*2\r\n"));
 }

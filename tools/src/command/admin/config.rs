@@ -156,9 +156,11 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     let (missing, mut warnings) =
         resolved.as_ref().map(|resolved| (resolved.config.missing(), resolved.warnings.clone())).unwrap_or_default();
     // The file may be meant for another machine, so this is no error.
-    let valid = resolved.ok().and_then(|resolved| resolved.config.validate().ok());
-    let keys_problem = valid.and_then(|config| config.tls_keys().err());
-    warnings.extend(keys_problem.map(|problem| format!("a node would not start here: {problem}")));
+    let valid = resolved.ok().and_then(|resolved| resolved.validate().ok());
+    warnings.extend(valid.iter().flat_map(|config| match config.tls_keys() {
+        Ok(keys) => keys.map(|keys| config.tls_warnings(&keys)).unwrap_or_default(),
+        Err(problem) => vec![format!("a node would not start here: {problem}")],
+    }));
     let problem = checked.err().map(|error| error.to_string());
     if arguments.json {
         println!(
@@ -178,8 +180,8 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
 
 fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
     let resolved = arguments.node.resolve()?;
-    let problem = resolved.config.clone().validate().err().map(|error| error.to_string());
-    let values = resolved.config.values();
+    let problem = resolved.validate().err().map(|error| error.to_string());
+    let values = resolved.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
     if arguments.json {
         let settings = SETTINGS.iter().zip(&values).map(|(info, (key, value))| {

@@ -39,7 +39,7 @@ impl NodeLocation {
 /// Reads a node's configuration file, ignoring environment variables.
 pub(crate) fn read(path: &Path) -> Result<ValidNodeConfig> {
     let arguments = NodeArgs { config: Some(path.to_owned()), ..NodeArgs::default() };
-    Ok(arguments.resolve_file()?.config.validate()?)
+    Ok(arguments.resolve_file()?.validate()?)
 }
 
 /// The folder itself, or the nearest one above it that exists, with its symbolic links resolved.

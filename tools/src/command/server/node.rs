@@ -148,7 +148,12 @@ pub(crate) fn serve(
     }
     let (observer, tls) = (Observer::new(&node.config), Tls::default());
     match node.config.tls_keys() {
-        Ok(keys) => tls.set(node.config.tls, keys),
+        Ok(keys) => {
+            for warning in keys.iter().flat_map(|keys| node.config.tls_warnings(keys)) {
+                eprintln!("ringraft: warning: {warning}");
+            }
+            tls.set(node.config.tls, keys);
+        }
         Err(problem) => {
             eprintln!("ringraft: {problem}");
             return exit_code(exit::USAGE);

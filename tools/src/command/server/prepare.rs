@@ -236,7 +236,7 @@ fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String), String> {
     }
     resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", resolved.config.id));
     let file = complete_file(&resolved).map_err(|error| text(&error))?;
-    Ok((resolved.config.validate().map_err(|error| text(&error))?, file))
+    Ok((resolved.validate().map_err(|error| text(&error))?, file))
 }
 
 fn write(dir: &Path, cluster_id: &str, nodes: &[PreparedNode], steps: &str) -> Result<()> {

@@ -49,7 +49,7 @@ fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError
     let is_set = arguments.node.resolve()?.origins.contains_key("groups");
     match arguments.backups.first().filter(|_| !is_set).and_then(|backup| restore::groups_of(backup)) {
         Some(groups) => {
-            NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) }.validate()
+            config.with(NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) })
         }
         None => Ok(config),
     }

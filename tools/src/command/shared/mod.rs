@@ -7,3 +7,4 @@ pub(super) mod own_addresses;
 pub(super) mod permissions;
 pub(super) mod removal;
 pub(super) mod table;
+pub(crate) mod variables;

@@ -10,7 +10,7 @@ pub(super) struct PolledStatus {
     /// The node's own clock.
     pub(super) now_us: u64,
     pub(super) topology_epoch: u64,
-    /// Nodes of release 22220e2 do not say it.
+    /// Nodes of protocol 6 do not say it.
     pub(super) process_cpu_us: Option<u64>,
     pub(super) wal: LogStatus,
     pub(super) groups: Vec<Replica>,

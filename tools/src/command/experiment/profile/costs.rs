@@ -4,15 +4,18 @@
 //! time. Profiles without a load are compared by CPU time per second.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::text;
 use ringraft_tools::perf::FREQUENCY;
 use serde::Serialize;
 
 use super::{ON_CPU, ProfileReport, REPORT};
 
+/// The longest file of a baseline. Folded stacks of a long profile have a few megabytes.
+const FILE_BYTES_MAX: usize = 64 << 20;
 /// The minimum share of complete stacks for a flame graph to show callers reliably.
 const WHOLE_MIN_PERCENT: f64 = 50.0;
 
@@ -77,10 +80,12 @@ impl Costs {
     pub(super) fn read(folder: &Path, per: Per) -> Result<Self> {
         let text = |name| {
             let path = folder.join(name);
-            fs::read_to_string(&path).with_context(|| format!("no profile in {}: cannot read {name}", folder.display()))
+            text::read(&path, FILE_BYTES_MAX)
+                .with_context(|| format!("no profile in {}: cannot read {name}", folder.display()))
         };
-        let report = serde_json::from_str(&text(REPORT)?)
-            .with_context(|| format!("{} is damaged", folder.join(REPORT).display()))?;
+        let report = serde_json::from_str(&text(REPORT)?).map_err(|error| {
+            anyhow!("{} is damaged: {}", folder.join(REPORT).display(), excerpt(error, MESSAGE_CHARS_MAX))
+        })?;
         let line = |line: &str| {
             let (stack, samples) = line.rsplit_once(' ')?;
             Some((stack.to_owned(), samples.parse().ok()?))

@@ -1,6 +1,6 @@
 //! The dashboards and alerts of `tools/deploy/`: against the list of metrics, and against a live cluster.
 //!
-//! The live test needs `prometheus` and `promtool` and is run by name, as `.ci/run` does:
+//! The live test needs `prometheus` and `promtool` and is run by name, as `.ci/run ignored` does:
 //! `cargo test -p ringraft-tools --test dashboards -- --ignored`
 
 mod board;

@@ -11,6 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use ringraft_client::key_behind;
 use ringraft_net::frame::FrameKind;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{
@@ -29,6 +30,10 @@ use crate::harness::{Places, START_PATIENCE, binary, eventually, folder, place};
 use crate::local_cluster::ClusterIn;
 use crate::raw::{RawConnection, client_hello};
 
+pub(crate) const FIRST: usize = 0;
+const SECOND: usize = 1;
+const THIRD: usize = 2;
+
 /// The folder of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
     pub(crate) cluster: LocalCluster,
@@ -38,9 +43,11 @@ pub(crate) struct Released {
 }
 
 impl Released {
-    pub(crate) fn unpack(archive: &str) -> Self {
+    /// `release` is a line of `list.txt`, from 0.
+    pub(crate) fn unpack(release: usize, archive: &str) -> Self {
+        let release = include_str!("../releases/list.txt").lines().nth(release).unwrap();
         let (_place, folder) = (place(), folder());
-        let archive = format!("{}/tests/releases/{archive}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+        let archive = format!("{}/tests/releases/{release}/{archive}.tar.gz", env!("CARGO_MANIFEST_DIR"));
         let mut tar = Command::new("tar");
         assert!(tar.args(["-xzf", &archive, "--no-same-owner", "-C"]).arg(folder.path()).status().unwrap().success());
         let path = folder.path().join("cluster.json");
@@ -73,20 +80,31 @@ impl Released {
     }
 
     /// Starts the nodes twice: the second time they read what this build has made of the data.
-    fn opens_whole(mut self) {
+    fn opens_whole(&mut self) {
         self.replays_to_the_hashes();
         for _ in 0..2 {
-            self.cluster.start().unwrap();
-            self.cluster.wait_until_serving(START_PATIENCE).unwrap();
+            self.start();
             self.has_the_keys_and_users(self.folder.path());
             self.gives_the_replies(self.cluster.file(), |_| true);
             self.cluster.stop(START_PATIENCE).unwrap();
         }
     }
 
+    fn start(&mut self) {
+        self.cluster.start().unwrap();
+        self.cluster.wait_until_serving(START_PATIENCE).unwrap();
+    }
+
+    /// Waits until the status of a node's first shard satisfies `holds`.
+    fn shows(&self, node: usize, holds: impl Fn(&Value) -> bool) {
+        let address = &self.cluster.file().endpoints()[node - 1];
+        let status = || serde_json::from_str(&admin::connect(address).ok()?.0.status().ok()?).ok();
+        assert!(eventually(START_PATIENCE, || status().filter(&holds)).is_some(), "{:?}", status());
+    }
+
     /// Every log replays to the state that the release had. No node runs for this, because a leader adds entries.
     fn replays_to_the_hashes(&self) {
-        for node in &self.cluster.file().nodes {
+        for node in self.cluster.file().nodes.iter().filter(|node| self.reported["given_up"] != node.id) {
             let report = self.path(&format!("{}.report", node.id));
             does(&["recover", "inspect", &self.path(&format!("node-{}/data", node.id)), "--to", &report]);
             let replicas = json_of(&report)["replicas"].take();
@@ -104,18 +122,25 @@ impl Released {
         let mut expected: BTreeMap<_, _> = listed
             .map(|item| (bytes(item, "key"), (bytes(item, "value"), item["version"].as_u64().unwrap())))
             .collect();
-        expected.retain(|key, _| !key.starts_with(b"\0ringraft/")); // only e249d82 shows the cluster's own keys
+        expected.retain(|key, _| !key.starts_with(b"\0ringraft/")); // only the first release shows the cluster's own keys
         assert!(expected.len() > 100, "the release has listed its keys");
-        for group in 0..file.groups {
-            let all = Operation::Range { group, start: Vec::new(), end: Vec::new(), limit: 1_000, keys_only: false };
-            let reply = ask(&file, None, &frame_of(all));
-            let Ok([OperationResult::Items { items, more: false }]) = done(&reply) else { panic!("{reply:?}") };
-            for item in wire::items::all_items(items).unwrap() {
+        let mut pages: Vec<_> = (0..file.groups).map(|group| (group, Vec::new())).collect();
+        while let Some((group, start)) = pages.pop() {
+            let page = Operation::Range { group, start, end: Vec::new(), limit: 1_000, keys_only: false };
+            let reply = ask(&file, None, &frame_of(page));
+            let Ok([OperationResult::Items { items, more }]) = done(&reply) else { panic!("{reply:?}") };
+            let items = wire::items::all_items(items).unwrap();
+            for item in &items {
                 let found = (item.value.unwrap().to_vec(), item.version);
-                assert_eq!(expected.remove(item.key), Some(found), "{}", item.key.escape_ascii());
+                assert!(expected.remove(item.key) == Some(found), "{} differs", item.key.escape_ascii());
             }
+            pages.extend(items.last().filter(|_| *more).map(|last| (group, key_behind(last.key))));
         }
-        assert!(expected.is_empty(), "lost: {expected:?}");
+        assert!(
+            expected.is_empty(),
+            "lost: {:?}",
+            Vec::from_iter(expected.keys().map(|key| key.escape_ascii().to_string()))
+        );
         if file.secure {
             self.has_the_users(&file, &directory.join("tls"));
         }
@@ -198,38 +223,89 @@ fn ask(file: &ClusterFile, user: Option<&Tls>, request: &[u8]) -> Reply {
     eventually(START_PATIENCE, || file.addresses().iter().find_map(ask_one)).expect("a shard answers")
 }
 
-#[test]
-fn a_stopped_cluster_of_e249d82_opens_whole() {
-    Released::unpack("e249d82/stopped").opens_whole();
-}
-
-#[test]
-fn a_killed_cluster_of_e249d82_opens_whole() {
-    Released::unpack("e249d82/killed").opens_whole();
-}
-
-#[test]
-fn a_stopped_cluster_of_22220e2_opens_whole() {
-    Released::unpack("22220e2/stopped").opens_whole();
-}
-
-#[test]
-fn a_killed_cluster_of_22220e2_opens_whole() {
-    Released::unpack("22220e2/killed").opens_whole();
-}
-
-#[test]
-fn a_backup_of_22220e2_is_restored_whole() {
-    Released::unpack("22220e2/stopped").restores("backup");
-}
-
-#[test]
-fn a_recovery_that_22220e2_has_planned_is_finished() {
-    let released = Released::unpack("22220e2/killed");
+fn finishes_the_recovery(released: &Released) {
     let [report, plan, again, data, backup] =
         ["report", "plan", "plan-again", "node-2/data", "backup"].map(|name| released.path(name));
     does(&["recover", "plan", &report, "--lost=3,4", "--addresses-reused", "--to", &again]);
     assert_eq!(json_of(&again)["groups"], json_of(&plan)["groups"]);
     does(&["recover", "backup", &data, "--plan", &plan, "--to", &backup]);
     released.restores("backup");
+}
+
+#[test]
+fn a_stopped_cluster_of_the_first_release_opens_whole() {
+    Released::unpack(FIRST, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_first_release_opens_whole() {
+    Released::unpack(FIRST, "killed").opens_whole();
+}
+
+#[test]
+fn a_stopped_cluster_of_the_second_release_opens_whole() {
+    Released::unpack(SECOND, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_second_release_opens_whole() {
+    Released::unpack(SECOND, "killed").opens_whole();
+}
+
+#[test]
+fn a_stopped_cluster_of_the_third_release_opens_whole() {
+    Released::unpack(THIRD, "stopped").opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_third_release_opens_whole() {
+    Released::unpack(THIRD, "killed").opens_whole();
+}
+
+#[test]
+fn the_backup_of_each_release_is_restored_whole() {
+    for release in [SECOND, THIRD] {
+        Released::unpack(release, "stopped").restores("backup");
+    }
+}
+
+#[test]
+fn the_recovery_that_each_release_has_planned_is_finished() {
+    for release in [SECOND, THIRD] {
+        finishes_the_recovery(&Released::unpack(release, "killed"));
+    }
+}
+
+#[test]
+fn a_cluster_whose_clocks_were_corrected_opens_whole() {
+    let mut released = Released::unpack(THIRD, "corrected");
+    released.opens_whole();
+    released.start();
+    released.shows(1, |status| status["room"]["log_time_ahead_ms"].as_u64() > Some(0));
+}
+
+#[test]
+fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
+    let mut released = Released::unpack(THIRD, "repaired");
+    released.replays_to_the_hashes();
+    released.start();
+    released.shows(3, |status| status["counters"]["repairs"] == 1);
+    released.has_the_keys_and_users(released.folder.path());
+    released.gives_the_replies(released.cluster.file(), |_| true);
+}
+
+#[test]
+fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
+    let mut released = Released::unpack(THIRD, "full");
+    released.replays_to_the_hashes();
+    released.start();
+    released.has_the_keys_and_users(released.folder.path());
+    let file = released.cluster.file();
+    released.gives_the_replies(file, |exchange| exchange["is_write"] == false);
+    let keys = released.reported["list"].as_array().unwrap().iter().map(|item| bytes(item, "key"));
+    for key in keys.filter(|key| key.starts_with(b"full/")) {
+        assert!(done(&ask(file, None, &frame_of(Operation::Delete { key }))).is_ok());
+    }
+    assert!(done(&ask(file, None, &frame_of(Operation::Put { key: b"new".into(), value: vec![0; 200_000] }))).is_ok());
+    released.gives_the_replies(file, |exchange| exchange["is_write"] == true);
 }

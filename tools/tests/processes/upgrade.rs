@@ -18,7 +18,7 @@ use ringraft_net::wire::{self, RefusalCode, Refused, Topology, Welcome};
 
 use crate::backup::fails;
 use crate::harness::{START_PATIENCE, TestCluster, eventually, shape};
-use crate::released_data::Released;
+use crate::released_data::{FIRST, Released};
 
 /// Answers `count` greetings at `address` like a node that accepts only the protocol version `accepted`.
 fn peer(address: &str, accepted: Option<u16>, count: usize) {
@@ -47,8 +47,8 @@ fn files_in(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
-fn a_node_keeps_its_old_log_while_a_peer_runs_e249d82() {
-    let mut released = Released::unpack("e249d82/killed");
+fn a_node_keeps_its_old_log_while_a_peer_runs_the_first_release() {
+    let mut released = Released::unpack(FIRST, "killed");
     let cluster = &mut released.cluster;
     let (data, address) = (cluster.data_directory(2), &cluster.file().endpoints()[1]);
     let before = files_in(&data);
@@ -57,14 +57,14 @@ fn a_node_keeps_its_old_log_while_a_peer_runs_e249d82() {
     let ended = eventually(START_PATIENCE, || cluster.exit_status(2));
     let said = cluster.log_tail(2);
     assert_eq!(ended.and_then(|status| status.code()), Some(exit::USAGE), "{said}");
-    assert!(said.contains(&format!("node 3 at {address} runs release e249d82")), "{said}");
+    assert!(said.contains(&format!("node 3 at {address} runs the first release")), "{said}");
     assert!(files_in(&data) == before, "the data has changed");
 }
 
 /// A node with `tls = require` answers so.
 #[test]
-fn a_peer_that_refuses_every_version_is_not_taken_for_e249d82() {
-    let mut released = Released::unpack("e249d82/killed");
+fn a_peer_that_refuses_every_version_is_not_taken_for_the_first_release() {
+    let mut released = Released::unpack(FIRST, "killed");
     let cluster = &mut released.cluster;
     peer(&cluster.file().endpoints()[1], None, 2);
     cluster.start_node(2).unwrap();

@@ -3,14 +3,23 @@
 
     tools/tests/releases/make_data.py BINARY FOLDER
 
-It writes stopped.tar.gz and killed.tar.gz into FOLDER. Each is the folder of a local cluster, with `reported.json`:
-what the release itself said about its data. The first also has a backup, the second a recovery report and plan.
-Nothing in them ends before the year 2100. Certificates are left out, and the test makes its own.
+It writes these archives into FOLDER. Each is the folder of a local cluster, with `reported.json`: what the release
+itself said about its data.
+
+    stopped.tar.gz     stopped in order; it has a backup
+    killed.tar.gz      killed; it has a recovery report and plan
+    corrected.tar.gz   its clocks were 50 years ahead, and were corrected. This needs Debian's package libfaketime
+    repaired.tar.gz    one node has repaired a damaged log, and another one is about to
+    full.tar.gz        it refuses writes, because its memory budget is used up
+
+The last three need a release of peer protocol 7 or later. No key in them ends before the year 2100. Certificates are
+left out, and the test makes its own.
 """
 
 import binascii
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -88,12 +97,16 @@ class Cluster:
 
     def __init__(self, binary: Path) -> None:
         self.binary = binary
+        self.environment = dict(os.environ)
         # Redis commands, users, backups and recovery came with the same release.
         self.is_first_release = "\n  backup " not in self.run("--help")
+        self.is_secure = not self.is_first_release
         self.reported: dict[str, Any] = {"exchanges": []}
 
     def run(self, *words: str, given: str = "") -> str:
-        done = subprocess.run([self.binary, *words], input=given, stdout=subprocess.PIPE, text=True, check=True, timeout=180)
+        done = subprocess.run(
+            [self.binary, *words], input=given, stdout=subprocess.PIPE, text=True, check=True, timeout=180, env=self.environment
+        )
         return done.stdout
 
     def ask(self, line: str, given: str = "") -> str:
@@ -108,7 +121,7 @@ class Cluster:
         def one_round() -> bytes | None:
             for host, port in (address.split(":") for node in self.nodes() for address in node["addresses"]):
                 link = socket.create_connection((host, int(port)), timeout=10)
-                if not self.is_first_release:
+                if self.is_secure:
                     tls = ssl.create_default_context(cafile="tls/authority.pem")
                     tls.load_cert_chain("tls/admin.pem", "tls/admin.key")
                     link = tls.wrap_socket(link, server_hostname="localhost")
@@ -169,8 +182,9 @@ class Cluster:
             "redis.call('SET', KEYS[2], '<' .. piece .. '>') return piece"
         )
         self.redis(["EVAL", script, "2", f"{tag}k", f"{tag}scripted"])
-        self.ask(f"access role {part} --read shop/ --read {part}/ --write {part}/")
-        self.ask(f"access user {part} --role {part}")
+        if self.is_secure:
+            self.ask(f"access role {part} --read shop/ --read {part}/ --write {part}/")
+            self.ask(f"access user {part} --role {part}")
 
     def read(self, part: str) -> None:
         for line in [
@@ -182,7 +196,7 @@ class Cluster:
 
     def hashes(self) -> dict[int, str] | None:
         """The state hash of each group, once all its replicas have applied their whole log."""
-        replicas = [group for shard in json.loads(self.ask("status --json"))["shards"] for group in shard["groups"]]
+        replicas = [group for shard in self.shards() for group in shard["groups"]]
         states = {(each["group"], each["last_index"], each["state_hash"]) for each in replicas}
         is_settled = len(states) == GROUPS and all(each["last_applied"] == each["last_index"] for each in replicas)
         return {group: state for group, _, state in sorted(states)} if is_settled else None
@@ -191,26 +205,39 @@ class Cluster:
         time.sleep(3)  # replicas move, and expired keys leave
         return eventually("equal replicas", self.hashes)
 
-    def fill(self, shards: int) -> None:
-        """Leaves one part of the data in snapshots and one in the log, each with a change of members."""
-        secure = [] if self.is_first_release else ["--secure"]
-        shape = ["--groups", str(GROUPS), "--shards", str(shards), *secure]
-        self.run("cluster", "start", "--dir", ".", *shape, "--", "--segment-bytes=32MiB", "--segment-pool=1")
-        if not self.is_first_release:
+    def start(self, shards: int, *settings: str) -> None:
+        shape = ["--groups", str(GROUPS), "--shards", str(shards), *(["--secure"] if self.is_secure else [])]
+        self.run("cluster", "start", "--dir", ".", *shape, "--", "--segment-bytes=32MiB", "--segment-pool=1", *settings)
+        if self.is_secure:
             self.ask("access user admin --role admin")
             self.ask("access on")
+
+    def fill(self) -> None:
+        """Leaves one part of the data in snapshots and one in the log, each with a change of members."""
         self.write("snapshot")
         self.ask("cluster add")
         self.settle()
         self.ask("snapshot --all")
         self.write("log")
         self.ask("cluster remove 1")
+
+    def report(self) -> None:
         self.reported["list"] = json.loads(self.ask("list --limit 0 --json"))["keys"]
         if not self.is_first_release:
             self.read("snapshot")
             self.read("log")
+        if self.is_secure:
             self.reported["access"] = json.loads(self.ask("access show --json"))
         self.reported["hashes"] = self.settle()
+
+    def shards(self) -> Any:
+        return json.loads(self.ask("status --json"))["shards"]
+
+    def flush_all(self) -> None:
+        """Writes keys, and puts a `FLUSHALL` into the log of each group."""
+        self.ask("put-batch", "".join(f"flushed/{n}\tvalue\n" for n in range(20)))
+        for group in range(GROUPS):
+            self.native(request([[struct.pack("<BBI", 7, 1, group), resp(["FLUSHKEYS"])]]))
 
     def stop(self) -> None:
         if not self.is_first_release:
@@ -243,19 +270,90 @@ class Cluster:
         subprocess.run(["tar", "-czf", archive, "--sparse", *plain, *names], check=True)
 
 
+def stopped(cluster: Cluster) -> None:
+    cluster.start(2)
+    cluster.fill()
+    cluster.report()
+    cluster.stop()
+
+
+def killed(cluster: Cluster) -> None:
+    cluster.start(1)
+    cluster.fill()
+    cluster.report()
+    cluster.kill()
+
+
+def corrected(cluster: Cluster) -> None:
+    """The time of the logs stays ahead for as long as anybody runs the test."""
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None) or sys.exit("install libfaketime")
+    cluster.is_secure = False  # no certificate is valid at both times
+    cluster.environment |= {"LD_PRELOAD": str(library), "FAKETIME": "+50y", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    cluster.start(1)
+    cluster.redis("SET while-ahead v PX 1".split())
+    cluster.ask("cluster stop")
+    cluster.environment = dict(os.environ)
+    cluster.ask("cluster start")
+    cluster.fill()
+    cluster.report()
+    if not any(shard["room"]["log_time_ahead_ms"] > 0 for shard in cluster.shards()):
+        sys.exit("no log is ahead of the clocks")
+    # An absolute time depends on how far the log is ahead, and that changes with each start.
+    cluster.reported["exchanges"] = [each for each in cluster.reported["exchanges"] if "PEXPIRETIME" not in each["what"]]
+    cluster.ask("cluster stop")
+
+
+def repaired(cluster: Cluster) -> None:
+    cluster.start(1)
+    cluster.write("snapshot")
+    cluster.ask("snapshot --all")
+    cluster.ask("cluster stop")
+    for file in [*Path().glob("node-2/data/wal/*/*.segment"), *Path().glob("node-2/data/wal/*/*.snapshot")]:
+        with file.open("r+b") as damaged:
+            damaged.write(b"damage" * 1000)
+    cluster.run("repair", "node-2/data")
+    cluster.ask("cluster start")
+    cluster.ask("wait --healthy --timeout-ms 120000")
+    if not any(shard["counters"]["repairs"] for shard in cluster.shards()):
+        sys.exit("no node was repaired")
+    cluster.write("log")
+    cluster.report()
+    cluster.ask("cluster stop")
+    cluster.run("repair", "node-3/data", "--shard", "0")
+    cluster.reported["given_up"] = 3
+
+
+def full(cluster: Cluster) -> None:
+    """It has no snapshot, so a start replays the `FLUSHALL` too."""
+    cluster.start(1, "--memory-bytes-max=64MiB")
+    cluster.flush_all()
+    cluster.write("snapshot")
+    cluster.write("log")
+    for number in range(1000):
+        try:
+            cluster.ask("put-batch", f"full/{number}\t{'.' * 200_000}\n")
+        except subprocess.CalledProcessError:
+            break
+    if not any(shard["counters"]["out_of_memory"] for shard in cluster.shards()):
+        sys.exit("no write was refused for want of memory")
+    cluster.report()
+    cluster.ask("cluster stop")
+
+
 def main() -> None:
     binary, folder = (Path(argument).resolve() for argument in sys.argv[1:3])
-    for name, shards, end in [("stopped", 2, Cluster.stop), ("killed", 1, Cluster.kill)]:
+    protocol = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
+    for make in [stopped, killed, *([corrected, repaired, full] if protocol and int(protocol[1]) >= 7 else [])]:
         # The system's temporary folder may be in memory, which has no direct I/O.
         with tempfile.TemporaryDirectory(dir=folder) as work:
             os.chdir(work)
             cluster = Cluster(binary)
             try:
-                cluster.fill(shards)
-                end(cluster)
+                make(cluster)
             finally:
                 cluster.ask("cluster stop")
-            cluster.pack(folder / f"{name}.tar.gz")
+            cluster.pack(folder / f"{make.__name__}.tar.gz")
+            os.chdir(folder)
 
 
 if __name__ == "__main__":

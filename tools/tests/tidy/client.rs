@@ -7,8 +7,8 @@ use crate::source::SourceFile;
 
 /// The one file.
 const PROTOCOL: &str = "net/src/client_library/core/protocol.rs";
-/// The start of the paths of both client modules.
-const CLIENT: &str = "net/src/client";
+/// The client, and its interface of the first release.
+const CLIENTS: [&str; 2] = [LIBRARY, "net/src/compat/client/"];
 const LIBRARY: &str = "net/src/client_library/";
 /// The definition of the wire, the simulator, and the fake node of the gateway's tests.
 const EXEMPT: [&str; 3] = ["net/src/", "engine/sim/", "engine/gateway/src/fake.rs"];
@@ -30,7 +30,7 @@ pub(crate) fn one_client_protocol(files: &[SourceFile]) -> Vec<String> {
     let mut broken = Vec::new();
     for file @ SourceFile { path, .. } in files {
         let is_product = path.contains("/src/") || path.contains("/examples/");
-        let is_exempt = EXEMPT.iter().any(|exempt| path.starts_with(exempt)) && !path.starts_with(CLIENT);
+        let is_exempt = EXEMPT.iter().any(|exempt| path.starts_with(exempt)) && !file.is_under(&CLIENTS);
         if !is_product || path == PROTOCOL || is_exempt {
             continue;
         }
@@ -41,11 +41,10 @@ pub(crate) fn one_client_protocol(files: &[SourceFile]) -> Vec<String> {
     broken
 }
 
-/// The rest of `ringraft-net` knows no client, and nothing in the repository uses the interface of release e249d82.
+/// The rest of `ringraft-net` knows no client, and nothing in the repository uses the interface of the first release.
 pub(crate) fn the_client_is_on_top(files: &[SourceFile]) -> Vec<String> {
     let inside = imports(files, "net/src/").into_iter().filter(|import| {
-        let may_use = if import.to.starts_with(LIBRARY) { CLIENT } else { "net/src/client/" };
-        import.to.starts_with(CLIENT) && !import.from.starts_with(may_use)
+        import.to.starts_with(LIBRARY) && !CLIENTS.iter().any(|client| import.from.starts_with(client))
     });
     let inside = inside.map(|Import { from, to }| format!("{from} -> {to}: against the layers"));
     let outside = files.iter().filter(|file| {
@@ -60,12 +59,11 @@ pub(crate) fn the_client_is_on_top(files: &[SourceFile]) -> Vec<String> {
 fn a_way_around_the_client_crate_is_found() {
     for (path, code, count) in [
         ("net/src/frame.rs", "use crate::client_library::Core;", 1),
-        ("net/src/client_library/pages.rs", "use crate::client::Core;", 1),
-        ("net/src/client/core.rs", "use crate::client_library::Core;", 0),
+        ("net/src/compat/client/core.rs", "use crate::client_library::Core;", 0),
         ("engine/src/lib.rs", "use ringraft_net::{client_library::Core};", 1),
         ("tools/src/lib.rs", "use ringraft_net::client::Core;", 1),
     ] {
-        let modules = ["net/src/lib.rs", "net/src/client/mod.rs", "net/src/client_library/mod.rs"];
+        let modules = ["net/src/lib.rs", "net/src/client_library/mod.rs"];
         let mut files = Vec::from(modules.map(|path| SourceFile::new(path, "")));
         files.push(SourceFile::new(path, code));
         assert_eq!(the_client_is_on_top(&files).len(), count, "{path}");

@@ -8,6 +8,7 @@ mod imports;
 mod links;
 mod names;
 mod planted_bugs;
+mod releases;
 mod rules;
 mod source;
 
@@ -28,7 +29,8 @@ const UNSAFE_FILES: [&str; 7] = [
     "wal/src/lock.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
-const ENGINE_LAYERS: [&[&str]; 11] = [
+const ENGINE_LAYERS: [&[&str]; 12] = [
+    &["compat", "internal"],
     &["host", "recover"],
     &["repair"],
     &["identity"],
@@ -47,7 +49,12 @@ const COMMAND_LAYERS: [&[&str]; 4] =
 /// The only file that may access rkyv archives directly.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
 /// The files that run the simulator with one mutant after the other.
-const MUTANT_RUNNERS: [&str; 2] = ["engine/sim/src/mutation.rs", "tools/src/command/experiment/sim.rs"];
+const MUTANT_RUNNERS: [&str; 4] = [
+    "engine/sim/src/compat.rs",
+    "engine/sim/src/internal.rs",
+    "engine/sim/src/mutation.rs",
+    "tools/src/command/experiment/sim.rs",
+];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tools/ lies in the root").to_owned()
@@ -215,4 +222,25 @@ fn json_keys_stay() {
 #[test]
 fn files_are_short() {
     check(rules::files_are_short);
+}
+
+#[test]
+fn the_product_does_not_use_compat() {
+    check(releases::compat_is_only_exported);
+}
+
+#[test]
+fn commits_name_releases_only_in_the_upgrade_guide() {
+    check(|files| releases::hashes_stay_in_their_place(files, include_str!("../releases/list.txt")));
+}
+
+/// `.cargo/config.toml` sets the seed of all of them.
+#[test]
+fn property_tests_are_seeded() {
+    assert_ne!(proptest::test_runner::Config::default().rng_seed, proptest::test_runner::RngSeed::Random);
+    check(|files| {
+        let seeded =
+            files.iter().filter(|file| file.words.contains("rng_seed") && file.path != "tools/tests/tidy/main.rs");
+        seeded.map(|file| format!("{}: the seed comes from .cargo/config.toml", file.path)).collect()
+    });
 }

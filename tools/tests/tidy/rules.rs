@@ -253,7 +253,7 @@ mod tests {
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/glommio/zeros.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "net/src/glommio.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(tokio_only_in_adapters, "engine/src/host/mod.rs", "use tokio::spawn;"), 1);
-        assert_eq!(broken_by(tokio_only_in_adapters, "net/src/client/tokio.rs", "use tokio::spawn;"), 0);
+        assert_eq!(broken_by(tokio_only_in_adapters, "net/src/compat/client/tokio.rs", "use tokio::spawn;"), 0);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/client.rs", "#[derive(rkyv::Archive)] struct A;"), 1);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/wire/mod.rs", "use rkyv::Archive;"), 0);
     }

@@ -30,7 +30,7 @@ STAND_INS = {
 }
 MARKERS = {"Clone", "Copy", "Debug", "Send", "Sized", "Sync"}
 # The crates that the program depends on, beside ringraft's. A type of any other one is left to the compiler.
-FOREIGN = {"Router": "axum::Router"}
+FOREIGN = {"anyhow", "axum"}
 
 HEAD = """\
 //! The types of all that the release exports. `make_signatures.py` wrote this file, and it never changes.
@@ -89,7 +89,9 @@ class Writer:
         defined = self.crate.defined.get(path["id"], ("", ""))
         if defined[0] in ("std", "core", "alloc"):
             name = "::".join(["std", *defined[1 : 3 if defined[2] in ("atomic", "mpsc", "fd") else 2], defined[-1]])
-        elif not (name := self.public.get(defined) or FOREIGN.get(defined[-1], "")):
+        elif defined[0] in FOREIGN:
+            name = f"{defined[0]}::{defined[-1]}"
+        elif not (name := self.public.get(defined, "")):
             return "_"
         kind, given = kind_of(path["args"] or "none")
         if kind == "parenthesized":
@@ -133,6 +135,9 @@ class Writer:
         traits = [each["trait_bound"]["trait"] for each in bounds if "trait_bound" in each]
         for trait in traits:
             name, (kind, given) = trait["path"].split("::")[-1], kind_of(trait["args"] or "none")
+            if name.startswith("AsyncFn"):
+                result = self.type(given["output"] or {"tuple": []})
+                return f"fn{self.call(given['inputs'], None)} -> std::future::Ready<{result}>"
             if kind == "parenthesized":
                 return "fn" + self.call(given["inputs"], given["output"])
             if name in STAND_INS:
@@ -156,17 +161,19 @@ class Writer:
                 declared.append(self.generics[parameter["name"]])
         return declared
 
-    def member(self, path: str, item: Json) -> str:
+    def member(self, path: str, item: Json) -> Iterator[str]:
         """A function or a constant."""
         kind, it = kind_of(item["inner"])
         if kind != "function":
-            return f"let _: &{self.type(it['type'])} = &{path};"
+            yield f"let _: &{self.type(it['type'])} = &{path};"
+            return
         self.declare(it["generics"])
         arguments = ", ".join(f"any::<{self.type(type)}>()" for _, type in it["sig"]["inputs"])
         result = self.type(it["sig"]["output"] or {"tuple": []}, is_result=True)
         if it["header"]["is_async"]:
-            return f"async {{ let _: {result} = {path}({arguments}).await; }};"
-        return f"|| {{ let _: {result} = {path}({arguments}); }};"
+            yield f"async {{ let _: {result} = {path}({arguments}).await; }};"
+        else:
+            yield f"|| {{ let _: {result} = {path}({arguments}); }};"
 
     def fields(self, owner: str, pattern: str, shape: Json, is_variant: bool) -> Iterator[str]:
         _, it = kind_of(shape)
@@ -189,7 +196,7 @@ class Writer:
         self.generics["Self"] = owner = self.type(block["for"])
         for item in filter(is_public, (self.crate.items[id] for id in block["items"])):
             if item["visibility"] == "public":
-                yield from self.attempt(self.member(f"<{owner}>::{item['name']}", item) for _ in [0])
+                yield from self.attempt(self.member(f"<{owner}>::{item['name']}", item))
 
     def attempt(self, statements: Iterator[str]) -> Iterator[str]:
         outer = dict(self.generics)
@@ -203,7 +210,7 @@ class Writer:
         item = self.crate.items[id]
         kind, it = kind_of(item["inner"])
         if kind in ("function", "constant", "static"):
-            yield from self.attempt(self.member(path, item) for _ in [0])
+            yield from self.attempt(self.member(path, item))
         elif kind in ("struct", "enum"):
             yield from self.attempt(self.of_type(path, kind, it))
             for block in (self.crate.items[id]["inner"]["impl"] for id in it["impls"]):

@@ -20,6 +20,9 @@ endpoint=${started##*[ ,]}
 for manifest in "$root"/tools/tests/releases/*/Cargo.toml; do
     folder=$(dirname "$manifest")
     cp "$root/Cargo.lock" "$folder" # the versions that this tree is tested with
+    if [ -e "$folder/signatures.rs" ]; then
+        cargo check --quiet --features signatures --manifest-path "$manifest" --target-dir "$build"
+    fi
     timeout 1800 cargo run --quiet --manifest-path "$manifest" --target-dir "$build/releases/target" -- "$endpoint"
     echo "the program of $(basename "$folder") works"
 done

@@ -1411,7 +1411,7 @@ fn ringraft_engine_64() {
 }
 
 fn ringraft_engine_65() {
-    || { let _: std::result::Result<(), ringraft_engine::host::HostError> = ringraft_engine::host::try_executors(any::<&ringraft_engine::config::NodeConfig>(), any::<fn() -> std::result::Result<(), std::string::String>>()); };
+    || { let _: std::result::Result<(), ringraft_engine::host::HostError> = ringraft_engine::host::try_executors(any::<&ringraft_engine::config::NodeConfig>(), any::<fn() -> std::future::Ready<std::result::Result<(), std::string::String>>>()); };
 }
 
 fn ringraft_engine_66() {
@@ -6248,7 +6248,7 @@ fn ringraft_tools_4() {
 
 fn ringraft_tools_5() {
     || { let _: ringraft_tools::admin::TopologyPoller = <ringraft_tools::admin::TopologyPoller>::new(any::<&[std::string::String]>()); };
-    || { let _: _ = <ringraft_tools::admin::TopologyPoller>::look(any::<&mut ringraft_tools::admin::TopologyPoller>()); };
+    || { let _: anyhow::Result<&ringraft_tools::admin::TopologyView> = <ringraft_tools::admin::TopologyPoller>::look(any::<&mut ringraft_tools::admin::TopologyPoller>()); };
     || { let _: std::vec::Vec<std::string::String> = <ringraft_tools::admin::TopologyPoller>::endpoints(any::<&ringraft_tools::admin::TopologyPoller>()); };
 }
 
@@ -6260,27 +6260,27 @@ fn ringraft_tools_6() {
 }
 
 fn ringraft_tools_7() {
-    || { let _: _ = ringraft_tools::admin::ask_leader(any::<ringraft_net::wire::Topology>(), any::<u32>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
+    || { let _: anyhow::Result<std::option::Option<ringraft_net::wire::AdminReply>> = ringraft_tools::admin::ask_leader(any::<ringraft_net::wire::Topology>(), any::<u32>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
 }
 
 fn ringraft_tools_8() {
-    || { let _: _ = ringraft_tools::admin::ask_node(any::<&str>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Duration>()); };
+    || { let _: anyhow::Result<ringraft_net::wire::AdminReply> = ringraft_tools::admin::ask_node(any::<&str>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Duration>()); };
 }
 
 fn ringraft_tools_9() {
-    || { let _: _ = ringraft_tools::admin::change_nodes(any::<&[std::string::String]>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
+    || { let _: anyhow::Result<ringraft_tools::admin::Changed> = ringraft_tools::admin::change_nodes(any::<&[std::string::String]>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
 }
 
 fn ringraft_tools_10() {
-    || { let _: _ = ringraft_tools::admin::change_nodes_at(any::<&[std::string::String]>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
+    || { let _: anyhow::Result<ringraft_tools::admin::Changed> = ringraft_tools::admin::change_nodes_at(any::<&[std::string::String]>(), any::<&ringraft_net::wire::AdminRequest>(), any::<std::time::Instant>()); };
 }
 
 fn ringraft_tools_11() {
-    || { let _: _ = ringraft_tools::admin::connect(any::<&str>()); };
+    || { let _: anyhow::Result<(ringraft_net::client_library::blocking::ShardConnection, ringraft_net::wire::Welcome)> = ringraft_tools::admin::connect(any::<&str>()); };
 }
 
 fn ringraft_tools_12() {
-    || { let _: _ = ringraft_tools::admin::given_up(any::<_>(), any::<std::option::Option<&str>>(), any::<bool>()); };
+    || { let _: anyhow::Error = ringraft_tools::admin::given_up(any::<anyhow::Error>(), any::<std::option::Option<&str>>(), any::<bool>()); };
 }
 
 fn ringraft_tools_13() {
@@ -6288,19 +6288,19 @@ fn ringraft_tools_13() {
 }
 
 fn ringraft_tools_14() {
-    || { let _: _ = ringraft_tools::admin::wait_for(any::<&mut ringraft_tools::admin::TopologyPoller>(), any::<&[ringraft_tools::admin::Goal]>(), any::<std::time::Instant>(), any::<fn(&str)>()); };
+    || { let _: anyhow::Result<bool> = ringraft_tools::admin::wait_for(any::<&mut ringraft_tools::admin::TopologyPoller>(), any::<&[ringraft_tools::admin::Goal]>(), any::<std::time::Instant>(), any::<fn(&str)>()); };
 }
 
 fn ringraft_tools_15() {
-    || { let _: _ = ringraft_tools::admin::welcome(any::<&[std::string::String]>()); };
+    || { let _: anyhow::Result<ringraft_net::wire::Topology> = ringraft_tools::admin::welcome(any::<&[std::string::String]>()); };
 }
 
 fn ringraft_tools_17() {
-    || { let _: _ = <ringraft_tools::authority::Authority>::create(any::<&std::path::Path>(), any::<&str>()); };
-    || { let _: _ = <ringraft_tools::authority::Authority>::open(any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_tools::authority::Authority> = <ringraft_tools::authority::Authority>::create(any::<&std::path::Path>(), any::<&str>()); };
+    || { let _: anyhow::Result<ringraft_tools::authority::Authority> = <ringraft_tools::authority::Authority>::open(any::<&std::path::Path>()); };
     || { let _: ringraft_tools::authority::Authority = <ringraft_tools::authority::Authority>::renewing(any::<ringraft_tools::authority::Authority>(), any::<bool>()); };
-    || { let _: _ = <ringraft_tools::authority::Authority>::node(any::<&ringraft_tools::authority::Authority>(), any::<u64>(), any::<&[std::string::String]>(), any::<u32>()); };
-    || { let _: _ = <ringraft_tools::authority::Authority>::user(any::<&ringraft_tools::authority::Authority>(), any::<&str>(), any::<u32>()); };
+    || { let _: anyhow::Result<std::path::PathBuf> = <ringraft_tools::authority::Authority>::node(any::<&ringraft_tools::authority::Authority>(), any::<u64>(), any::<&[std::string::String]>(), any::<u32>()); };
+    || { let _: anyhow::Result<std::path::PathBuf> = <ringraft_tools::authority::Authority>::user(any::<&ringraft_tools::authority::Authority>(), any::<&str>(), any::<u32>()); };
 }
 
 fn ringraft_tools_18() {
@@ -6312,20 +6312,20 @@ fn ringraft_tools_19() {
 }
 
 fn ringraft_tools_20() {
-    || { let _: _ = ringraft_tools::authority::write(any::<&std::path::Path>(), any::<&str>(), any::<bool>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::authority::write(any::<&std::path::Path>(), any::<&str>(), any::<bool>()); };
 }
 
 fn ringraft_tools_23() {
-    || { let _: _ = <ringraft_tools::chaos::console::Console>::connect(any::<&[std::string::String]>(), any::<std::time::Duration>()); };
-    || { let _: _ = <ringraft_tools::chaos::console::Console>::write(any::<&ringraft_tools::chaos::console::Console>(), any::<u64>(), any::<u64>(), any::<usize>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::console::Console> = <ringraft_tools::chaos::console::Console>::connect(any::<&[std::string::String]>(), any::<std::time::Duration>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::console::Console>::write(any::<&ringraft_tools::chaos::console::Console>(), any::<u64>(), any::<u64>(), any::<usize>()); };
     || { let _: u64 = <ringraft_tools::chaos::console::Console>::write_while_it_works(any::<&ringraft_tools::chaos::console::Console>(), any::<u64>(), any::<u64>(), any::<usize>()); };
-    || { let _: _ = <ringraft_tools::chaos::console::Console>::verify(any::<&ringraft_tools::chaos::console::Console>(), any::<u64>(), any::<u64>(), any::<usize>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::console::Console>::verify(any::<&ringraft_tools::chaos::console::Console>(), any::<u64>(), any::<u64>(), any::<usize>()); };
 }
 
 fn ringraft_tools_25() {
-    || { let _: _ = <ringraft_tools::chaos::disk::FaultyDisk>::mount(any::<&std::path::Path>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::disk::FaultyDisk> = <ringraft_tools::chaos::disk::FaultyDisk>::mount(any::<&std::path::Path>(), any::<&std::path::Path>()); };
     || { let _: () = <ringraft_tools::chaos::disk::FaultyDisk>::set(any::<&ringraft_tools::chaos::disk::FaultyDisk>(), any::<ringraft_tools::chaos::disk::Settings>()); };
-    || { let _: _ = <ringraft_tools::chaos::disk::FaultyDisk>::cut_power(any::<&ringraft_tools::chaos::disk::FaultyDisk>(), any::<ringraft_tools::chaos::disk::Loss>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::disk::FaultyDisk>::cut_power(any::<&ringraft_tools::chaos::disk::FaultyDisk>(), any::<ringraft_tools::chaos::disk::Loss>()); };
     || { let _: () = <ringraft_tools::chaos::disk::FaultyDisk>::switch_off(any::<&ringraft_tools::chaos::disk::FaultyDisk>()); };
     || { let _: ringraft_tools::chaos::disk::Lost = <ringraft_tools::chaos::disk::FaultyDisk>::lost(any::<&ringraft_tools::chaos::disk::FaultyDisk>()); };
     || { let _: () = <ringraft_tools::chaos::disk::FaultyDisk>::land(any::<&ringraft_tools::chaos::disk::FaultyDisk>()); };
@@ -6367,7 +6367,7 @@ fn ringraft_tools_31() {
 }
 
 fn ringraft_tools_32() {
-    || { let _: _ = ringraft_tools::chaos::history::check(any::<&ringraft_sim::history::History>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::history::Checked> = ringraft_tools::chaos::history::check(any::<&ringraft_sim::history::History>()); };
 }
 
 fn ringraft_tools_33() {
@@ -6379,14 +6379,14 @@ fn ringraft_tools_34() {
 }
 
 fn ringraft_tools_35() {
-    || { let _: _ = ringraft_tools::chaos::history::save(any::<&ringraft_sim::history::History>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::chaos::history::save(any::<&ringraft_sim::history::History>(), any::<&std::path::Path>()); };
 }
 
 fn ringraft_tools_37() {
-    || { let _: _ = <ringraft_tools::chaos::image::Image>::mount(any::<&std::path::Path>(), any::<u64>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::image::Image> = <ringraft_tools::chaos::image::Image>::mount(any::<&std::path::Path>(), any::<u64>(), any::<&std::path::Path>()); };
     || { let _: u64 = <ringraft_tools::chaos::image::Image>::bytes(any::<&ringraft_tools::chaos::image::Image>()); };
-    || { let _: _ = <ringraft_tools::chaos::image::Image>::fill(any::<&ringraft_tools::chaos::image::Image>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::image::Image>::empty(any::<&ringraft_tools::chaos::image::Image>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::image::Image>::fill(any::<&ringraft_tools::chaos::image::Image>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::image::Image>::empty(any::<&ringraft_tools::chaos::image::Image>()); };
 }
 
 fn ringraft_tools_39() {
@@ -6412,8 +6412,8 @@ fn ringraft_tools_43() {
     || { let _: bool = <ringraft_tools::chaos::load::BackgroundLoad>::has_failed(any::<&ringraft_tools::chaos::load::BackgroundLoad>()); };
     || { let _: u64 = <ringraft_tools::chaos::load::BackgroundLoad>::mark(any::<&ringraft_tools::chaos::load::BackgroundLoad>()); };
     || { let _: std::option::Option<u64> = <ringraft_tools::chaos::load::BackgroundLoad>::first_after_mark(any::<&ringraft_tools::chaos::load::BackgroundLoad>()); };
-    || { let _: _ = <ringraft_tools::chaos::load::BackgroundLoad>::stop(any::<ringraft_tools::chaos::load::BackgroundLoad>()); };
-    || { let _: _ = <ringraft_tools::chaos::load::BackgroundLoad>::finish(any::<ringraft_tools::chaos::load::BackgroundLoad>()); };
+    || { let _: anyhow::Result<ringraft_sim::history::History> = <ringraft_tools::chaos::load::BackgroundLoad>::stop(any::<ringraft_tools::chaos::load::BackgroundLoad>()); };
+    || { let _: anyhow::Result<(ringraft_sim::history::History, anyhow::Result<()>)> = <ringraft_tools::chaos::load::BackgroundLoad>::finish(any::<ringraft_tools::chaos::load::BackgroundLoad>()); };
 }
 
 fn ringraft_tools_44() {
@@ -6423,15 +6423,15 @@ fn ringraft_tools_44() {
 }
 
 fn ringraft_tools_46() {
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::create(any::<u64>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::network::Network> = <ringraft_tools::chaos::network::Network>::create(any::<u64>()); };
     || { let _: std::string::String = <ringraft_tools::chaos::network::Network>::namespace(any::<&ringraft_tools::chaos::network::Network>(), any::<ringraft_tools::chaos::network::NetworkMember>()); };
     || { let _: std::vec::Vec<ringraft_tools::local_cluster::NamespaceHost> = <ringraft_tools::chaos::network::Network>::hosts(any::<&ringraft_tools::chaos::network::Network>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::cut(any::<&mut ringraft_tools::chaos::network::Network>(), any::<ringraft_tools::chaos::network::NetworkMember>(), any::<ringraft_tools::chaos::network::NetworkMember>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::split(any::<&mut ringraft_tools::chaos::network::Network>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::heal_among(any::<&mut ringraft_tools::chaos::network::Network>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::heal_of(any::<&mut ringraft_tools::chaos::network::Network>(), any::<ringraft_tools::chaos::network::NetworkMember>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::heal(any::<&mut ringraft_tools::chaos::network::Network>()); };
-    || { let _: _ = <ringraft_tools::chaos::network::Network>::dropped(any::<&ringraft_tools::chaos::network::Network>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::network::Network>::cut(any::<&mut ringraft_tools::chaos::network::Network>(), any::<ringraft_tools::chaos::network::NetworkMember>(), any::<ringraft_tools::chaos::network::NetworkMember>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::network::Network>::split(any::<&mut ringraft_tools::chaos::network::Network>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::network::Network>::heal_among(any::<&mut ringraft_tools::chaos::network::Network>(), any::<&[ringraft_tools::chaos::network::NetworkMember]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::network::Network>::heal_of(any::<&mut ringraft_tools::chaos::network::Network>(), any::<ringraft_tools::chaos::network::NetworkMember>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::network::Network>::heal(any::<&mut ringraft_tools::chaos::network::Network>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::network::Network>::dropped(any::<&ringraft_tools::chaos::network::Network>()); };
 }
 
 fn ringraft_tools_47() {
@@ -6440,7 +6440,7 @@ fn ringraft_tools_47() {
 
 fn ringraft_tools_49() {
     || { let _: &str = <ringraft_tools::chaos::rights::Need>::word(any::<ringraft_tools::chaos::rights::Need>()); };
-    || { let _: _ = <ringraft_tools::chaos::rights::Need>::probe(any::<ringraft_tools::chaos::rights::Need>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::rights::Need>::probe(any::<ringraft_tools::chaos::rights::Need>(), any::<&std::path::Path>()); };
 }
 
 fn ringraft_tools_51() {
@@ -6459,7 +6459,7 @@ fn ringraft_tools_51() {
 
 fn ringraft_tools_53() {
     || { let _: ringraft_tools::chaos::runner::Runner = <ringraft_tools::chaos::runner::Runner>::new(any::<ringraft_tools::chaos::setup::Environment>(), any::<&std::path::Path>(), any::<std::option::Option<&std::path::Path>>(), any::<bool>()); };
-    || { let _: _ = <ringraft_tools::chaos::runner::Runner>::run(any::<&mut ringraft_tools::chaos::runner::Runner>(), any::<&ringraft_tools::chaos::scenario::ChaosScenario>(), any::<u32>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::runner::RunResult> = <ringraft_tools::chaos::runner::Runner>::run(any::<&mut ringraft_tools::chaos::runner::Runner>(), any::<&ringraft_tools::chaos::scenario::ChaosScenario>(), any::<u32>()); };
 }
 
 fn ringraft_tools_55() {
@@ -6468,7 +6468,7 @@ fn ringraft_tools_55() {
     if let ringraft_tools::chaos::scenario::ChaosScenario { setup: it, .. } = any::<&ringraft_tools::chaos::scenario::ChaosScenario>() { let _: *const ringraft_tools::chaos::setup::Setup = it; }
     if let ringraft_tools::chaos::scenario::ChaosScenario { in_short_set: it, .. } = any::<&ringraft_tools::chaos::scenario::ChaosScenario>() { let _: *const bool = it; }
     if let ringraft_tools::chaos::scenario::ChaosScenario { loses_writes: it, .. } = any::<&ringraft_tools::chaos::scenario::ChaosScenario>() { let _: *const bool = it; }
-    if let ringraft_tools::chaos::scenario::ChaosScenario { steps: it, .. } = any::<&ringraft_tools::chaos::scenario::ChaosScenario>() { let _: *const fn(&mut ringraft_tools::chaos::stage::ChaosStage) -> _ = it; }
+    if let ringraft_tools::chaos::scenario::ChaosScenario { steps: it, .. } = any::<&ringraft_tools::chaos::scenario::ChaosScenario>() { let _: *const fn(&mut ringraft_tools::chaos::stage::ChaosStage) -> anyhow::Result<()> = it; }
 }
 
 fn ringraft_tools_56() {
@@ -6497,7 +6497,7 @@ fn ringraft_tools_60() {
 }
 
 fn ringraft_tools_62() {
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::set(any::<&ringraft_tools::chaos::setup::Setup>(), any::<ringraft_tools::chaos::setup::Environment>(), any::<&std::path::Path>(), any::<std::option::Option<ringraft_tools::chaos::network::Network>>(), any::<ringraft_tools::chaos::journal::Journal>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::stage::ChaosStage> = <ringraft_tools::chaos::stage::ChaosStage>::set(any::<&ringraft_tools::chaos::setup::Setup>(), any::<ringraft_tools::chaos::setup::Environment>(), any::<&std::path::Path>(), any::<std::option::Option<ringraft_tools::chaos::network::Network>>(), any::<ringraft_tools::chaos::journal::Journal>()); };
     || { let _: () = <ringraft_tools::chaos::stage::ChaosStage>::note(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<std::string::String>()); };
     || { let _: std::vec::Vec<u64> = <ringraft_tools::chaos::stage::ChaosStage>::ids(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
     || { let _: std::vec::Vec<u64> = <ringraft_tools::chaos::stage::ChaosStage>::others(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
@@ -6506,35 +6506,35 @@ fn ringraft_tools_62() {
     || { let _: bool = <ringraft_tools::chaos::stage::ChaosStage>::is_paused(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
     || { let _: u64 = <ringraft_tools::chaos::stage::ChaosStage>::seed(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
     || { let _: ringraft_tools::status::ClusterStatus = <ringraft_tools::chaos::stage::ChaosStage>::ask(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::leader_and_term(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::leader(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::wait_for_leader_among(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::serve(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::wait(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&str>(), any::<std::time::Duration>(), any::<fn(&mut ringraft_tools::chaos::stage::ChaosStage) -> _>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::sleep(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<std::time::Duration>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::load(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::progress(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::first_write(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::fail_over(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<&[u64]>()); };
+    || { let _: anyhow::Result<(u64, u64)> = <ringraft_tools::chaos::stage::ChaosStage>::leader_and_term(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::leader(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::wait_for_leader_among(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::serve(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::wait(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&str>(), any::<std::time::Duration>(), any::<fn(&mut ringraft_tools::chaos::stage::ChaosStage) -> anyhow::Result<std::option::Option<()>>>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::sleep(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<std::time::Duration>()); };
+    || { let _: anyhow::Result<&ringraft_tools::chaos::load::BackgroundLoad> = <ringraft_tools::chaos::stage::ChaosStage>::load(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::progress(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<std::time::Duration> = <ringraft_tools::chaos::stage::ChaosStage>::first_write(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<std::time::Duration> = <ringraft_tools::chaos::stage::ChaosStage>::fail_over(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<&[u64]>()); };
     || { let _: () = <ringraft_tools::chaos::stage::ChaosStage>::failed_over(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<std::time::Duration>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::kill(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::cut_power(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[(u64, ringraft_tools::chaos::disk::Loss)]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::cut_power_now(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[(u64, ringraft_tools::chaos::disk::Loss)]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::start(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::start_as_it_is(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::stop_in_order(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::expect_exit(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<i32>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::pause(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::resume(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::network(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::split(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>(), any::<&[u64]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::disk(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::fault(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<ringraft_tools::chaos::disk::Settings>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::image(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::console(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::short_console(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::mend(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
-    || { let _: _ = <ringraft_tools::chaos::stage::ChaosStage>::heal(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::kill(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<(u64, ringraft_tools::chaos::disk::Lost)> = <ringraft_tools::chaos::stage::ChaosStage>::cut_power(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[(u64, ringraft_tools::chaos::disk::Loss)]>()); };
+    || { let _: anyhow::Result<(u64, ringraft_tools::chaos::disk::Lost)> = <ringraft_tools::chaos::stage::ChaosStage>::cut_power_now(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[(u64, ringraft_tools::chaos::disk::Loss)]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::start(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::start_as_it_is(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<std::time::Duration> = <ringraft_tools::chaos::stage::ChaosStage>::stop_in_order(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::expect_exit(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<i32>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::pause(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::resume(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<&mut ringraft_tools::chaos::network::Network> = <ringraft_tools::chaos::stage::ChaosStage>::network(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::split(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>(), any::<&[u64]>()); };
+    || { let _: anyhow::Result<&ringraft_tools::chaos::disk::FaultyDisk> = <ringraft_tools::chaos::stage::ChaosStage>::disk(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::chaos::stage::ChaosStage>::fault(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>(), any::<ringraft_tools::chaos::disk::Settings>()); };
+    || { let _: anyhow::Result<&ringraft_tools::chaos::image::Image> = <ringraft_tools::chaos::stage::ChaosStage>::image(any::<&ringraft_tools::chaos::stage::ChaosStage>(), any::<u64>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::console::Console> = <ringraft_tools::chaos::stage::ChaosStage>::console(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::console::Console> = <ringraft_tools::chaos::stage::ChaosStage>::short_console(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::mend(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&[u64]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::chaos::stage::ChaosStage>::heal(any::<&mut ringraft_tools::chaos::stage::ChaosStage>()); };
     || { let _: std::vec::Vec<std::path::PathBuf> = <ringraft_tools::chaos::stage::ChaosStage>::logs(any::<&ringraft_tools::chaos::stage::ChaosStage>()); };
 }
 
@@ -6556,7 +6556,7 @@ fn ringraft_tools_67() {
 }
 
 fn ringraft_tools_68() {
-    || { let _: _ = ringraft_tools::chaos::verdict::judge(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_tools::chaos::verdict::RunSummary> = ringraft_tools::chaos::verdict::judge(any::<&mut ringraft_tools::chaos::stage::ChaosStage>(), any::<&std::path::Path>()); };
 }
 
 fn ringraft_tools_70() {
@@ -6565,8 +6565,8 @@ fn ringraft_tools_70() {
     if let ringraft_tools::credentials::Credentials { key: it, .. } = any::<&ringraft_tools::credentials::Credentials>() { let _: *const std::option::Option<std::path::PathBuf> = it; }
     if let ringraft_tools::credentials::Credentials { token: it, .. } = any::<&ringraft_tools::credentials::Credentials>() { let _: *const std::option::Option<std::string::String> = it; }
     if let ringraft_tools::credentials::Credentials { authorities: it, .. } = any::<&ringraft_tools::credentials::Credentials>() { let _: *const std::path::PathBuf = it; }
-    || { let _: _ = <ringraft_tools::credentials::Credentials>::read(any::<&std::path::Path>()); };
-    || { let _: _ = <ringraft_tools::credentials::Credentials>::dialing(any::<&ringraft_tools::credentials::Credentials>()); };
+    || { let _: anyhow::Result<ringraft_tools::credentials::Credentials> = <ringraft_tools::credentials::Credentials>::read(any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_net::tls::Dialing> = <ringraft_tools::credentials::Credentials>::dialing(any::<&ringraft_tools::credentials::Credentials>()); };
 }
 
 fn ringraft_tools_71() {
@@ -6574,15 +6574,15 @@ fn ringraft_tools_71() {
 }
 
 fn ringraft_tools_72() {
-    || { let _: _ = ringraft_tools::credentials::take(any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::credentials::take(any::<&std::path::Path>()); };
 }
 
 fn ringraft_tools_73() {
-    || { let _: _ = ringraft_tools::credentials::take_for(any::<Vec<std::string::String>>(), any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::credentials::take_for(any::<Vec<std::string::String>>(), any::<&std::path::Path>()); };
 }
 
 fn ringraft_tools_74() {
-    || { let _: _ = ringraft_tools::credentials::take_local(any::<Vec<std::string::String>>(), any::<&std::path::Path>(), any::<&str>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::credentials::take_local(any::<Vec<std::string::String>>(), any::<&std::path::Path>(), any::<&str>()); };
 }
 
 fn ringraft_tools_75() {
@@ -6619,7 +6619,7 @@ fn ringraft_tools_85() {
     if let ringraft_tools::local_cluster::ClusterFile { secure: it, .. } = any::<&ringraft_tools::local_cluster::ClusterFile>() { let _: *const bool = it; }
     if let ringraft_tools::local_cluster::ClusterFile { restoring: it, .. } = any::<&ringraft_tools::local_cluster::ClusterFile>() { let _: *const bool = it; }
     if let ringraft_tools::local_cluster::ClusterFile { nodes: it, .. } = any::<&ringraft_tools::local_cluster::ClusterFile>() { let _: *const std::vec::Vec<ringraft_tools::local_cluster::NodeEntry> = it; }
-    || { let _: _ = <ringraft_tools::local_cluster::ClusterFile>::read(any::<&std::path::Path>()); };
+    || { let _: anyhow::Result<ringraft_tools::local_cluster::ClusterFile> = <ringraft_tools::local_cluster::ClusterFile>::read(any::<&std::path::Path>()); };
     || { let _: std::vec::Vec<std::string::String> = <ringraft_tools::local_cluster::ClusterFile>::addresses(any::<&ringraft_tools::local_cluster::ClusterFile>()); };
     || { let _: std::vec::Vec<std::string::String> = <ringraft_tools::local_cluster::ClusterFile>::endpoints(any::<&ringraft_tools::local_cluster::ClusterFile>()); };
 }
@@ -6630,33 +6630,33 @@ fn ringraft_tools_86() {
 
 fn ringraft_tools_88() {
     || { let _: std::string::String = <ringraft_tools::local_cluster::LocalCluster>::log_tail(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::create_for_restore(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>(), any::<&ringraft_tools::local_cluster::Shape>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::forget_unfinished(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
+    || { let _: anyhow::Result<ringraft_tools::local_cluster::LocalCluster> = <ringraft_tools::local_cluster::LocalCluster>::create_for_restore(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>(), any::<&ringraft_tools::local_cluster::Shape>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::forget_unfinished(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
     || { let _: bool = <ringraft_tools::local_cluster::LocalCluster>::is_restored(any::<&ringraft_tools::local_cluster::LocalCluster>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::restore(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<&[std::path::PathBuf]>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::follow_restored_users(any::<&ringraft_tools::local_cluster::LocalCluster>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::add_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::option::Option<u64>>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::add_node_at(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::option::Option<u16>>(), any::<ringraft_tools::local_cluster::Http>(), any::<std::option::Option<u64>>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::remove_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::create(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>(), any::<&ringraft_tools::local_cluster::Shape>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::open(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::restore(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<&[std::path::PathBuf]>()); };
+    || { let _: anyhow::Result<std::option::Option<std::string::String>> = <ringraft_tools::local_cluster::LocalCluster>::follow_restored_users(any::<&ringraft_tools::local_cluster::LocalCluster>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::local_cluster::LocalCluster>::add_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::option::Option<u64>>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
+    || { let _: anyhow::Result<u64> = <ringraft_tools::local_cluster::LocalCluster>::add_node_at(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::option::Option<u16>>(), any::<ringraft_tools::local_cluster::Http>(), any::<std::option::Option<u64>>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::remove_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<std::time::Duration>(), any::<fn(&str)>()); };
+    || { let _: anyhow::Result<ringraft_tools::local_cluster::LocalCluster> = <ringraft_tools::local_cluster::LocalCluster>::create(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>(), any::<&ringraft_tools::local_cluster::Shape>()); };
+    || { let _: anyhow::Result<ringraft_tools::local_cluster::LocalCluster> = <ringraft_tools::local_cluster::LocalCluster>::open(any::<&std::path::Path>(), any::<&std::path::Path>(), any::<ringraft_tools::local_cluster::Lifetime>()); };
     || { let _: &ringraft_tools::local_cluster::ClusterFile = <ringraft_tools::local_cluster::LocalCluster>::file(any::<&ringraft_tools::local_cluster::LocalCluster>()); };
     || { let _: std::path::PathBuf = <ringraft_tools::local_cluster::LocalCluster>::node_directory(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: std::path::PathBuf = <ringraft_tools::local_cluster::LocalCluster>::data_directory(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: std::path::PathBuf = <ringraft_tools::local_cluster::LocalCluster>::log_path(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: std::vec::Vec<std::string::String> = <ringraft_tools::local_cluster::LocalCluster>::arguments(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::add_arguments(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<&[&str]>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::start(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::add_arguments(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<&[&str]>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::start(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
     || { let _: bool = <ringraft_tools::local_cluster::LocalCluster>::has_started(any::<&ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::finish_restore(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::start_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::finish_restore(any::<&mut ringraft_tools::local_cluster::LocalCluster>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::start_node(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: std::option::Option<u32> = <ringraft_tools::local_cluster::LocalCluster>::running_pid(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: std::option::Option<std::process::ExitStatus> = <ringraft_tools::local_cluster::LocalCluster>::exit_status(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::signal(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<_>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::kill(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::signal(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<_>()); };
+    || { let _: anyhow::Result<()> = <ringraft_tools::local_cluster::LocalCluster>::kill(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>()); };
     || { let _: bool = <ringraft_tools::local_cluster::LocalCluster>::wait_gone(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<u64>(), any::<std::time::Duration>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::stop(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::time::Duration>()); };
-    || { let _: _ = <ringraft_tools::local_cluster::LocalCluster>::wait_until_serving(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::time::Duration>()); };
+    || { let _: anyhow::Result<ringraft_tools::local_cluster::Stopped> = <ringraft_tools::local_cluster::LocalCluster>::stop(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::time::Duration>()); };
+    || { let _: anyhow::Result<ringraft_tools::status::ClusterStatus> = <ringraft_tools::local_cluster::LocalCluster>::wait_until_serving(any::<&mut ringraft_tools::local_cluster::LocalCluster>(), any::<std::time::Duration>()); };
 }
 
 fn ringraft_tools_89() {
@@ -6695,11 +6695,11 @@ fn ringraft_tools_94() {
 }
 
 fn ringraft_tools_95() {
-    || { let _: _ = ringraft_tools::namespace::enter(any::<&str>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::namespace::enter(any::<&str>()); };
 }
 
 fn ringraft_tools_96() {
-    || { let _: _ = ringraft_tools::namespace::inside(any::<std::option::Option<&str>>(), any::<fn() -> _>()); };
+    || { let _: anyhow::Result<()> = ringraft_tools::namespace::inside(any::<std::option::Option<&str>>(), any::<fn() -> anyhow::Result<()>>()); };
 }
 
 fn ringraft_tools_98() {
@@ -6743,7 +6743,7 @@ fn ringraft_tools_110() {
 }
 
 fn ringraft_tools_111() {
-    || { let _: _ = ringraft_tools::perf::check(); };
+    || { let _: anyhow::Result<()> = ringraft_tools::perf::check(); };
 }
 
 fn ringraft_tools_112() {
@@ -6751,11 +6751,11 @@ fn ringraft_tools_112() {
 }
 
 fn ringraft_tools_113() {
-    || { let _: _ = ringraft_tools::perf::read(any::<&std::path::Path>(), any::<ringraft_tools::perf::Recording>(), any::<&std::sync::atomic::AtomicBool>()); };
+    || { let _: anyhow::Result<ringraft_tools::perf::Stacks> = ringraft_tools::perf::read(any::<&std::path::Path>(), any::<ringraft_tools::perf::Recording>(), any::<&std::sync::atomic::AtomicBool>()); };
 }
 
 fn ringraft_tools_114() {
-    || { let _: _ = ringraft_tools::perf::record(any::<std::vec::Vec<ringraft_tools::perf::Process>>(), any::<ringraft_tools::perf::RecordMode>(), any::<std::time::Duration>(), any::<&std::path::Path>(), any::<&std::sync::atomic::AtomicBool>()); };
+    || { let _: anyhow::Result<ringraft_tools::perf::Recording> = ringraft_tools::perf::record(any::<std::vec::Vec<ringraft_tools::perf::Process>>(), any::<ringraft_tools::perf::RecordMode>(), any::<std::time::Duration>(), any::<&std::path::Path>(), any::<&std::sync::atomic::AtomicBool>()); };
 }
 
 fn ringraft_tools_116() {
@@ -6843,7 +6843,7 @@ fn ringraft_tools_132() {
 }
 
 fn ringraft_tools_133() {
-    || { let _: _ = ringraft_tools::status::shard(any::<&str>()); };
+    || { let _: anyhow::Result<ringraft_tools::status::ShardStatus> = ringraft_tools::status::shard(any::<&str>()); };
 }
 
 fn ringraft_wal_0() {

@@ -29,7 +29,7 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{Request, State as Shared};
-use axum::http::{HeaderMap, Method, request};
+use axum::http::{HeaderMap, Method, Version, request};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http_body_util::BodyExt;
@@ -217,13 +217,17 @@ async fn repeatable(request: Request, settings: &Settings) -> Result<(Request, O
     if !is_read(request.uri().path()) {
         return Ok((request, None));
     }
+    let again = with_whole_body(request, settings).await?;
+    Ok((again.request(), Some(again)))
+}
+
+async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again, Failure> {
     let (head, body) = request.into_parts();
     let message = || format!("the message is longer than {} bytes, or broke off", settings.body_bytes_max);
     let read = timeout_at(Instant::now() + settings.body_timeout, to_bytes(body, settings.body_bytes_max)).await;
     let late = |_| Failure::new(Code::RequestTimeout, "the message did not come in time");
     let body = read.map_err(late)?.map_err(|_| Failure::new(Code::TooLarge, message()))?;
-    let again = Again { head, body };
-    Ok((again.request(), Some(again)))
+    Ok(Again { head, body })
 }
 
 /// Middleware that applies a lane's limits to requests and responses.
@@ -307,13 +311,22 @@ async fn deliver(
     let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
     let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(settings)));
     let until = Instant::now() + settings.request_timeout;
+    let (mut request, mut again) = repeatable(request, settings).await?;
+    // HTTP/2 keeps an unread body in memory, where nothing counts it. So it is read before its request waits.
+    let may_wait = may_be_long(&request) || connection.room.available_permits() == 0;
+    if may_wait
+        && request.version() == Version::HTTP_2
+        && !request.body().is_end_stream()
+        && !is_read(request.uri().path())
+    {
+        request = with_whole_body(request, settings).await?.request();
+    }
     let turn =
         if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
     if connection.room.available_permits() == 0 {
         // Wait for budget first: the response would have to wait anyway.
         drop(timeout_at(until, connection.room.acquire()).await.map_err(|_| full())?);
     }
-    let (mut request, mut again) = repeatable(request, settings).await?;
     let (mut room, mut covered) = (None, SHORT_BYTES);
     loop {
         let (mut head, body) = ask(routes.clone(), request, turn.clone()).await?.into_parts();

@@ -4,7 +4,8 @@
 //! others have given their bytes back. If all of them waited half read, none would end. So one body at a time gets the
 //! *pass*, with which it may go beyond the bound.
 //!
-//! Invariants: a short body never waits. One that has waited too long breaks off, so its request has no effect.
+//! Invariants: a short body never waits. One that has waited too long, or kept the pass too long without ending, breaks
+//! off, so its request has no effect.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -13,28 +14,32 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
-use axum::http::Version;
-use http_body_util::{BodyStream, StreamBody};
+use futures_lite::stream::{StreamExt, unfold};
+use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep_until};
-use tokio_stream::StreamExt;
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::errors::{Code, Failure};
 use crate::settings::Settings;
 
 /// The number of requests bounds the bodies up to this size.
 const SHORT_BYTES: usize = 4 << 10;
-/// How many bodies of HTTP/2 may wait. Each has a window of unread bytes in memory; those of HTTP/1 stay in the socket.
-const STREAMS_WAITING_MAX: usize = 256;
-/// The window with which HTTP/2 begins, and the one that hyper offers by default.
-const STREAM_WINDOW_BYTES: (usize, usize) = (64 << 10, 1 << 20);
+/// What a body that waits has in memory beside its share, at least: a buffer of HTTP/1, or the window of an HTTP/2 stream.
+const UNREAD_BYTES_MIN: usize = 64 << 10;
+/// The window of a stream that hyper offers by default.
+const UNREAD_BYTES_MAX: usize = 1 << 20;
 
-/// The windows of HTTP/2, of a stream and of a connection. The waiting streams together hold about as much as the bound.
-/// They never use up the window of their connection, which would starve the stream that they wait for.
+/// How many bodies may wait. Together they hold about as much as the bound.
+fn waiting_max(settings: &Settings) -> usize {
+    (settings.bodies_bytes_max / UNREAD_BYTES_MIN).clamp(32, 256)
+}
+
+/// The windows of HTTP/2, of a stream and of a connection. The waiting streams use at most half the window of their
+/// connection: all of it would starve the stream that they wait for.
 pub(crate) fn http2_windows(settings: &Settings) -> (u32, u32) {
-    let stream = (settings.bodies_bytes_max / STREAMS_WAITING_MAX).clamp(STREAM_WINDOW_BYTES.0, STREAM_WINDOW_BYTES.1);
-    (stream as u32, (stream * 2 * STREAMS_WAITING_MAX) as u32)
+    let stream = (settings.bodies_bytes_max / waiting_max(settings)).clamp(UNREAD_BYTES_MIN, UNREAD_BYTES_MAX);
+    (stream as u32, (2 * waiting_max(settings) * stream) as u32)
 }
 
 /// The bytes of all bodies.
@@ -42,7 +47,7 @@ pub(crate) fn http2_windows(settings: &Settings) -> (u32, u32) {
 pub(crate) struct Bodies {
     bytes: Semaphore,
     pass: Semaphore,
-    streams_waiting: Semaphore,
+    waiting: Semaphore,
     /// From the beginning of a request, how long its body may wait.
     patience: Duration,
 }
@@ -51,7 +56,6 @@ pub(crate) struct Bodies {
 #[derive(Debug)]
 pub(crate) struct BodyShare {
     all: Arc<Bodies>,
-    is_stream: bool,
     until: Instant,
     read_bytes: AtomicUsize,
     held_bytes: AtomicUsize,
@@ -64,7 +68,7 @@ impl Bodies {
         Arc::new(Self {
             bytes: Semaphore::new(settings.bodies_bytes_max.min(Semaphore::MAX_PERMITS)),
             pass: Semaphore::new(1),
-            streams_waiting: Semaphore::new(STREAMS_WAITING_MAX),
+            waiting: Semaphore::new(waiting_max(settings)),
             // The other half is left for reading it.
             patience: settings.body_timeout / 2,
         })
@@ -77,31 +81,45 @@ impl Bodies {
         }
         let share = Arc::new(BodyShare {
             all: Arc::clone(self),
-            is_stream: request.version() == Version::HTTP_2,
             until: Instant::now() + self.patience,
             read_bytes: 0.into(),
             held_bytes: 0.into(),
             has_pass: false.into(),
             is_refused: false.into(),
         });
-        let kept = Arc::clone(&share);
-        let frames = |body| BodyStream::new(body).then(move |frame| Arc::clone(&share).admit(frame));
-        (request.map(|body| Body::new(StreamBody::new(frames(body)))), Some(kept))
+        let next =
+            async |(mut body, share): (Body, Arc<BodyShare>)| Some((share.next(&mut body).await?, (body, share)));
+        let counted = |body| Body::new(StreamBody::new(unfold((body, Arc::clone(&share)), next).fuse()));
+        (request.map(counted), Some(share))
     }
 }
 
 impl BodyShare {
-    async fn admit(self: Arc<Self>, frame: Result<Frame<Bytes>, axum::Error>) -> Result<Frame<Bytes>, axum::Error> {
-        let frame = frame?;
+    async fn next(&self, body: &mut Body) -> Option<Result<Frame<Bytes>, axum::Error>> {
+        let frame = if self.has_pass.load(Relaxed) {
+            let read = Box::pin(timeout_at(self.until + self.all.patience, body.frame())).await;
+            read.unwrap_or_else(|_| Some(Err(self.refuse())))
+        } else {
+            body.frame().await
+        };
+        Some(match frame? {
+            Ok(frame) if !self.admit(&frame).await => Err(self.refuse()),
+            frame => frame,
+        })
+    }
+
+    fn refuse(&self) -> axum::Error {
+        self.is_refused.store(true, Relaxed);
+        axum::Error::new("there is no memory for it")
+    }
+
+    /// Returns whether there is memory for a frame.
+    async fn admit(&self, frame: &Frame<Bytes>) -> bool {
         let bytes = frame.data_ref().map_or(0, Bytes::len);
         let is_short = self.read_bytes.fetch_add(bytes, Relaxed) + bytes <= SHORT_BYTES;
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
         // Boxed, so that the many bodies which never wait have a small future.
-        if is_short || self.has_pass.load(Relaxed) || self.take(bytes) || Box::pin(self.wait(bytes)).await {
-            return Ok(frame);
-        }
-        self.is_refused.store(true, Relaxed);
-        Err(axum::Error::new("there is no memory for it"))
+        is_short || self.has_pass.load(Relaxed) || self.take(bytes) || Box::pin(self.wait(bytes)).await
     }
 
     fn take(&self, bytes: u32) -> bool {
@@ -115,7 +133,7 @@ impl BodyShare {
 
     /// Waits for `bytes` or for the pass. Returns whether it got one of them.
     async fn wait(&self, bytes: u32) -> bool {
-        let Ok(_place) = self.all.streams_waiting.try_acquire_many(self.is_stream.into()) else { return false };
+        let Ok(_place) = self.all.waiting.try_acquire() else { return false };
         tokio::select! {
             biased;
             Ok(permit) = self.all.bytes.acquire_many(bytes) => self.hold(permit),
@@ -148,7 +166,6 @@ impl Drop for BodyShare {
 mod tests {
     use std::convert::Infallible;
 
-    use http_body_util::BodyExt;
     use tokio::task::{JoinSet, yield_now};
 
     use super::*;
@@ -186,10 +203,26 @@ mod tests {
     }
 
     #[test]
+    fn a_body_that_stalls_gives_the_pass_back() {
+        run(async {
+            let bodies = bodies(1, Duration::from_millis(20));
+            let stalled =
+                tokio_stream::once(Ok::<_, Infallible>(vec![0_u8; 2 * PIECE_BYTES])).chain(tokio_stream::pending());
+            let (request, share) = bodies.count(Request::new(Body::from_stream(stalled)));
+            assert!(request.into_body().collect().await.is_err() && bodies.pass.available_permits() == 0);
+            drop(share);
+            assert_eq!(bodies.pass.available_permits(), 1);
+        });
+    }
+
+    #[test]
     fn only_one_body_goes_beyond_the_bound_and_the_next_does_not_wait_for_ever() {
         run(async {
             let bodies = bodies(2, Duration::from_millis(20));
-            let read = async |pieces| read(Arc::clone(&bodies), pieces).await;
+            let read = async |pieces: usize| {
+                let (request, share) = bodies.count(Request::new(Body::from(vec![0; pieces * PIECE_BYTES])));
+                request.into_body().collect().await.ok().and(share)
+            };
             let (within, beyond) = (read(2).await, read(100).await);
             assert!(within.is_some() && beyond.is_some() && read(1).await.is_none());
             let short = bodies.count(Request::new(Body::from(vec![0; SHORT_BYTES]))).0;

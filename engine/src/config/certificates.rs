@@ -47,7 +47,7 @@ impl ValidNodeConfig {
         if self.tls == Mode::Require && !keys.is_of_cluster() {
             let name = tls::name(self.cluster_id.0, None);
             lacks.push(format!(
-                "it lacks the name {name}, so ringraft's own clients refuse this node: make one with `ringraft tls node`"
+                "it lacks the name {name}, so ringraft's own clients refuse this node: get one with that name, or make one with `ringraft tls node`"
             ));
         }
         let dials = self.peers.0.len() > 1 || self.http_address.is_some() || self.grpc_address.is_some();

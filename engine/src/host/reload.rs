@@ -120,6 +120,10 @@ impl Reloader {
             if let Some(lack) = next.tls_lacks(&keys).into_iter().find(|lack| !lacked.contains(lack)) {
                 return Err(format!("{path}: {lack}"));
             }
+            // A file that was copied halfway must not take an authority away.
+            if keys.left_out().len() > old.as_ref().map_or(0, |old| old.left_out().len()) {
+                return Err(keys.left_out().join("; "));
+            }
             next.tls_warnings(&keys).iter().for_each(|warning| warn!("{warning}"));
             if old.is_none_or(|old| !old.are_as(&keys)) {
                 let days = keys.expires().saturating_sub(now) / 86_400;

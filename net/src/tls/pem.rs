@@ -74,7 +74,7 @@ pub(super) fn certificates(file: &[u8]) -> Result<(Vec<CertificateDer<'static>>,
             }
         } else if label.ends_with(" CERTIFICATE") {
             left_out.push(format!(
-                "line {line} has `BEGIN {label}`; convert that one with `openssl x509 -in FILE -out NEW`"
+                "line {line} has `BEGIN {label}`; copy that one into a file of its own, and convert it with `openssl x509 -in FILE -out NEW`"
             ));
         }
     }

@@ -75,4 +75,8 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     says("valid for", 2);
     renew(&[ServerAuth]);
     says("not accepted", 1);
+    let whole = fs::read_to_string(folder.join("authorities")).unwrap();
+    replace(&folder.join("authorities"), &format!("{whole}{}", &root.pem()[..100]));
+    renew(&[ServerAuth, ClientAuth]);
+    says("not accepted", 2);
 }

@@ -47,19 +47,11 @@ fn certificate(config: &ValidNodeConfig) -> Option<Finding> {
         Err(problem) => return Some(Finding::bad(CHECK, problem, "a node does not start before this is right")),
     };
     let warnings = config.tls_warnings(&keys);
-    if !warnings.is_empty() {
-        let finding = Finding::new(
-            CHECK,
-            Level::Warn,
-            warnings.join("; "),
-            "see tools/docs/security.md, Certificates of your own authority",
-        );
-        return Some(finding.with("ends_s", keys.expires()));
-    }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let is_ending = keys.expires() < (now + ENDS_SOON).as_secs();
-    let level = if is_ending { Level::Warn } else { Level::Ok };
-    let finding = Finding::new(CHECK, level, format!("ends on {}", date(keys.expires())), renewal(config.id, &keys));
+    let level = if is_ending || !warnings.is_empty() { Level::Warn } else { Level::Ok };
+    let found = [vec![format!("ends on {}", date(keys.expires()))], warnings].concat().join("; ");
+    let finding = Finding::new(CHECK, level, found, renewal(config.id, &keys));
     Some(finding.with("ends_s", keys.expires()))
 }
 

@@ -18,6 +18,8 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use crate::excerpt::{MESSAGE_CHARS_MAX, excerpt};
+
 /// The largest configuration, credentials or PEM file.
 pub const FILE_BYTES_MAX: usize = 4 << 20;
 /// The longest line: enough for the largest value in hexadecimal, its key and the JSON syntax.
@@ -314,7 +316,8 @@ pub fn ascii(bytes: &[u8]) -> String {
     text.split_terminator(['\n', '\r']).flat_map(|line| [line.trim(), "\n"]).collect()
 }
 
-/// Adds to a parser's complaint about a text the first thing in it that comes from copying, or from a word processor.
+/// Makes a parser's complaint about a text one short line. Adds the first thing in the text that comes from copying, or
+/// from a word processor.
 #[must_use]
 pub fn explained(problem: impl std::fmt::Display, text: &str) -> String {
     let cause = |line: &str| match line.trim_start() {
@@ -328,9 +331,8 @@ pub fn explained(problem: impl std::fmt::Display, text: &str) -> String {
         _ if line.contains('\0') => Some("a NUL, as UTF-16 has them: save the file as UTF-8"),
         _ => None,
     };
-    let problem = problem.to_string();
+    let problem = excerpt(problem.to_string().trim_end(), MESSAGE_CHARS_MAX);
     match text.lines().zip(1..).find_map(|(line, number)| Some((cause(line)?, number))) {
-        Some((cause, number)) if problem.contains('\n') => format!("{}\nline {number} has {cause}", problem.trim_end()),
         Some((cause, number)) => format!("{problem}; line {number} has {cause}"),
         None if text.trim().is_empty() => String::from("the file is empty"),
         None => problem,

@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use ringraft_engine::host::standard_error;
+use ringraft_net::internal::excerpt;
 
 /// The exit code when the reader of standard output is gone: 128 + 13, as shells report SIGPIPE.
 pub const READER_GONE: u8 = 141;
@@ -127,9 +128,17 @@ pub fn to_standard_output(text: std::fmt::Arguments<'_>) {
     checked(io::stdout().lock().write_fmt(text));
 }
 
+/// The most characters of one line on standard error.
+const LINE_CHARS_MAX: usize = 8_000;
+
+/// Messages quote files and flags, so each line is cut, and has nothing that a terminal would obey.
+fn harmless(text: &str) -> String {
+    text.split('\n').map(|line| excerpt(line, LINE_CHARS_MAX) + "\n").collect()
+}
+
 #[doc(hidden)]
 pub fn to_standard_error(text: std::fmt::Arguments<'_>) {
-    let line = format!("{text}\n");
+    let line = harmless(&text.to_string());
     if !standard_error::say(line.as_bytes()) {
         let _ = io::stderr().write_all(line.as_bytes());
     }
@@ -138,6 +147,12 @@ pub fn to_standard_error(text: std::fmt::Arguments<'_>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_keeps_its_lines_but_no_escape_and_no_endless_line() {
+        assert_eq!(harmless("a\n\u{1b}[2Jb"), "a\n\\u{1b}[2Jb\n");
+        assert!(harmless(&"x".repeat(1 << 20)).len() < LINE_CHARS_MAX + 100);
+    }
 
     #[test]
     fn only_what_cannot_be_written_ends_a_command() {

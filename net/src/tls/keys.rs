@@ -37,6 +37,7 @@ use super::{
     pem,
     token::Token,
 };
+use crate::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use crate::text;
 
 /// HTTP/2, and HTTP/1.1.
@@ -62,7 +63,7 @@ pub struct Files {
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
     /// A file cannot be read.
-    #[error("cannot read {path}: {error}", path = path.display())]
+    #[error("cannot read {path}: {error}", path = shown(path))]
     Read {
         /// The file.
         path: PathBuf,
@@ -70,19 +71,23 @@ pub enum KeysError {
         error: io::Error,
     },
     /// A secret that others may read.
-    #[error("{path} can be read by other users: run `chmod 600 {path}`", path = path.display())]
+    #[error("{path} can be read by other users: run `chmod 600 {path}`", path = shown(path))]
     Readable {
         /// The file.
         path: PathBuf,
     },
     /// A file's content is invalid.
-    #[error("{path}: {problem}", path = path.display())]
+    #[error("{path}: {problem}", path = shown(path))]
     Content {
         /// The file.
         path: PathBuf,
         /// What is wrong.
         problem: String,
     },
+}
+
+fn shown(path: &Path) -> String {
+    excerpt(path.display(), MESSAGE_CHARS_MAX)
 }
 
 fn content(path: &Path, problem: impl fmt::Display) -> KeysError {
@@ -296,7 +301,7 @@ pub fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, KeysError> {
 /// The certificates in a file. Adds a warning to `left_out` for each that cannot be read.
 fn read_certificates(path: &Path, left_out: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, KeysError> {
     let (found, problems) = read(path, pem::certificates)?;
-    left_out.extend(problems.iter().map(|problem| format!("{}: a certificate is left out: {problem}", path.display())));
+    left_out.extend(problems.iter().map(|problem| format!("{}: a certificate is left out: {problem}", shown(path))));
     Ok(found)
 }
 

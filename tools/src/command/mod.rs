@@ -184,11 +184,15 @@ impl CliCommand {
     }
 }
 
-/// Runs the command. Errors go to standard error with their chain of causes.
-pub(crate) fn run(cli: Cli) -> ExitCode {
-    for warning in shared::variables::unknown(env::vars_os().map(|(name, _)| name), Cli::command) {
+/// Warns of misspelt environment variables. It comes before the parser, which may miss what one of them was to give.
+pub(crate) fn check_variables() {
+    for warning in shared::variables::unknown(env::vars_os(), Cli::command) {
         eprintln!("ringraft: warning: {warning}");
     }
+}
+
+/// Runs the command. Errors go to standard error with their chain of causes.
+pub(crate) fn run(cli: Cli) -> ExitCode {
     let named = env::var_os(shared::variables::CREDENTIALS).filter(|path| !path.is_empty()).map(PathBuf::from);
     if let Some(Err(error)) = cli.credentials.or(named).as_deref().map(credentials::take) {
         return report(Err(error));

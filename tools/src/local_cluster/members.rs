@@ -13,6 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use ringraft_access::Document;
 use ringraft_engine::exit;
 use ringraft_engine::topology::Topology;
+use ringraft_net::text;
 use ringraft_net::wire::AdminRequest;
 use rustix::process::Signal;
 
@@ -98,7 +99,9 @@ impl LocalCluster {
         if !self.file().secure || !path.exists() {
             return Ok(None);
         }
-        let text = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+        let text = fs::File::open(&path)
+            .and_then(|file| text::bytes(file, text::FILE_BYTES_MAX))
+            .with_context(|| format!("cannot read {}", path.display()))?;
         let owner = certificates::follow_users(&self.directory, &Document::decode(&text)?)?;
         certificates::take(&self.directory, self.file().addresses(), &self.file().cluster_id)?;
         Ok(owner)

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
 use ringraft_engine::config::{Format, NodeArgs, SETTINGS, default_file};
+use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, TopologyPoller};
 use serde_json::{Value, json};
@@ -199,7 +200,7 @@ fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
         let mut table = table::headed(["setting", "value", "from", "new value at"]);
         for (info, (key, value)) in SETTINGS.iter().zip(&values) {
             let at = if info.reload { "reload" } else { "restart" };
-            table.add_row([key, value.as_str(), origin(key), at]);
+            table.add_row([*key, &excerpt(value, MESSAGE_CHARS_MAX), origin(key), at]);
         }
         println!("{table}");
         resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));

@@ -1,7 +1,7 @@
 //! Finds environment variables that look like ringraft's but that no command reads.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 
 use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
 
@@ -11,11 +11,14 @@ pub(crate) const CREDENTIALS: &str = "RINGRAFT_CREDENTIALS";
 /// A name that differs from a known one by at most this many edits is taken for a typing mistake.
 const EDITS_MAX: usize = 2;
 
-/// A warning for each of `names` that begins like the variables of `program` but is none of them.
-pub(crate) fn unknown(names: impl Iterator<Item = OsString>, program: impl FnOnce() -> clap::Command) -> Vec<String> {
-    let names = names.map(|name| name.to_string_lossy().into_owned());
-    let own: BTreeSet<String> =
-        names.filter(|name| name.to_uppercase().starts_with(PREFIX) && !is_of_service(name)).collect();
+/// A warning for each of `variables`, a name and a value, that begins like the variables of `program` but is none of them.
+pub(crate) fn unknown(
+    variables: impl Iterator<Item = (OsString, OsString)>,
+    program: impl FnOnce() -> clap::Command,
+) -> Vec<String> {
+    let texts = variables.map(|(name, value)| (name.to_string_lossy().into_owned(), value));
+    let names = texts.filter(|(name, value)| !is_of_service(name, value)).map(|(name, _)| name);
+    let own: BTreeSet<String> = names.filter(|name| name.to_uppercase().starts_with(PREFIX)).collect();
     if own.is_empty() {
         return Vec::new();
     }
@@ -32,8 +35,9 @@ pub(crate) fn unknown(names: impl Iterator<Item = OsString>, program: impl FnOnc
 }
 
 /// Whether Kubernetes sets this variable for a service whose name begins with `ringraft`.
-fn is_of_service(name: &str) -> bool {
-    name.ends_with("_SERVICE_HOST") || name.ends_with("_PORT") || name.contains("_PORT_")
+fn is_of_service(name: &str, value: &OsStr) -> bool {
+    let is_url = name.ends_with("_PORT") && value.to_string_lossy().contains("://");
+    is_url || name.ends_with("_SERVICE_HOST") || name.contains("_SERVICE_PORT") || name.contains("_PORT_")
 }
 
 fn collect(command: &clap::Command, known: &mut BTreeSet<String>) {
@@ -51,12 +55,17 @@ mod tests {
     fn only_a_variable_that_nobody_reads_gets_a_warning() {
         let warnings = |names: &str| {
             let node = Command::new("node").arg(Arg::new("tick").env("RINGRAFT_TICK_MS"));
-            unknown(names.split(' ').map(OsString::from), || Command::new("ringraft").subcommand(node))
+            let variables = names.split(' ').map(|name| name.split_once('=').unwrap_or((name, "1")));
+            unknown(variables.map(|(name, value)| (name.into(), value.into())), || {
+                Command::new("ringraft").subcommand(node)
+            })
         };
-        let of_kubernetes = "RINGRAFT_SERVICE_HOST RINGRAFT_0_SERVICE_PORT RINGRAFT_PORT_7100_TCP";
+        let of_kubernetes =
+            "RINGRAFT_SERVICE_HOST RINGRAFT_0_SERVICE_PORT RINGRAFT_PORT_7100_TCP RINGRAFT_PORT=tcp://a:1";
         for quiet in ["HOME RINGRAFT RINGRAFT_TICK_MS RINGRAFT_CREDENTIALS", of_kubernetes] {
             assert_eq!(warnings(quiet), Vec::<String>::new());
         }
+        assert_eq!(warnings("RINGRAFT_HTTP_PORT=8080").len(), 1);
         for misspelt in ["RINGRAFT_TIKC_MS", "RINGRAFT_TICKMS", "ringraft_tick_ms"] {
             assert!(warnings(misspelt)[0].ends_with("did you mean RINGRAFT_TICK_MS?"), "{misspelt}");
         }

@@ -3,6 +3,7 @@
 //! Invariant: a file that this command did not write is left alone.
 
 use std::fs;
+use std::io::Read;
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -19,8 +20,9 @@ pub(super) fn write(path: &Path, program: &Path, place: &NodeLocation) -> Result
     let shown = path.display();
     let is_unit = path.extension().is_some_and(|extension| extension == "service");
     ensure!(is_unit, "{shown} is no name of a unit: it must end with .service");
-    match fs::read(path) {
-        Ok(text) if text.starts_with(MARK.as_bytes()) => {}
+    let mut begin = Vec::new();
+    match fs::File::open(path).and_then(|file| file.take(MARK.len() as u64).read_to_end(&mut begin)) {
+        Ok(_) if begin == MARK.as_bytes() => {}
         Ok(_) => bail!("{shown} exists, and this command did not write it: remove it, or choose another name"),
         Err(error) if error.kind() == ErrorKind::NotFound => {}
         Err(error) => return Err(error).with_context(|| format!("cannot read {shown}")),

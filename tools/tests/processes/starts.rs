@@ -44,10 +44,11 @@ fn a_start_waits_for_the_writes_of_the_process_before_it() {
     let addresses = cluster.file().addresses();
 
     cluster.start().expect("it begins");
-    sleep(Duration::from_secs(3));
+    let says_so = eventually(PATIENCE, || cluster.log_tail(1).contains("0000.segment").then_some(()));
+    sleep(Duration::from_secs(2)); // longer than the watchdog waits
     assert!(cluster.exit_status(1).is_none(), "to wait is not to hang: {}", cluster.log_tail(1));
     assert!(status::cluster(&addresses).shards.is_empty(), "it serves over a file that is written to");
-    assert!(cluster.log_tail(1).contains("0000.segment"), "it says what it waits for: {}", cluster.log_tail(1));
+    assert!(says_so.is_some(), "it says what it waits for: {}", cluster.log_tail(1));
     cluster.signal(1, Signal::TERM).expect("it runs");
     let ended = eventually(PATIENCE, || cluster.exit_status(1));
     assert_eq!(ended.and_then(|status| status.code()), Some(0), "{}", cluster.log_tail(1));

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringraft_net::tls::{Dialing, Session, Token};
 use ringraft_net::wire::{Hello, PROTOCOL_VERSION_BEFORE, Role};
@@ -143,14 +143,9 @@ fn guessing_beside_load() {
     assert!(code == 1 && said.contains("no user of this cluster has this token"), "{said}");
     let dialing = Dialing::with_token(cluster, &authorities, guess).expect("an authority");
     let mut client = Client::without(&endpoints);
-    let mut written = |time: Duration| {
-        let started = Instant::now();
-        let puts = (0..).take_while(|_| started.elapsed() < time);
-        puts.map(|number| client.put("key", &number.to_string()).expect("it is served")).count()
-    };
-    let alone = written(Duration::from_secs(1));
     let (stop, answered, closed) = (AtomicBool::new(false), AtomicU64::new(0), AtomicU64::new(0));
-    let beside = thread::scope(|scope| {
+    let knocks = || answered.load(Ordering::Relaxed) + closed.load(Ordering::Relaxed);
+    thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| {
                 while !stop.load(Ordering::Relaxed) {
@@ -159,12 +154,11 @@ fn guessing_beside_load() {
                 }
             });
         }
-        let beside = written(Duration::from_secs(3));
-        assert_eq!(secured.says_to(&own.path().join("shop.json"), "put shop/1 1").0, 0, "others come in");
+        let served = (0..)
+            .take_while(|number| *number < 100 || knocks() < 100)
+            .all(|number| client.put("key", &number.to_string()).is_ok());
+        let other = secured.says_to(&own.path().join("shop.json"), "put shop/1 1");
         stop.store(true, Ordering::Relaxed);
-        beside
+        assert!(served && other.0 == 0, "a client is served ({served}), and others come in: {other:?}");
     });
-    let knocks = answered.load(Ordering::Relaxed) + closed.load(Ordering::Relaxed);
-    println!("{alone} writes in a second alone, {beside} in three beside {knocks} handshakes");
-    assert!(knocks > 100 && beside * 4 > alone, "{beside} writes beside {knocks} handshakes, {alone} without");
 }

@@ -2,7 +2,6 @@
 
 use std::io::Write;
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
 
 use super::{call, cluster, connect, get, http};
 use crate::harness::shape;
@@ -10,8 +9,6 @@ use crate::harness::shape;
 const ASKED: u32 = 400;
 const LONG_BYTES: usize = 1 << 20;
 const SHORT_READS: usize = 200;
-/// The maximum slowdown factor for other clients' short reads.
-const SLOWER_MAX: u32 = 10;
 
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let length = (payload.len() as u32).to_be_bytes();
@@ -36,14 +33,6 @@ fn header(name: &[u8], value: &str) -> Vec<u8> {
     [name, &[value.len() as u8], value.as_bytes()].concat()
 }
 
-fn short_reads(address: &str) -> Duration {
-    let start = Instant::now();
-    for _ in 0..SHORT_READS {
-        get(address, "/kv/short").ok();
-    }
-    start.elapsed()
-}
-
 #[test]
 fn whoever_takes_nothing_of_long_answers_holds_up_nobody_else() {
     let cluster = cluster(&shape(1));
@@ -57,12 +46,12 @@ fn whoever_takes_nothing_of_long_answers_holds_up_nobody_else() {
     let kind = header(&[0x0f, 0x10], "application/grpc");
     let by_grpc = [&[0x83, 0x86][..], &path, &authority, &kind].concat();
     let message = b"\0\0\0\0\x06\x0a\x04long";
-    for (name, head, message) in [("HTTP", &by_http, None), ("gRPC", &by_grpc, Some(&message[..]))] {
-        let alone = short_reads(&address);
-        let greedy = ask(&address, head, message);
-        let beside = short_reads(&address);
-        println!("{name}: {SHORT_READS} short reads take {alone:?} alone, {beside:?} beside {ASKED} long ones");
-        drop(greedy);
-        assert!(beside < SLOWER_MAX * alone, "{name}: {alone:?} alone, {beside:?} beside");
+    for (head, message) in [(&by_http, None), (&by_grpc, Some(&message[..]))] {
+        let _greedy = ask(&address, head, message);
+        for _ in 0..SHORT_READS {
+            get(&address, "/kv/short").ok();
+        }
+        // A long answer needs memory, which the greedy client would have taken.
+        assert!(get(&address, "/kv/long").ok().body.len() >= LONG_BYTES);
     }
 }

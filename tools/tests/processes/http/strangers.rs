@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -97,7 +97,6 @@ fn has_answer(stream: &TcpStream) -> bool {
 #[test]
 fn slow_clients_are_given_up_and_hold_nobody_up() {
     let (_cluster, address) = with(&["--http-head-timeout-ms=5000"]);
-    let start = Instant::now();
     let silent = connect(&address);
     let mut half_a_head = connect(&address);
     half_a_head.write_all(b"PUT /kv/k HTTP/1.1\r\nHost: x\r\n").unwrap();
@@ -106,7 +105,9 @@ fn slow_clients_are_given_up_and_hold_nobody_up() {
     let mut half_a_body = connect(&address);
     half_a_body.write_all(b"PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{\"value\"").unwrap();
     send(&address, "PUT /kv/k", &json!({ "value": "v" })).ok();
-    assert!(start.elapsed() < Duration::from_millis(4_900), "nobody waits for them");
+    silent.set_nonblocking(true).unwrap();
+    assert!(silent.peek(&mut [0]).is_err(), "the put was answered while they were still connected");
+    silent.set_nonblocking(false).unwrap();
     for mut stream in [silent, half_a_head, half_a_preface] {
         let status = Reply::read(&mut stream).map(|reply| reply.status);
         assert!(matches!(status, None | Some(408)), "{status:?}");

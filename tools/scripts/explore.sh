@@ -19,7 +19,7 @@ for ((seed = first; seed < first + rounds; seed++)); do
         echo "seed $seed: $(awk '/^test result/ { passed += $4 } END { print passed }' <<<"$said") tests passed"
     else
         sed -n '/^failures:/,/^test result/p; /^error/p' <<<"$said"
-        echo "seed $seed FAILED; repeat it with: PROPTEST_RNG_SEED=$seed cargo test --workspace NAME_OF_THE_TEST"
+        echo "seed $seed FAILED; repeat it with: tools/scripts/explore.sh 1 $seed"
         failed=$((failed + 1))
     fi
 done

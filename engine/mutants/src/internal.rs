@@ -119,7 +119,7 @@ mutants! {
     RepairVotesAgain, "repair-votes-again", "a repaired replica may vote in the highest term that the others know";
     RepairWithoutFloor, "repair-without-floor", "a repaired replica votes before it holds what it may have acknowledged";
     RepairEndsEarly, "repair-ends-early", "the new log replaces the damaged one before its bounds are durable";
-    IdleWhileMemberLags, "idle-while-member-lags", "a leader quiesces although a member lacks entries, and never sends them";
+    IdleWhileMemberLags, "idle-while-member-lags", "a leader quiesces although a member lacks entries";
 }
 
 const NONE: u32 = u32::MAX;

@@ -17,12 +17,14 @@ trap finish EXIT
 
 started=$("$binary" cluster start --dir "$cluster" --groups 3 -- --segment-bytes=32MiB --segment-pool=1)
 endpoint=${started##*[ ,]}
-for manifest in "$root"/tools/tests/releases/*/Cargo.toml; do
-    folder=$(dirname "$manifest")
+mapfile -t releases <"$root/tools/tests/releases/list.txt"
+for release in "${releases[@]}"; do
+    folder=$root/tools/tests/releases/$release
+    manifest=$folder/Cargo.toml
     cp "$root/Cargo.lock" "$folder" # the versions that this tree is tested with
     if [ -e "$folder/signatures.rs" ]; then
         cargo check --quiet --features signatures --manifest-path "$manifest" --target-dir "$build"
     fi
     timeout 1800 cargo run --quiet --manifest-path "$manifest" --target-dir "$build/releases/target" -- "$endpoint"
-    echo "the program of $(basename "$folder") works"
+    echo "the program of $release works"
 done

@@ -218,6 +218,11 @@ fn read_words(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out:
 
 fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let key = words.get(1).unwrap_or_default();
+    if let Some(verb) = command.added {
+        return match verb {
+            AddedVerb::FlushKeys => Err(Failed::new("ERR this command is a write")),
+        };
+    }
     match command.verb {
         Verb::Get => bulk_or_null(view.text(key)?, view, out),
         Verb::MGet => {

@@ -308,6 +308,28 @@ fn a_leader_that_leaves_a_member_out_stays_awake() {
     play(joint_group_with_a_learner(12_630_425_075_298_436_298), &events);
 }
 
+#[test]
+fn late_votes_may_elect_a_leader_that_lacks_what_a_later_term_has_committed() {
+    use Event::*;
+    let events = [
+        (Crash(5, 0), 0),
+        (Isolate(4), 0),
+        (TickAll(5), 0),
+        (TickAll(8), 0),
+        (Duplicate(0), 24),
+        (Start(5), 1),
+        (Change(243), 0),
+        (Deliver(0), 15),
+        (Campaign(5), 0),
+        (Contest(1), 2),
+        (Heal, 0),
+        (Contest(3), 16),
+        (Contest(1), 5),
+        (StepDown(2), 0),
+    ];
+    play(Cluster::new(5, 14_981_470_681_406_769_845), &events);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 128, max_shrink_iters: 4000, ..ProptestConfig::default() })]
 

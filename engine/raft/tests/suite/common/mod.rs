@@ -343,9 +343,10 @@ impl Cluster {
         let durable: Vec<_> = self.nodes.values().map(|node| (node.id, node.recovered().entries)).collect();
         let node = self.nodes.get_mut(&id).expect("a node of the cluster");
         let membership = node.core().membership().clone();
+        let term = node.core().term();
         assert!(index > node.applied, "the commit index rises");
         let fresh = &node.entries[node.applied as usize..index as usize];
-        self.oracle.commits(id, fresh, &durable, &membership);
+        self.oracle.commits(id, term, fresh, &durable, &membership);
         node.applied = index;
     }
 
@@ -416,7 +417,7 @@ impl Cluster {
             if let Some(index) = truncate_from {
                 assert!(index > node.applied, "what was applied is never truncated");
                 let gone = node.entries.get(index as usize - 1..).unwrap_or_default();
-                self.oracle.truncates(to, gone);
+                self.oracle.truncates(to, term, gone);
                 self.trace.push(format!("{to} truncates from {index}"));
                 node.entries.truncate(index as usize - 1);
             }

@@ -1,7 +1,7 @@
 //! An observer of all nodes that checks the safety properties of Raft figure 3.
 //!
-//! Relations: at most one leader per term; equal ids mean equal prefixes; a leader holds everything committed; a
-//! committed entry is on a majority of disks, and no node ever commits another at its index.
+//! Relations: at most one leader per term; equal ids mean equal prefixes; a leader holds what was committed up to
+//! its term; a committed entry is on a majority of disks, and no node ever commits another at its index.
 //!
 //! Deliberately absent: liveness; the property tests check it at their end.
 
@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 pub struct Oracle {
     /// Everything that any node has committed.
     pub committed: Vec<Entry>,
+    /// For each of these, the term in which it was committed.
+    committed_in: Vec<Term>,
     leaders: BTreeMap<Term, NodeId>,
 }
 
@@ -21,12 +23,25 @@ impl Oracle {
     pub fn leads(&mut self, id: NodeId, term: Term, entries: &[Entry]) {
         let leader = *self.leaders.entry(term).or_insert(id);
         assert_eq!(leader, id, "election safety: one leader in term {term}");
-        let held = entries.get(..self.committed.len());
-        assert_eq!(held, Some(&self.committed[..]), "leader completeness: {id} in term {term}");
+        for (position, committed) in self.committed_until(term).iter().enumerate() {
+            assert_eq!(entries.get(position), Some(committed), "leader completeness: {id} in term {term}");
+        }
+    }
+
+    /// What binds the leader of `term` (Raft 5.4.3). Late votes may elect it after a later term has committed more.
+    fn committed_until(&self, term: Term) -> &[Entry] {
+        &self.committed[..self.committed_in.iter().rposition(|of| *of <= term).map_or(0, |last| last + 1)]
     }
 
     /// State machine safety, and that a commit means a quorum of disks.
-    pub fn commits(&mut self, id: NodeId, fresh: &[Entry], disks: &[(NodeId, Vec<Entry>)], membership: &Membership) {
+    pub fn commits(
+        &mut self,
+        id: NodeId,
+        term: Term,
+        fresh: &[Entry],
+        disks: &[(NodeId, Vec<Entry>)],
+        membership: &Membership,
+    ) {
         for entry in fresh {
             let position = entry.id.index as usize - 1;
             if let Some(known) = self.committed.get(position) {
@@ -37,13 +52,14 @@ impl Oracle {
             let holds = |node| disks.iter().any(|(disk, log)| *disk == node && log.get(position) == Some(entry));
             assert!(membership.has_quorum(holds), "{id} commits {} which no quorum has on disk", entry.id);
             self.committed.push(*entry);
+            self.committed_in.push(term);
         }
     }
 
-    /// No node truncates a committed entry, even one that it does not know to be committed.
-    pub fn truncates(&self, id: NodeId, gone: &[Entry]) {
+    /// No node truncates an entry that was committed up to its term, even one that it does not know to be committed.
+    pub fn truncates(&self, id: NodeId, term: Term, gone: &[Entry]) {
         for entry in gone {
-            let committed = self.committed.get(entry.id.index as usize - 1);
+            let committed = self.committed_until(term).get(entry.id.index as usize - 1);
             assert_ne!(committed, Some(entry), "{id} truncates a committed entry");
         }
     }

@@ -271,7 +271,10 @@ impl World {
             let before: Vec<Membership> = self.groups.iter().map(|group| group.membership.clone()).collect();
             let plan = self.turn();
             let all_know = self.groups.iter().all(|group| group.topology.epoch() == self.topology.epoch());
+            // A member that lags may hold its group up for any number of turns.
+            let none_lags = self.groups.iter().all(|group| group.behind.is_subset(&self.dead));
             let is_quiet = all_know
+                && none_lags
                 && plan.next.is_none()
                 && plan.transfers.is_empty()
                 && self.groups.iter().zip(&before).all(|(group, before)| group.membership == *before);
@@ -299,6 +302,15 @@ impl World {
             assert!(most <= fewest.map(|fewest| fewest + 1).as_ref(), "leaders {led:?}");
         }
     }
+}
+
+#[test]
+fn a_member_that_lags_for_long_does_not_pass_for_rest() {
+    let mut world = World::new(6, 20, 3, 11_157_801_470_035_000_017);
+    world.dead.insert(NodeId(2));
+    world.topology = world.topology.remove(NodeId(2)).unwrap().unwrap();
+    world.come_to_rest();
+    world.check_rest();
 }
 
 proptest! {

@@ -56,6 +56,9 @@ impl LocalCluster {
             let named: Vec<String> = unserved.iter().take(GROUPS_NAMED).map(u32::to_string).collect();
             lines.push(format!("{} group(s) without a leader that serves: {}", unserved.len(), named.join(", ")));
         }
+        for (node, missing) in status.newcomers() {
+            lines.push(format!("node {node} takes no part until it has reached the nodes {missing:?}"));
+        }
         let remedy = "Do what the logs say, or give the nodes more time (--patience-seconds)";
         lines.push(format!("{remedy}: run {}.", self.start_command()));
         let shown = if silent.is_empty() { self.ids() } else { silent };

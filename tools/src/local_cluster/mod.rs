@@ -427,8 +427,8 @@ impl LocalCluster {
         }
     }
 
-    /// Waits until all nodes answer and every group has a serving leader. Restarts a node that [`Self::start`] found
-    /// running but that has exited since: it was already shutting down.
+    /// Waits until all nodes answer and take part, and every group has a serving leader. Restarts a node that
+    /// [`Self::start`] found running but that has exited since: it was already shutting down.
     ///
     /// # Errors
     /// When a node exits, or at the deadline. The error names the nodes and quotes the end of their logs.
@@ -445,7 +445,8 @@ impl LocalCluster {
             }
             let status = status::cluster(&self.file.addresses());
             let unserved = status.groups_without_leader(self.file.groups);
-            if unserved.is_empty() && status.unreachable.is_empty() {
+            // Two founders of three elect a leader. The third could never take part if one of them went down now.
+            if unserved.is_empty() && status.unreachable.is_empty() && status.newcomers().is_empty() {
                 self.file.initialised = true;
                 self.file.write(&self.directory)?;
                 return Ok(status);

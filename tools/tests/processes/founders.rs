@@ -42,6 +42,17 @@ fn a_wiped_founder_does_not_help_to_forget_what_it_acknowledged() {
     }
 }
 
+#[test]
+fn a_new_cluster_does_not_count_as_serving_before_every_founder_takes_part() {
+    let mut cluster = TestCluster::prepare(&shape(3));
+    let nowhere = format!("--moved={}=127.0.0.1:{}", cluster.address(3), ports::free_run(1).expect("a port"));
+    cluster.add_arguments(2, &[&nowhere]).expect("a node of the cluster");
+    cluster.start().expect("nodes start");
+    cluster.wait_for_new_leader(2);
+    let said = format!("{:#}", cluster.wait_until_serving(Duration::from_secs(1)).expect_err("node 2 waits"));
+    assert!(said.contains("node 2 takes no part until it has reached"), "{said}");
+}
+
 /// A wiped member is told to found a single-node cluster. If it did, it would serve empty data under its old id.
 #[test]
 fn a_wiped_node_does_not_found_a_cluster_alone_while_others_know_it() {

@@ -250,4 +250,10 @@ pub trait Disk: 'static {
     fn trim(buffer: &mut Self::Buffer, bytes: usize);
     /// Starts an operation. Must not call back.
     fn submit(&mut self, operation: DiskOperation<Self::Buffer>);
+
+    /// Starts to replace the content of `wal.reach`, without a flush. Returns whether a completion follows.
+    #[doc(hidden)]
+    fn write_reach(&mut self, _ticket: Ticket, _note: Vec<u8>) -> bool {
+        false
+    }
 }

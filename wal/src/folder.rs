@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use crate::batch;
 use crate::disk::FileNumber;
+use crate::reach;
 use crate::recovery::{Recovery, RecoveryError};
 use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
 
@@ -211,4 +212,12 @@ pub(crate) fn uncounted(directory: &Path, counted: u32) -> io::Result<Option<Rec
         Err(error) => return Err(error),
     };
     Ok(Recovery::holds_batches(&start).then_some(RecoveryError::Uncounted { file, counted }))
+}
+
+/// The content of `wal.reach`. A file that is missing or cannot be read proves nothing, like a damaged one.
+pub(crate) fn reach(directory: &Path) -> Vec<u8> {
+    let mut note = Vec::new();
+    let file = File::open(directory.join(reach::FILE_NAME));
+    file.and_then(|file| file.take(reach::FILE_BYTES as u64).read_to_end(&mut note)).ok();
+    note
 }

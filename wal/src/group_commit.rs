@@ -129,6 +129,13 @@ impl<D: Disk> Wal<D> {
             }
             return self.check_poison().map(|()| None);
         }
+        if self.reach.writing.take_if(|writing| *writing == ticket).is_some() {
+            match result {
+                Ok(_) | Err(DiskError::NoSpace | DiskError::NoDescriptors) => {} // the next note tries again
+                Err(error) => self.poison(error),
+            }
+            return self.check_poison().map(|()| None);
+        }
         if self.scrub.reading.take_if(|reading| *reading == ticket).is_some() {
             self.scrub.read(&self.segments, result);
             return Ok(None);

@@ -186,6 +186,7 @@ pub fn verify(directory: &Path) -> Result<VerifyReport, InspectError> {
     };
     report.error = folder::uncounted(directory, meta.file_count).map_err(failed(directory))?;
     let mut recovery = Recovery::new(&config, meta.file_count);
+    recovery.reach(&folder::reach(directory));
     report.snapshots.iter().for_each(|file| recovery.snapshot(*file));
     for number in 0..meta.file_count {
         let file = FileNumber(number);
@@ -248,6 +249,7 @@ impl Log {
             }
         }
         let mut recovery = Recovery::new(&config, meta.file_count);
+        recovery.reach(&folder::reach(directory));
         let (snapshots, _) = folder::snapshots(directory).map_err(failed(directory))?;
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
         for file in files() {

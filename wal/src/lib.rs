@@ -36,6 +36,8 @@ pub mod glommio;
 mod group_commit;
 mod index;
 pub mod inspect;
+#[doc(hidden)]
+pub mod internal;
 mod locations;
 mod lock;
 pub mod mem;
@@ -43,6 +45,7 @@ pub mod meta;
 mod open_batch;
 pub mod opening;
 mod packed;
+mod reach;
 mod reader;
 mod reclaim;
 pub mod record;

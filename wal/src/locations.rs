@@ -66,6 +66,11 @@ impl Location {
         self.batch.wrapping_sub(sequence as u32) as usize
     }
 
+    /// The sequence of its batch, which is `newest` or an earlier one.
+    pub(crate) fn sequence(&self, newest: u64) -> u64 {
+        newest - u64::from((newest as u32).wrapping_sub(self.batch))
+    }
+
     /// Whether its batch is at or before `durable_sequence` (less than 2^31 batches away).
     pub(crate) fn is_durable(&self, durable_sequence: u64) -> bool {
         self.batch.wrapping_sub(durable_sequence as u32) as i32 <= 0

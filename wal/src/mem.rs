@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::config::ValidConfig;
-use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber};
+use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 use crate::error::WalError;
 use crate::group_commit::Completed;
 use crate::open_batch::Durable;
@@ -52,6 +52,9 @@ pub struct MemDisk {
     block_bytes: usize,
     alive: Rc<()>,
     read_bytes: usize,
+    /// The content of `wal.reach`. A write of it ends at once.
+    #[doc(hidden)]
+    pub reach: Vec<u8>,
     /// Maximum number of segment files; creating more fails with [`DiskError::NoSpace`].
     pub files_max: Option<u32>,
 }
@@ -242,7 +245,14 @@ impl MemDisk {
             }
         }
         let Self { block_bytes, files_max, .. } = *self;
-        Self { files, snapshots: self.snapshots.clone(), block_bytes, files_max, ..Self::default() }
+        Self {
+            files,
+            snapshots: self.snapshots.clone(),
+            reach: self.reach.clone(),
+            block_bytes,
+            files_max,
+            ..Self::default()
+        }
     }
 
     /// Recovers from the files.
@@ -252,6 +262,7 @@ impl MemDisk {
     pub fn recover(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         let count = self.files.keys().next_back().map_or(0, |last| last.0 + 1);
         let mut recovery = Recovery::new(config, count);
+        recovery.reach(&self.reach);
         for (file, image) in &self.files {
             recovery.segment(*file, image)?;
         }
@@ -288,5 +299,10 @@ impl Disk for MemDisk {
             self.read_bytes += length;
         }
         self.pending.push(operation);
+    }
+
+    fn write_reach(&mut self, _: Ticket, note: Vec<u8>) -> bool {
+        self.reach = note;
+        false
     }
 }

@@ -41,6 +41,10 @@ pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) ->
     !is_active(Mutant::CorruptionTakenForTorn) && sound::is_corruption(last_intact_sequence, durable_sequence)
 }
 
+pub(crate) fn known_durable(by_headers: u64, by_note: u64) -> u64 {
+    sound::known_durable(by_headers, if is_active(Mutant::ReachIgnored) { 0 } else { by_note })
+}
+
 pub(crate) fn is_replayed(kind: RecordKind) -> bool {
     !(is_active(Mutant::HardStateDropped) && kind == RecordKind::HardState) && sound::is_replayed(kind)
 }

@@ -51,6 +51,12 @@ pub(crate) fn is_corruption(last_intact_sequence: u64, durable_sequence: u64) ->
     durable_sequence > last_intact_sequence
 }
 
+/// Damage that erases the end of a log erases the headers that would reveal it. The note outside the segments still does.
+#[inline]
+pub(crate) fn known_durable(by_headers: u64, by_note: u64) -> u64 {
+    by_headers.max(by_note)
+}
+
 /// Recovery replays every record that holds state of a group. Terms and votes are such state just as entries are (Raft
 /// figure 2). Seals and padding only shape the log.
 #[inline]

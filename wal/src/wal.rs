@@ -20,6 +20,7 @@ use crate::error::WalError;
 use crate::index::{GroupIndex, Groups};
 use crate::open_batch::{ClosedBatch, Durable, OpenBatch};
 use crate::packed::Packs;
+use crate::reach::ReachNotes;
 use crate::reader::{self, EntryReader, ReadTicket};
 use crate::record::{Beginning, HardState, SnapshotMark};
 use crate::recovery::Recovered;
@@ -136,6 +137,7 @@ pub struct Wal<D: Disk> {
     /// The newest batch at the last tick, and for how many ticks it has been durable and the newest.
     pub(crate) idle: (u64, u32),
     pub(crate) poison: Option<DiskError>,
+    pub(crate) reach: ReachNotes,
     pub(crate) reader: EntryReader,
     pub(crate) scrub: SegmentScrub,
     pub(crate) snapshot_files: SnapshotFiles,
@@ -183,6 +185,7 @@ impl<D: Disk> Wal<D> {
             marks: 0,
             idle: (0, 0),
             poison: None,
+            reach: ReachNotes::after(recovered.reach),
             reader: EntryReader::default(),
             scrub: SegmentScrub::default(),
             snapshot_files: SnapshotFiles::default(),

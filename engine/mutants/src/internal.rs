@@ -120,6 +120,14 @@ mutants! {
     RepairWithoutFloor, "repair-without-floor", "a repaired replica votes before it holds what it may have acknowledged";
     RepairEndsEarly, "repair-ends-early", "the new log replaces the damaged one before its bounds are durable";
     IdleWhileMemberLags, "idle-while-member-lags", "a leader quiesces although a member lacks entries";
+    ClocksDriveLog, "clocks-drive-log", "the time of a log follows wall clocks that jump ahead, and locks end at once";
+    ClocksAtEveryElection, "clocks-at-every-election", "a new leader takes the time from the wall clocks, although a replica has counted it";
+    TimeFromReplayingState, "time-from-replaying-state", "a leader takes the time of its log from a state that has not caught up";
+    ReachIgnored, "reach-ignored", "a log whose end was erased is taken for a shorter one";
+    FarFollowerLeftBehind, "far-follower-left-behind", "a snapshot goes one chunk per round trip, and the log moves on meanwhile";
+    RemovalWaitsForRepair, "removal-waits-for-repair", "the removal of a dead node waits for a repair that waits for the removal";
+    NetworkNotJudged, "network-not-judged", "a leader whose network is far worse than that of the others goes on leading";
+    FlappingNodePreferred, "flapping-node-preferred", "a node that comes and goes gets its groups back each time";
 }
 
 const NONE: u32 = u32::MAX;

@@ -1,4 +1,4 @@
-//! The folder of a WAL on the production disk: its segment files and `wal.meta`.
+//! The folder of a WAL on the production disk: its segment files, `wal.meta` and `wal.reach`.
 //!
 //! Data path 6a/9.
 //! Invariants: a write is done after its own fdatasync (or is one `O_DSYNC` write); a short read or write is an error; a
@@ -21,6 +21,7 @@ use crate::disk::{DiskError, Done, FileNumber};
 use crate::folder::{OpenError, io_error};
 use crate::meta::{self, Meta};
 use crate::opening::OnProgress;
+use crate::reach;
 use crate::recovery::RecoveryError;
 use crate::zeros::ZeroingPace;
 
@@ -47,6 +48,8 @@ pub(crate) struct Folder {
     pub(crate) flush_method: FlushMethod,
     /// The segments, each locked.
     pub(crate) files: RefCell<Vec<Rc<DmaFile>>>,
+    /// `wal.reach`, once it was written to.
+    pub(crate) reach: RefCell<Option<Rc<DmaFile>>>,
     /// Bytes of the log written since it was opened.
     pub(crate) logged: Cell<u64>,
     /// Held, not read: two processes must not write one WAL.
@@ -78,6 +81,27 @@ impl Folder {
         // The file is counted now. Hide the error kind, so that no caller assumes a full disk and recreates the file.
         let flushed = self.handle.sync().await;
         flushed.map_err(|error| io::Error::other(format!("cannot flush the folder: {error}")).into())
+    }
+
+    /// Overwrites `wal.reach` in place. Only its first write is flushed, which may create it.
+    pub(crate) async fn write_reach(&self, note: &[u8]) -> Result<(), GlommioError<()>> {
+        let known = self.reach.borrow().clone();
+        let is_first = known.is_none();
+        let file = match known {
+            Some(file) => file,
+            None => {
+                Rc::new(OpenOptions::new().write(true).create(true).dma_open(self.path.join(reach::FILE_NAME)).await?)
+            }
+        };
+        self.reach.replace(Some(Rc::clone(&file)));
+        let mut block = zeros_of(reach::FILE_BYTES as u64);
+        block.as_bytes_mut()[..note.len()].copy_from_slice(note);
+        file.write_at(block, 0).await?;
+        if is_first {
+            file.fdatasync().await?;
+            self.handle.sync().await?;
+        }
+        Ok(())
     }
 
     pub(crate) fn segment(&self, file: FileNumber) -> Rc<DmaFile> {

@@ -31,11 +31,11 @@ use std::time::Duration;
 use ::glommio::allocate_dma_buffer_global;
 use ::glommio::io::Directory;
 
-use self::files::glommio_error;
+use self::files::{disk_error, glommio_error};
 use self::folder::Folder;
 use self::snapshots::SnapshotFolder;
 use crate::config::ValidConfig;
-use crate::disk::{Disk, DiskCompletion, DiskOperation, Done};
+use crate::disk::{Disk, DiskCompletion, DiskOperation, Done, FileNumber, Ticket};
 use crate::folder::{io_error, lock};
 use crate::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
@@ -115,6 +115,7 @@ pub async fn open(
         config: config.clone(),
         flush_method,
         files: RefCell::default(),
+        reach: RefCell::default(),
         logged: Cell::new(0),
         _lock: lock,
     };
@@ -154,7 +155,7 @@ impl GlommioDisk {
         while Rc::strong_count(&self.folder) > 1 {
             ::glommio::timer::sleep(Duration::from_millis(1)).await;
         }
-        for file in self.folder.files.take() {
+        for file in self.folder.files.take().into_iter().chain(self.folder.reach.take()) {
             file.close_rc().await.ok(); // no I/O is in flight, so an error loses nothing
         }
     }
@@ -229,5 +230,16 @@ impl Disk for GlommioDisk {
             completions.push(DiskCompletion { ticket, result });
         })
         .detach();
+    }
+
+    fn write_reach(&mut self, ticket: Ticket, note: Vec<u8>) -> bool {
+        let (folder, completions) = (Rc::clone(&self.folder), self.completions());
+        ::glommio::spawn_local(async move {
+            let written = folder.write_reach(&note).await;
+            let result = written.map_err(|error| disk_error("write wal.reach in the folder", FileNumber(0), error));
+            completions.push(DiskCompletion { ticket, result: result.map(|()| Done::Written) });
+        })
+        .detach();
+        true
     }
 }

@@ -132,6 +132,7 @@ impl Folder {
     async fn read(&self, snapshots: Vec<SnapshotFile>, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
         let file_count = self.files.borrow().len() as u32;
         let mut recovery = Recovery::new(&self.config, file_count);
+        recovery.reach(&folder::reach(&self.path));
         snapshots.into_iter().for_each(|file| recovery.snapshot(file));
         let mut unread = Vec::new();
         for number in 0..file_count {

@@ -1,7 +1,7 @@
 //! Puts the scanned segments in order and decides where the log ends, and whether that end can be trusted.
 //!
 //! The log is the chain with the highest segment id that is unbroken down to the oldest segment its last batch still
-//! needs. Segments above it that do not link are leftovers of a torn tail, *unless* any header anywhere calls a batch
+//! needs. Segments above it that do not link are leftovers of a torn tail, *unless* `wal.reach` or any header calls a batch
 //! after the chain's end durable: then it is corruption. Segments below are dead. Nothing else is decided here.
 
 use std::collections::BTreeMap;
@@ -36,6 +36,7 @@ pub(super) fn link(
     config: &ValidConfig,
     mut scans: Vec<SegmentScan>,
     file_count: u32,
+    reached: u64,
 ) -> Result<Recovered, RecoveryError> {
     let order = newest_first(&scans)?;
     let mut parts = Vec::new();
@@ -64,7 +65,7 @@ pub(super) fn link(
     let end = parts.first().map_or(0, |part| part.last_sequence);
     let live_first = parts.last().and_then(|part| scans[part.place].segment_id).unwrap_or(0);
     let claims = claims_beyond(scans, &parts, live_first);
-    let durable = claims.iter().map(|(_, claim)| claim.durable_max).max().unwrap_or(0);
+    let durable = rules::known_durable(claims.iter().map(|(_, claim)| claim.durable_max).max().unwrap_or(0), reached);
     if rules::is_corruption(end, durable) {
         return Err(damage(config, scans, &parts, first_break.as_ref(), &claims, durable));
     }
@@ -244,7 +245,7 @@ fn damaged_place(
         .or_else(|| parts.first().map(|part| part.place))
         .or_else(|| claims.first().map(|(place, _)| *place))
         .unwrap_or(0);
-    let scan = &scans[place];
+    let Some(scan) = scans.get(place) else { return (FileNumber(0), 0, StopReason::SegmentMissing { segment_id: 1 }) };
     match scan.stop {
         StopReason::Sealed { next, .. } if (next.0 as usize) < scans.len() => {
             let next_scan = &scans[next.0 as usize];

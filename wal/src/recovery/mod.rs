@@ -4,7 +4,8 @@
 //! test for each row.
 //! Invariants: recovery never drops a batch that a later header calls durable (if such a batch is bad, the result
 //! is [`RecoveryError::Corruption`]); a second recovery gives the same result; recovery writes nothing.
-//! Damage in the very last batches looks like a torn write (row 27). Recovery does not repair a log from peers.
+//! Damage in batches that neither a header nor `wal.reach` calls durable looks like a torn write (row 27).
+//! Recovery does not repair a log from peers.
 
 mod link;
 mod recovered;
@@ -21,6 +22,7 @@ pub use scan::{Scan, StopReason};
 use crate::batch::BatchHeader;
 use crate::config::{ValidConfig, WalIdentity};
 use crate::disk::FileNumber;
+use crate::reach::Reach;
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use scan::SegmentScan;
 
@@ -272,13 +274,20 @@ pub struct Recovery {
     file_count: u32,
     scans: BTreeMap<FileNumber, SegmentScan>,
     snapshots: Vec<SnapshotFile>,
+    reach: Reach,
 }
 
 impl Recovery {
     /// Starts a recovery of `file_count` segment files (the number in `wal.meta`).
     #[must_use]
     pub fn new(config: &ValidConfig, file_count: u32) -> Self {
-        Self { config: config.clone(), file_count, scans: BTreeMap::new(), snapshots: Vec::new() }
+        Self {
+            config: config.clone(),
+            file_count,
+            scans: BTreeMap::new(),
+            snapshots: Vec::new(),
+            reach: Reach::default(),
+        }
     }
 
     /// Whether a file begins with a batch. A file is counted in `wal.meta` before it is used, so an uncounted one must
@@ -319,6 +328,12 @@ impl Recovery {
         self.snapshots.push(file);
     }
 
+    /// Takes the content of `wal.reach`.
+    #[doc(hidden)]
+    pub fn reach(&mut self, file: &[u8]) {
+        self.reach = Reach::decode(file, &self.config);
+    }
+
     pub(crate) fn scanned(&mut self, scan: SegmentScan) {
         self.scans.insert(scan.file, scan);
     }
@@ -345,7 +360,8 @@ impl Recovery {
             }
         }
         let scans: Vec<SegmentScan> = self.scans.into_values().filter(|scan| scan.file.0 < self.file_count).collect();
-        let mut recovered = link::link(&self.config, scans, self.file_count)?;
+        let mut recovered = link::link(&self.config, scans, self.file_count, self.reach.sequence)?;
+        recovered.take_reach(self.reach);
         recovered.snapshots = self.snapshots;
         recovered.snapshots.sort_unstable();
         Ok(recovered)

@@ -10,6 +10,7 @@ use super::{Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::locations::Location;
+use crate::reach::Reach;
 use crate::record::{self, Beginning, HardState, RecordError, RecordView, SnapshotMark};
 use crate::snapshots::{SnapshotFile, SnapshotName, note_mark};
 
@@ -40,6 +41,7 @@ pub struct RecoveredGroup {
     pub beginning: Option<Beginning>,
     /// The required next index, if the log was replaced and nothing was appended since.
     restart: Option<u64>,
+    committed_index: u64,
 }
 
 impl RecoveredGroup {
@@ -48,6 +50,13 @@ impl RecoveredGroup {
     pub fn first_index(&self) -> u64 {
         let behind_mark = || self.marks.last().map_or(1, |mark| mark.index.saturating_add(1));
         self.entries.front().map_or_else(behind_mark, |entry| entry.index)
+    }
+
+    /// The last entry that `wal.reach` proves to be committed, or 0.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn committed_index(&self) -> u64 {
+        self.committed_index
     }
 
     /// The marks whose snapshots the log continues without a hole, newest first.
@@ -132,6 +141,7 @@ pub struct Recovered {
     pub(crate) file_count: u32,
     /// `None`: the next batch begins a new segment.
     pub(crate) cursor: Option<WriteCursor>,
+    pub(crate) reach: Reach,
 }
 
 impl Recovered {
@@ -148,6 +158,17 @@ impl Recovered {
             next_segment_id: 1,
             file_count,
             cursor: None,
+            reach: Reach::default(),
+        }
+    }
+
+    /// Takes the note of a log that reaches at least as far.
+    pub(crate) fn take_reach(&mut self, reach: Reach) {
+        let last = self.last_sequence();
+        self.reach = if reach.sequence <= last { reach } else { Reach::default() };
+        for found in self.groups.values_mut() {
+            let is_committed = |entry: &&RecoveredEntry| entry.location.sequence(last) <= self.reach.committed_sequence;
+            found.committed_index = found.entries.iter().rfind(is_committed).map_or(0, |entry| entry.index);
         }
     }
 

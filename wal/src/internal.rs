@@ -1,0 +1,3 @@
+//! What only the other crates of this repository use. It is no part of the promise.
+
+pub use crate::reach::{FILE_NAME as REACH_FILE_NAME, Reach};

@@ -1,0 +1,195 @@
+//! `wal.reach`: a note outside the segments of how far the log has reached. A log that ends before it is damaged.
+//!
+//! ```text
+//!  0            8          16                   24         28
+//!  | "RWALNOTE" | sequence | committed_sequence | identity | crc32c | zeros to 4096 |
+//! ```
+//! Invariants: both numbers are lower bounds that were true when the write began. So the note needs no flush, and one that
+//! is old, missing or unreadable only proves less. One write of it is in flight at most.
+
+use crate::config::ValidConfig;
+use crate::disk::{Disk, Ticket};
+use crate::record::{read_u32, read_u64};
+use crate::wal::Wal;
+
+/// Name of the file.
+pub const FILE_NAME: &str = "wal.reach";
+/// Bytes of the file.
+pub(crate) const FILE_BYTES: usize = 4_096;
+const MAGIC: &[u8; 8] = b"RWALNOTE";
+const CRC_AT: usize = 28;
+/// Ticks between two notes of a log that grows.
+const NOTE_TICKS: u32 = 4;
+
+/// The content of the note.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reach {
+    /// This batch was durable.
+    pub sequence: u64,
+    /// Every entry that the log still has in this batch or an earlier one is committed.
+    pub committed_sequence: u64,
+}
+
+impl Reach {
+    /// `identity` is that of the batch headers, so the note of an earlier log in this folder does not count.
+    fn encode(self, identity: u32) -> Vec<u8> {
+        let mut note = [*MAGIC, self.sequence.to_le_bytes(), self.committed_sequence.to_le_bytes()].concat();
+        note.extend(identity.to_le_bytes());
+        note.extend(crc32c::crc32c(&note).to_le_bytes());
+        note
+    }
+
+    /// Reads the file. One that is damaged or belongs to another log says nothing.
+    #[must_use]
+    pub fn decode(file: &[u8], config: &ValidConfig) -> Self {
+        let identity = config.salt().map(|salt| config.identity().checksum() ^ salt);
+        let is_ours = file.len() >= CRC_AT + 4
+            && file.starts_with(MAGIC)
+            && crc32c::crc32c(&file[..CRC_AT]) == read_u32(file, CRC_AT)
+            && Some(read_u32(file, 24)) == identity;
+        if !is_ours {
+            return Self::default();
+        }
+        let sequence = read_u64(file, 8);
+        Self { sequence, committed_sequence: read_u64(file, 16).min(sequence) }
+    }
+}
+
+/// The writing of the note.
+#[derive(Debug, Default)]
+pub(crate) struct ReachNotes {
+    /// The newest note.
+    pub(crate) noted: Reach,
+    pub(crate) writing: Option<Ticket>,
+    /// The next `committed_sequence`. It holds once this batch is durable, which has the records that replace the rest.
+    next: Option<Reach>,
+    ticks: u32,
+}
+
+impl ReachNotes {
+    pub(crate) fn after(noted: Reach) -> Self {
+        Self { noted, ..Self::default() }
+    }
+}
+
+impl<D: Disk> Wal<D> {
+    /// The newest batch with records. A note that named a durability mark would make damage to that mark matter.
+    fn records_end(&self) -> u64 {
+        self.accepted_sequence() - u64::from(self.marks)
+    }
+
+    /// Once per tick: writes the note if the log has grown, every few ticks, in a new segment, and at once if `is_urgent`.
+    /// `uncommitted` gives for each group the first entry that is not known to be committed.
+    #[doc(hidden)]
+    pub fn note_reach(&mut self, is_urgent: bool, uncommitted: impl Iterator<Item = (u32, u64)>, disk: &mut D) {
+        let (noted, durable, end) = (self.reach.noted, self.durable_sequence, self.records_end());
+        let newest = self.segments.log().back();
+        let is_new_segment =
+            newest.is_some_and(|newest| (noted.sequence + 1..=durable.min(end)).contains(&newest.first_sequence));
+        self.reach.ticks = self.reach.ticks.saturating_add(1);
+        let is_due = is_urgent || is_new_segment || self.reach.ticks >= NOTE_TICKS;
+        if !is_due || noted.committed_sequence >= end || self.reach.writing.is_some() || self.poison.is_some() {
+            return;
+        }
+        self.reach.ticks = 0;
+        // Under load the batches of this tick are not durable yet, so their commits are in the next note.
+        let is_durable = |next: &mut Reach| next.sequence <= durable;
+        let earlier = self.reach.next.take_if(is_durable);
+        if self.reach.next.is_none() {
+            let locations = uncommitted.filter_map(|(group, index)| self.groups.get(&group)?.get(index));
+            let committed_sequence = locations.map(|location| location.sequence(end) - 1).fold(end, u64::min);
+            self.reach.next = Some(Reach { sequence: end, committed_sequence });
+        }
+        let proven = self.reach.next.take_if(is_durable).or(earlier).unwrap_or_default();
+        let reach = Reach {
+            sequence: durable.min(end).max(noted.sequence),
+            committed_sequence: proven.committed_sequence.max(noted.committed_sequence),
+        };
+        if reach != noted {
+            let ticket = self.tickets.take();
+            self.reach.noted = reach;
+            self.reach.writing = disk.write_reach(ticket, reach.encode(self.identity)).then_some(ticket);
+        }
+    }
+
+    /// Whether the note names the end of the log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_reach_noted(&self) -> bool {
+        self.reach.noted.sequence >= self.records_end() && self.reach.writing.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::config::{WalConfig, WalIdentity};
+    use crate::mem::MemDisk;
+    use crate::recovery::RecoveryError;
+
+    fn config() -> ValidConfig {
+        WalConfig { segment_bytes: 8 << 20, ..WalConfig::default() }.validate(WalIdentity::default()).unwrap()
+    }
+
+    fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, term: u64, index: u64) {
+        wal.begin_entry(0, term, index, 0, disk).unwrap();
+        wal.finish_entry(0);
+        wal.submit(disk).unwrap();
+    }
+
+    /// A log with the entries 1 to 3 of group 0, each in a batch of its own.
+    fn log_of_three() -> (Wal<MemDisk>, MemDisk) {
+        let mut disk = MemDisk::new(&config(), 3);
+        let mut wal = Wal::new(config(), disk.recover(&config()).unwrap(), &mut disk);
+        for index in 1..=3 {
+            append(&mut wal, &mut disk, 1, index);
+            disk.run(&mut wal, &mut Vec::new()).unwrap();
+        }
+        (wal, disk)
+    }
+
+    #[test]
+    fn row_41_a_log_that_ends_before_its_note_is_damaged() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        assert!(wal.is_reach_noted());
+        disk.files_mut().values_mut().for_each(|file| file.fill(0));
+        let Err(RecoveryError::Corruption(damage)) = disk.recover(&config()) else { panic!("it starts") };
+        assert_eq!((damage.sequence, damage.durable_sequence), (1, 3));
+    }
+
+    #[test]
+    fn a_commit_is_noted_only_when_the_entries_that_it_replaces_cannot_come_back() {
+        let (mut wal, mut disk) = log_of_three();
+        let committed = |disk: &MemDisk| disk.recover(&config()).unwrap().groups[&0].committed_index();
+        wal.note_reach(true, [(0, 2)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 1);
+        append(&mut wal, &mut disk, 2, 2);
+        wal.note_reach(true, [(0, 3)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 1, "the disk still has the entries of term 1");
+        disk.run(&mut wal, &mut Vec::new()).unwrap();
+        wal.note_reach(true, [(0, 3)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 2);
+    }
+
+    #[test]
+    fn the_note_keeps_its_bytes() {
+        let note = Reach { sequence: 3, committed_sequence: 2 }.encode(7);
+        assert_eq!(&note[..CRC_AT], b"RWALNOTE\x03\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x07\0\0\0");
+    }
+
+    proptest! {
+        #[test]
+        fn row_42_a_note_that_is_damaged_cut_or_of_another_log_says_nothing(sequence in 1_u64.., bit in 0..256_usize, salt in 1_u32..) {
+            let (config, reach) = (config().with_salt(Some(0)), Reach { sequence, committed_sequence: sequence / 2 });
+            let mut note = reach.encode(config.identity().checksum());
+            prop_assert_eq!(Reach::decode(&note, &config), reach);
+            prop_assert_eq!(Reach::decode(&note, &config.with_salt(Some(salt))), Reach::default());
+            prop_assert_eq!(Reach::decode(&note[..bit / 8], &config), Reach::default());
+            note[bit / 8] ^= 1 << (bit % 8);
+            prop_assert_eq!(Reach::decode(&note, &config), Reach::default());
+        }
+    }
+}

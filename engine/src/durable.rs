@@ -1,4 +1,4 @@
-//! Replaces a small file atomically, with blocking I/O.
+//! Replaces or removes a small file atomically, with blocking I/O.
 //!
 //! Invariant: after a power failure the file has either its old or its new content. After a successful call it has the
 //! new content.
@@ -18,4 +18,15 @@ pub(crate) fn replace(directory: &Path, name: &str, bytes: &[u8]) -> io::Result<
     file.sync_all()?;
     std::fs::rename(&temporary, directory.join(name))?;
     File::open(directory)?.sync_all()
+}
+
+/// Removes `name` from `directory`, if it is there.
+///
+/// # Errors
+/// An I/O error.
+pub(crate) fn remove(directory: &Path, name: &str) -> io::Result<()> {
+    match std::fs::remove_file(directory.join(name)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => File::open(directory)?.sync_all(),
+    }
 }

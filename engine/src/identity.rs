@@ -13,6 +13,7 @@
 //!  data_dir/identity.json   the identity         made in a temporary file: write, fsync, rename, fsync of the directory
 //!  data_dir/topology.json   the newest topology known here, written by `topology/file.rs`
 //!  data_dir/LOCK            held while running   (an advisory lock, released when the process ends)
+//!  data_dir/DRAINED         an operator has told the node to lead no group
 //!  data_dir/RECOVERED       the data was exported for another cluster: the node never starts again
 //!  wal_dir/identity.json    a copy, if the log is elsewhere, so that two directories cannot be mixed up
 //! ```

@@ -13,7 +13,7 @@
 //! - No other data on a connection is trusted before the handshake completes.
 //! - A mismatch is a typed error on both sides. Its text names both values and a remedy.
 //! - Peers must agree on everything; a client may leave cluster, node and shard unspecified.
-//! - A node speaks protocol 7, and protocol 6 with a peer that refuses 7.
+//! - A node speaks protocol 8, and protocol 7 with a peer that refuses 8.
 //!
 //! This module has no I/O and no clock; the host enforces the timeout. Without TLS ([`crate::tls`]) the remote side is
 //! not authenticated.

@@ -8,7 +8,7 @@ use crate::server::HANDSHAKES_MAX;
 /// Descriptors reserved per process: standard streams, locks, listeners, the gateway's own connections.
 const PROCESS: u64 = 32;
 /// Descriptors reserved per shard: rings, timers, epoll sets, directories, snapshots in progress.
-const SHARD: u64 = 21;
+const SHARD: u64 = 22;
 
 impl NodeConfig {
     /// Descriptors reserved for everything except clients, assuming the usual number of open log files.

@@ -35,6 +35,8 @@ const SHORT_VALUE_BYTES: u64 = 4 << 10;
 pub(super) struct LogGrowth {
     pub(super) entries: u64,
     pub(super) bytes: u64,
+    /// What its commands scanned and wrote beyond their own bytes. A replay does that work again.
+    pub(super) work_bytes: u64,
 }
 
 /// The state machine of a replica, and its progress through the log.
@@ -53,7 +55,7 @@ pub(crate) struct AppliedState {
     serving: bool,
     /// The bytes of recent changes that the state machine keeps for watches.
     recent_bytes: usize,
-    log_time: LogTime,
+    pub(super) log_time: LogTime,
     /// The requesters of the entry that is being applied. The vector is reused.
     requesters: Vec<Requester>,
 }
@@ -149,20 +151,9 @@ impl AppliedState {
         self.serving = self.serving || self.has_caught_up();
     }
 
-    /// The local time, which a leader writes into the log. It is in milliseconds since 1970, or 0 without a wall clock.
+    /// The time of the log now, as far as this replica can tell; 0 without a wall clock.
     pub(crate) fn clock_ms(&self, now: Now) -> u64 {
-        self.log_time.now_ms(now, self.machine.ahead_ms())
-    }
-
-    /// Follows the time of the log, for [`Self::clock_ms`].
-    pub(super) fn track_log_time(&mut self, now: Now) {
-        self.log_time.follow(self.machine.now_ms(), self.machine.ahead_ms(), now);
-    }
-
-    /// How far the time of the log is ahead of the clocks, if the log does not say so yet.
-    pub(crate) fn unrecorded_ahead_ms(&self, now: Now) -> Option<u64> {
-        let has_time = self.machine.now_ms() > 0 && self.has_caught_up();
-        has_time.then(|| self.log_time.news(now, self.machine.ahead_ms())).flatten()
+        self.log_time.now_ms(now, &self.machine)
     }
 
     /// Estimates the bytes that the commands among `operations` would scan or write. Short values count as nothing.
@@ -207,8 +198,7 @@ impl AppliedState {
             let index = self.last_applied() + 1;
             match storage.wal.entry_bytes(self.group.0, index) {
                 EntryBytes::Cached(record) => {
-                    applied_bytes += record.len() + self.machine.take_written_bytes();
-                    self.apply_record(record, core, waiters, replies)?;
+                    applied_bytes += record.len() + self.apply_record(record, core, waiters, replies)?;
                 }
                 EntryBytes::OnDisk => rules::fetch_next(self.group, &mut self.machine, &mut self.fetching, storage)?,
                 EntryBytes::Missing => {
@@ -245,21 +235,20 @@ impl AppliedState {
             // The entry may have been replaced or applied while the disk was read.
             let is_committed = header.index <= core.commit_index() && core.term_at(header.index) == Some(header.term);
             if is_committed && header.index == self.last_applied() + 1 {
-                self.apply_record(bytes, core, waiters, replies)?;
-                written_bytes += self.machine.take_written_bytes();
+                written_bytes += self.apply_record(bytes, core, waiters, replies)?;
             }
         }
         Ok(())
     }
 
-    /// Applies one entry and replies to the requesters that wait for its index.
+    /// Applies one entry and replies to the requesters that wait for its index. Returns the bytes that its commands handled.
     fn apply_record(
         &mut self,
         bytes: &[u8],
         core: &RaftCore,
         waiters: &mut Waiters,
         replies: &mut Replies<'_>,
-    ) -> Result<(), Fatal> {
+    ) -> Result<usize, Fatal> {
         let (header, group) = (record::header(bytes), self.group.0);
         let id = EntryId { term: header.term, index: header.index };
         let waited = waiters.take(id, &mut self.requesters);
@@ -280,7 +269,9 @@ impl AppliedState {
         replies.entry_applied(if let Waited::ForThis(proposed) = waited { Some(proposed) } else { None });
         self.since_snapshot.entries += 1;
         self.since_snapshot.bytes += bytes.len() as u64;
+        let written_bytes = self.machine.take_written_bytes();
+        self.since_snapshot.work_bytes += written_bytes.saturating_sub(bytes.len()) as u64;
         self.digests.note(id.index, self.machine.digest().hash);
-        Ok(())
+        Ok(written_bytes)
     }
 }

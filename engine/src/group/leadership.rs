@@ -26,7 +26,7 @@ pub(crate) enum LeaderChange {
     Campaign,
     /// Hand over to the best reachable voter that was not asked yet, because the node stops.
     HandOver,
-    /// Hand over to a voter that is fit to lead, because this one's disk is full or slow. If that fails, keep leading.
+    /// Hand over to a voter that is fit to lead, because this one is full, slow or drained. If that fails, keep leading.
     Relieve,
     /// Step down at once, because the disk has stalled (etcd #15247). A reachable voter is told to start an election.
     StepDown,
@@ -49,7 +49,9 @@ pub(crate) struct Leadership {
     /// The voters that this leader has asked to take over, the latest last.
     asked: Vec<NodeId>,
     pending: Option<PendingTransfer>,
-    /// Since the last tick, the disk was found to be full or slow.
+    /// Whether this replica led at its last change of role.
+    leads: bool,
+    /// Since the last tick, the shard was found to be full, slow or drained.
     is_unfit: bool,
     /// The ticks until that may cause the next handover.
     unfit_pause_ticks: u32,
@@ -59,14 +61,28 @@ pub(crate) struct Leadership {
 
 impl Leadership {
     pub(super) fn new(group: GroupId) -> Self {
-        Self { group, asked: Vec::new(), pending: None, is_unfit: false, unfit_pause_ticks: 0, prefer_pause_ticks: 0 }
+        Self {
+            group,
+            asked: Vec::new(),
+            pending: None,
+            leads: false,
+            is_unfit: false,
+            unfit_pause_ticks: 0,
+            prefer_pause_ticks: 0,
+        }
     }
 
     pub(super) fn on_elected(&mut self) {
         (self.asked, self.unfit_pause_ticks, self.prefer_pause_ticks) = (Vec::new(), 0, 0);
+        self.leads = true;
     }
 
-    /// Notes that the disk is slow, or that a write was refused because it is full.
+    /// This replica does not lead. Returns whether it has just lost the group, other than to a preferred node.
+    pub(super) fn on_deposed(&mut self) -> bool {
+        std::mem::take(&mut self.leads) && self.prefer_pause_ticks == 0
+    }
+
+    /// Notes that the shard is slow or drained, or that a write was refused because its disk is full.
     pub(crate) fn on_unfit(&mut self) {
         self.is_unfit = true;
     }
@@ -82,7 +98,7 @@ impl Leadership {
         !self.is_unfit && !pauses && self.pending.is_none() && core.transfer_target().is_none()
     }
 
-    /// Counts one tick. Returns whether to hand over because of the disk. Writes wait during a handover,
+    /// Counts one tick. Returns whether to hand over because the shard is unfit. Writes wait during a handover,
     /// so it is tried only now and then.
     pub(super) fn tick(&mut self) -> bool {
         if let Some(pending) = &mut self.pending {
@@ -119,7 +135,7 @@ impl Leadership {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
                 // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
                 // seems to keep up, so a pause lets writes through between two attempts.
-                let is_fit = peers.conditions.is_fit(to);
+                let is_fit = peers.may_get_groups(to);
                 let is_able = successors.contains(&to)
                     && core.progress().any(|(node, _, _, state)| node == to && rules::may_be_preferred(state, is_fit));
                 let is_possible = is_able && core.transfer_target().is_none();
@@ -211,12 +227,13 @@ impl Leadership {
     }
 }
 
-/// The other voters that have a link: fit ones first, then by the length of their logs. The list is empty unless this replica leads.
+/// The other voters that have a link: fit ones first, then those not on probation, then by the length of their logs.
+/// The list is empty unless this replica leads.
 pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
     reachable.sort_unstable_by_key(|(node, match_index, ..)| {
-        (!peers.conditions.is_fit(*node), std::cmp::Reverse(*match_index), *node)
+        (!peers.conditions.is_fit(*node), !peers.may_get_groups(*node), std::cmp::Reverse(*match_index), *node)
     });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

@@ -1,60 +1,230 @@
-//! The time that a leader writes into the log of its group, and by which a replica tells whether a key is due.
+//! The time of a group's log between its entries: what a leader writes next, and by which a replica finds a key due.
 //!
-//! Normally it is the time on which the clocks agree. The time of a log never goes back, though. If the clocks were ahead
-//! and are corrected, it runs on by the monotonic clock, and the leader records in the log how far ahead it is.
+//! Only monotonic clocks advance it. Each replica knows "the log says L, and at least D has passed since that entry was
+//! made", and replicas tell each other. A new leader goes on from the best such reading, and then counts alone.
 //!
 //! ```text
-//!   clocks      ──────────┐ a day ahead ┌──────────────────────────>
-//!   the log     ───────────────────────────────────────────────────>   stays a day ahead; commands translate
+//!   leader 1   counts ── L ─────────── L + D ──x                 the wall clocks may do anything meanwhile:
+//!   leader 2             applies L ─── is told ─── counts ──>    the log records how it differs from them
 //! ```
-//! Invariant: a time to live keeps its length whatever the clocks do afterwards, unless they agree on a jump forward.
+//! Invariants:
+//! - While a key has a time to live, the time advances by no more than monotonic clocks have counted. The one exception
+//!   is a leader that reaches no replica which kept running: it takes the gap from a majority of the wall clocks.
+//! - A leader counts only when it has applied all earlier entries, and sets a new time before its first command. So a
+//!   reading of L is never younger than a time to live that began at L.
+
+use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
+use ringraft_raft::{GroupId, NodeId, RaftCore, Role, Term};
 
 use super::rules;
+use crate::ports::conditions::{CLOCKS_APART_MS, VoterClocks};
 use crate::ports::io::Now;
+use crate::ports::peers::Peers;
+use crate::state_machine::{Offsets, StateMachine};
 
-/// A log that is less far ahead than this runs a little slower, until the clocks have caught up.
-const AHEAD_MIN_MS: u64 = 2_000;
+/// A new leader waits this long at most for readings and clocks. Another node may need a second to link to it again.
+const PATIENCE_US: u64 = 2_000_000;
 
-/// The time of a log, continued by the monotonic clock.
-#[derive(Clone, Copy, Debug, Default)]
+/// The question of a new leader.
+#[derive(Clone, Debug)]
+struct Question {
+    term: Term,
+    until_us: u64,
+    /// The next moment at which it is sent.
+    again_us: u64,
+    answered: Vec<NodeId>,
+}
+
+/// One replica's knowledge of the time of its log.
+#[derive(Clone, Debug, Default)]
 pub(super) struct LogTime {
-    /// The time of the log at one reading of the monotonic clock.
-    anchor: Now,
-    /// Whether it runs at the full rate. If it always did, the fastest monotonic clock would drive it ahead.
-    is_far_ahead: bool,
+    /// The newest committed time that is known here.
+    log_ms: u64,
+    /// It had run on to `anchor_ms` when the monotonic clock showed `anchor_us`.
+    anchor_ms: u64,
+    anchor_us: u64,
+    /// See [`LogTimeReading::has_run`].
+    has_run: bool,
+    /// The last term in which this replica counted.
+    counts_in: Option<Term>,
+    question: Option<Box<Question>>,
 }
 
 impl LogTime {
-    fn continued_ms(&self, clock_us: u64) -> u64 {
-        let passed_ms = clock_us.saturating_sub(self.anchor.clock_us) / 1_000;
-        self.anchor.unix_ms.saturating_add(if self.is_far_ahead { passed_ms } else { passed_ms * 7 / 8 })
+    fn counted_ms(&self, clock_us: u64) -> u64 {
+        self.anchor_ms.saturating_add(clock_us.saturating_sub(self.anchor_us) / 1_000)
     }
 
-    /// The time now, in milliseconds since 1970, or 0 without a wall clock. The log says that it is `ahead_ms` ahead.
-    pub(super) fn now_ms(&self, now: Now, ahead_ms: u64) -> u64 {
-        let continued_ms = self.continued_ms(now.clock_us);
-        // Clocks that have made up half of the difference were behind, and have been corrected.
-        let is_corrected = now.unix_ms + ahead_ms / 2 > Self { is_far_ahead: true, ..*self }.continued_ms(now.clock_us);
-        let ahead_ms = if is_corrected { 0 } else { ahead_ms };
-        if now.unix_ms == 0 { 0 } else { rules::time_for_log(now.unix_ms + ahead_ms, continued_ms) }
+    fn set(&mut self, now_ms: u64, clock_us: u64) {
+        (self.anchor_ms, self.anchor_us) = (now_ms, clock_us);
     }
 
-    /// Follows the log, whose time is `log_ms`, and which says that it is `ahead_ms` ahead.
-    pub(super) fn follow(&mut self, log_ms: u64, ahead_ms: u64, now: Now) {
-        let continued_ms = if self.anchor.unix_ms == 0 { 0 } else { self.continued_ms(now.clock_us) };
-        let unix_ms = log_ms.max(continued_ms);
-        let is_far_ahead = unix_ms > now.unix_ms + ahead_ms + AHEAD_MIN_MS;
-        if now.clock_us > 0 && (log_ms > continued_ms || is_far_ahead != self.is_far_ahead) {
-            *self = Self { anchor: Now { clock_us: now.clock_us, unix_ms }, is_far_ahead };
+    /// Whether this replica leads, and its time is the one that gets into the log.
+    pub(super) fn is_counting(&self, core: &RaftCore) -> bool {
+        self.counts_in == Some(core.term()) && core.role() == Role::Leader
+    }
+
+    /// The time now, or 0 without a wall clock. Until some replica is known to have run, reads go by the clocks too.
+    pub(super) fn now_ms(&self, now: Now, machine: &StateMachine) -> u64 {
+        match (now.unix_ms, self.has_run) {
+            (0, _) => 0,
+            (_, true) => rules::time_for_log(now.unix_ms, self.counted_ms(now.clock_us)),
+            (_, false) => {
+                self.counted_ms(now.clock_us).max(now.unix_ms.saturating_add_signed(machine.offsets().resume_ms))
+            }
         }
     }
 
-    /// How far the log is ahead of the clocks, if that is not what it says (`ahead_ms`).
-    pub(super) fn news(&self, now: Now, ahead_ms: u64) -> Option<u64> {
-        let found_ms = self.now_ms(now, ahead_ms).saturating_sub(now.unix_ms);
-        let found_ms = if found_ms > AHEAD_MIN_MS { found_ms } else { 0 };
-        (now.unix_ms > 0 && found_ms.abs_diff(ahead_ms) > AHEAD_MIN_MS).then_some(found_ms)
+    /// Follows the applied state, whose time is `log_ms`.
+    pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, clock_us: u64) {
+        if log_ms > self.log_ms && clock_us > 0 {
+            self.log_ms = log_ms;
+            if !self.is_counting(core) {
+                self.set(log_ms, clock_us);
+            }
+        }
     }
+
+    /// What this replica tells the others.
+    pub(super) fn reading(&self, group: GroupId, core: &RaftCore, clock_us: u64) -> LogTimeReading {
+        let now_ms = if self.anchor_us == 0 { 0 } else { self.counted_ms(clock_us) };
+        let Self { log_ms, has_run, .. } = *self;
+        LogTimeReading {
+            log_ms,
+            now_ms,
+            group: group.0,
+            has_run,
+            is_counting: self.is_counting(core),
+            is_question: false,
+        }
+    }
+
+    /// Takes the reading of another replica. That of a leader may also lower this one, so that they do not drift apart.
+    pub(super) fn on_reading(&mut self, from: NodeId, told: &LogTimeReading, core: &RaftCore, clock_us: u64) {
+        if self.is_counting(core) {
+            return;
+        }
+        let is_better = told.is_counting || told.now_ms > self.counted_ms(clock_us);
+        if told.log_ms > self.log_ms || (told.log_ms == self.log_ms && is_better) {
+            self.log_ms = told.log_ms;
+            self.set(told.now_ms.max(told.log_ms), clock_us);
+        }
+        self.has_run |= told.has_run;
+        if let Some(question) = self.question.as_mut().filter(|question| !question.answered.contains(&from)) {
+            question.answered.push(from);
+        }
+    }
+
+    /// Sends the reading to the other members.
+    pub(super) fn tell(&self, group: GroupId, core: &RaftCore, peers: &mut Peers, clock_us: u64) {
+        let reading = self.reading(group, core, clock_us);
+        for node in core.membership().members() {
+            peers.send_since(STANDING_SINCE, node, |out| reading.append_frame(out));
+        }
+    }
+
+    /// Lets a leader that has applied all earlier entries begin to count, unless it waits for others. Returns whether it has.
+    pub(super) fn start(
+        &mut self,
+        group: GroupId,
+        core: &RaftCore,
+        machine: &StateMachine,
+        peers: &mut Peers,
+        now: Now,
+    ) -> bool {
+        let clocks = voter_clocks(core, peers);
+        let counted_ms = if self.anchor_us == 0 { 0 } else { self.counted_ms(now.clock_us) };
+        let mut now_ms = counted_ms.max(machine.now_ms().saturating_add(1));
+        if machine.next_due_ms().is_none() {
+            now_ms = now_ms.max(clocks.map_or(now.unix_ms, |clocks| clocks.best_ms));
+        } else {
+            let resumed = |ms: u64| ms.saturating_add_signed(machine.offsets().resume_ms);
+            // The clocks may save the question, but cannot move the time.
+            let is_in_step = clocks.is_some_and(|clocks| resumed(clocks.latest_ms).abs_diff(now_ms) <= CLOCKS_APART_MS);
+            if !(self.has_run && is_in_step) && self.asks(group, core, clocks.is_some(), peers, now.clock_us) {
+                return false;
+            }
+            if let Some(clocks) = clocks.filter(|_| rules::takes_time_from_clocks(self.has_run)) {
+                now_ms = now_ms.max(resumed(clocks.earliest_ms));
+            }
+        }
+        self.set(now_ms, now.clock_us);
+        (self.has_run, self.counts_in, self.question) = (true, Some(core.term()), None);
+        self.tell(group, core, peers, now.clock_us);
+        true
+    }
+
+    /// Asks the voters for their readings. Returns whether the leader must still wait.
+    fn asks(&mut self, group: GroupId, core: &RaftCore, has_clocks: bool, peers: &mut Peers, clock_us: u64) -> bool {
+        let reading = LogTimeReading { is_question: true, ..self.reading(group, core, clock_us) };
+        self.question.take_if(|question| question.term != core.term());
+        let question = self.question.get_or_insert_with(|| {
+            let answered = vec![core.config().id];
+            Box::new(Question { term: core.term(), until_us: clock_us + PATIENCE_US, again_us: 0, answered })
+        });
+        let has_answered = |node: NodeId| question.answered.contains(&node);
+        let can_answer = |node: NodeId| peers.is_connected(node) && peers.understands(node, STANDING_SINCE);
+        let missing: Vec<NodeId> = core
+            .membership()
+            .voters()
+            .iter()
+            .copied()
+            .filter(|node| !has_answered(*node) && can_answer(*node))
+            .collect();
+        let knows_enough = match self.has_run {
+            true => missing.is_empty() || core.membership().has_quorum(has_answered),
+            false => missing.is_empty() && has_clocks,
+        };
+        if knows_enough || clock_us >= question.until_us {
+            return false;
+        }
+        if clock_us >= question.again_us {
+            question.again_us = clock_us + core.config().tick_us;
+            missing
+                .into_iter()
+                .for_each(|node| peers.send_since(STANDING_SINCE, node, |out| reading.append_frame(out)));
+        }
+        true
+    }
+
+    /// Moves the time up to the clocks. The leader calls it only while no time to live runs or is proposed.
+    pub(super) fn catch_up(&mut self, clocks: VoterClocks, clock_us: u64) {
+        if clocks.best_ms > self.counted_ms(clock_us) {
+            self.set(clocks.best_ms, clock_us);
+        }
+    }
+}
+
+/// The wall clocks of a group's voters.
+pub(super) fn voter_clocks(core: &RaftCore, peers: &Peers) -> Option<VoterClocks> {
+    peers.conditions.of_voters(core.membership().voters(), core.config().id)
+}
+
+/// The offsets that the log should record at its time `now_ms`, if those that it has are wrong. `may_be_behind` says
+/// whether all members understand a negative offset of absolute times.
+pub(super) fn new_offsets(
+    recorded: Offsets,
+    now_ms: u64,
+    clocks: Option<VoterClocks>,
+    may_be_behind: impl FnOnce() -> bool,
+) -> Option<Offsets> {
+    let Some(clocks) = clocks else {
+        return Some(Offsets { resume_ms: Offsets::NO_RESUME_MS, ..recorded }).filter(|wanted| *wanted != recorded);
+    };
+    let offset = |clock_ms: u64| now_ms.cast_signed().saturating_sub_unsigned(clock_ms);
+    let near =
+        |kept_ms: i64, found_ms: i64| if found_ms.abs_diff(kept_ms) <= CLOCKS_APART_MS { kept_ms } else { found_ms };
+    let possible =
+        clocks.earliest_ms.saturating_sub(CLOCKS_APART_MS)..=clocks.latest_ms.saturating_add(CLOCKS_APART_MS);
+    let absolute_ms = match near(0, offset(clocks.best_ms)) {
+        _ if possible.contains(&recorded.to_clocks(now_ms)) => recorded.absolute_ms,
+        ..0 if recorded.absolute_ms >= 0 && !may_be_behind() => 0,
+        found_ms => found_ms,
+    };
+    let found_ms = offset(clocks.latest_ms);
+    let still_fits = absolute_ms == recorded.absolute_ms && found_ms.abs_diff(recorded.resume_ms) <= CLOCKS_APART_MS;
+    let resume_ms = if still_fits { recorded.resume_ms } else { near(absolute_ms, found_ms) };
+    Some(Offsets { absolute_ms, resume_ms }).filter(|wanted| *wanted != recorded)
 }
 
 #[cfg(test)]
@@ -62,14 +232,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_stays_ahead_while_it_is_idle_but_not_when_the_clocks_jump_to_it() {
-        let at = |seconds: u64, jump_s: u64| Now {
-            clock_us: seconds * 1_000_000,
-            unix_ms: (1_000 + seconds + jump_s) * 1_000,
-        };
-        let mut time = LogTime::default();
-        time.follow(1_061_000, 60_000, at(1, 0));
-        assert_eq!((time.now_ms(at(601, 0), 60_000), time.news(at(601, 0), 60_000)), (1_661_000, None));
-        assert_eq!((time.now_ms(at(601, 60), 60_000), time.news(at(601, 60), 60_000)), (1_661_000, Some(0)));
+    fn the_offsets_follow_what_a_majority_of_the_clocks_proves() {
+        const NOW_MS: u64 = 1_000_000;
+        // Recorded offsets, the bounds of the clocks less the time of the log, whether it may be behind, new offsets.
+        for (recorded, (earliest, latest), may_be_behind, expected) in [
+            ((0, 0), (-200, 200), true, None),
+            ((0, 0), (-5_000, -5_000), true, Some((5_000, 5_000))),
+            ((5_000, 5_000), (-2_000, -2_000), true, Some((2_000, 2_000))),
+            ((5_000, 5_000), (10, 10), true, Some((0, 0))),
+            ((0, 0), (5_000, 5_000), true, Some((-5_000, -5_000))),
+            ((0, 0), (5_000, 5_000), false, Some((0, -5_000))),
+            ((0, -5_000), (5_000, 5_000), false, None),
+            // Two clocks disagree: absolute times stay, and a restart gains nothing whichever is right.
+            ((0, 0), (0, 5_000), true, Some((0, -5_000))),
+            ((0, 0), (-5_000, 0), true, None),
+        ] {
+            let offsets = |(absolute_ms, resume_ms)| Offsets { absolute_ms, resume_ms };
+            let [earliest_ms, latest_ms] = [earliest, latest].map(|off_ms| NOW_MS.strict_add_signed(off_ms));
+            let clocks = Some(VoterClocks { earliest_ms, latest_ms, best_ms: earliest_ms });
+            let found = new_offsets(offsets(recorded), NOW_MS, clocks, || may_be_behind);
+            assert_eq!(found, expected.map(offsets), "{recorded:?}, {earliest} to {latest}");
+        }
     }
 }

@@ -26,6 +26,7 @@ pub(crate) mod status;
 pub(crate) mod watches;
 pub(crate) mod writes;
 
+use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
 use ringraft_net::wire::{AdminReply, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Role};
 use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
@@ -238,6 +239,7 @@ impl Group {
                 self.id().0
             );
             io.warnings.state("catching up", text);
+            io.warnings.call_operator("catching up");
             return Ok(());
         }
         self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
@@ -267,6 +269,28 @@ impl Group {
     pub(crate) fn memory_bytes(&self) -> u64 {
         let proposed = if self.has_taken_over() { self.core().uncommitted_bytes() } else { 0 };
         self.snapshots.memory_bytes(self.state.machine().memory_bytes()) + proposed
+    }
+
+    /// Takes another replica's reading of the log time.
+    pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
+        self.state.log_time.on_reading(from, reading, &self.replication.core, io.now_us);
+        if reading.is_question {
+            self.tell_log_time(from, &mut io.peers, io.now_us);
+        }
+        self.advance(Input::Nothing, io);
+    }
+
+    /// Sends this replica's reading of the log time to `to`.
+    pub(crate) fn tell_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
+        let reading = self.state.log_time.reading(self.id(), self.core(), now_us);
+        peers.send_since(STANDING_SINCE, to, |out| reading.append_frame(out));
+    }
+
+    /// Once a second: a leader whose keys expire tells the log time to all members.
+    pub(crate) fn repeat_log_time(&self, peers: &mut Peers, now_us: u64) {
+        if self.state.machine.next_due_ms().is_some() && self.state.log_time.is_counting(self.core()) {
+            self.state.log_time.tell(self.id(), self.core(), peers, now_us);
+        }
     }
 
     /// Takes a follower's ReadIndex request.
@@ -302,6 +326,10 @@ impl Group {
         chunk: &[u8],
         io: &mut Io<D>,
     ) {
+        let last = EntryId { term: piece.last_term, index: piece.last_index };
+        if let Err(fatal) = self.replication.check_committed(from, piece.term, [last]) {
+            return io.storage.fail(fatal);
+        }
         let (core, received) = (&mut self.replication.core, snapshots::ReceivedChunk { from, piece, chunk });
         if let Some(installed) = self.snapshots.on_chunk(&received, core, &self.state, &mut io.snapshot_port()) {
             self.finish_install(installed, io);
@@ -385,7 +413,7 @@ impl Group {
                 }
             }
             FileOwner::Receiver => {
-                if snapshots.on_receiver_done(done, &replication.core, &mut io.snapshot_port())
+                if snapshots.on_receiver_done(done, &replication.core, state, &mut io.snapshot_port())
                     && let Some(installed) = snapshots.install(replication, state, &mut io.snapshot_port())
                 {
                     self.finish_install(installed, io);

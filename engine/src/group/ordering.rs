@@ -8,12 +8,14 @@
 //! - A message of `Ready::after_flush` leaves only when all earlier records of the replica are durable.
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
-use ringraft_net::internal::CONDITIONS_SINCE;
-use ringraft_raft::{Index, Membership, Ready};
+use ringraft_net::internal::STANDING_SINCE;
+use ringraft_raft::{Index, Membership, Ready, Role};
 use ringraft_wal::{Disk, SnapshotMark};
 
 use super::Group;
+use super::apply::AppliedState;
 use super::leadership::LeaderChange;
+use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
 use super::replication::EntrySize;
 use super::rules::{self, WriteStage};
@@ -81,6 +83,9 @@ impl Group {
                 Err(fatal) => storage.fail(fatal),
             }
         }
+        if ready.role.is_some() && replication.core.role() == Role::Leader {
+            state.on_elected(replication.core.last().index);
+        }
         state.update_serving();
 
         // Reply to reads, and react to the rest of the output.
@@ -134,10 +139,19 @@ impl Group {
 
     /// Queues a write of the log time, if a command, a due key or a read needs one. Returns whether one is queued.
     fn queue_clock<D: Disk>(&mut self, io: &Io<D>) -> bool {
-        if let Some(ahead_ms) = self.state.unrecorded_ahead_ms(io.now())
-            && self.all_understand(CONDITIONS_SINCE, &io.peers)
+        let (core, has_deadlines) = (&self.replication.core, self.state.machine.next_due_ms().is_some());
+        if !(has_deadlines || self.writes.wants_time()) || !self.state.log_time.is_counting(core) || io.unix_ms == 0 {
+            return false;
+        }
+        let clocks = voter_clocks(core, &io.peers);
+        if let Some(clocks) = clocks.filter(|_| !has_deadlines && self.state.last_applied() == core.last().index) {
+            self.state.log_time.catch_up(clocks, io.now_us);
+        }
+        let may_be_behind = || self.all_understand(STANDING_SINCE, &io.peers);
+        if let Some(offsets) =
+            new_offsets(self.state.machine.offsets(), self.state.clock_ms(io.now()), clocks, may_be_behind)
         {
-            self.writes.queue_ahead(ahead_ms, io.now_us);
+            self.writes.queue_offsets(offsets, io.now_us);
         }
         let (machine, clock_ms) = (self.state.machine(), self.state.clock_ms(io.now()));
         let is_awaited = || self.reads.need_log_time(machine.now_ms(), clock_ms);
@@ -164,9 +178,18 @@ impl Group {
         }
     }
 
-    /// Answers the reads that waited for the log time. If more keys are due than one entry has removed, queues another.
+    /// Lets a new leader count the log time, and answers the reads that waited for it. If more keys are due than one entry
+    /// has removed, queues another.
     fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
-        self.state.track_log_time(io.now());
+        let (id, core) = (self.id(), &self.replication.core);
+        let may_start = core.role() == Role::Leader && rules::may_decide(self.state.has_caught_up());
+        let AppliedState { log_time, machine, .. } = &mut self.state;
+        log_time.follow(machine.now_ms(), core, io.now_us);
+        if may_start && !log_time.is_counting(core) {
+            let now = io.now();
+            io.more_work |= log_time.start(id, core, machine, &mut io.peers, now);
+        }
+        self.writes.set_time_known(log_time.is_counting(core));
         if self.reads.len() > 0 {
             self.read_server(io).serve_expiry_reads();
         }
@@ -180,10 +203,12 @@ impl Group {
         self.stats.count_role(self.id(), &self.replication.core, &mut io.metrics, io.now_us);
         self.read_server(io).fail_unconfirmed_follower_reads();
         if self.is_leader() {
-            self.state.on_elected(self.core().last().index);
             self.leadership.on_elected();
             self.members.on_elected();
         } else {
+            if self.leadership.on_deposed() && !self.members.is_handing_over() {
+                io.peers.standings.note_lost_group(io.now_us);
+            }
             self.stop_leading(io);
         }
     }
@@ -322,6 +347,7 @@ impl Group {
                      node more, delete keys, or remove the node"
                 );
                 io.warnings.state("moving groups", text);
+                io.warnings.call_operator("moving groups");
             }
             Some(MembershipAction::HandOver) => self.advance(Input::Nothing, io),
             Some(MembershipAction::Propose(membership)) => self.advance(Input::Membership(&membership), io),

@@ -84,8 +84,31 @@ pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     sound::is_snapshot_needed(index, &marks[forgotten..])
 }
 
-pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
-    if is_active(Mutant::LogWaitsForClocks) { clock_ms } else { sound::time_for_log(clock_ms, continued_ms) }
+pub(crate) fn time_for_log(clock_ms: u64, counted_ms: u64) -> u64 {
+    if is_active(Mutant::LogWaitsForClocks) {
+        return clock_ms;
+    }
+    sound::time_for_log(clock_ms, counted_ms).max(if is_active(Mutant::ClocksDriveLog) { clock_ms } else { 0 })
+}
+
+pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
+    is_active(Mutant::ClocksAtEveryElection) || sound::takes_time_from_clocks(has_run)
+}
+
+pub(crate) fn may_decide(has_caught_up: bool) -> bool {
+    is_active(Mutant::TimeFromReplayingState) || sound::may_decide(has_caught_up)
+}
+
+pub(crate) fn log_bytes_kept(is_any_recovering: bool, snapshot_bytes: u64) -> u64 {
+    sound::log_bytes_kept(is_any_recovering && !is_active(Mutant::FarFollowerLeftBehind), snapshot_bytes)
+}
+
+pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
+    if is_active(Mutant::FarFollowerLeftBehind) { 0 } else { sound::chunk_window_bytes(core) }
+}
+
+pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
+    !is_active(Mutant::RemovalWaitsForRepair) && sound::drops_absent_voters_first(does_new_voter_lack_log)
 }
 
 pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {

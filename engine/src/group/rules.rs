@@ -118,14 +118,40 @@ pub(crate) fn is_snapshot_needed(index: Index, marks: &[SnapshotMark]) -> bool {
     marks.iter().any(|mark| mark.index == index)
 }
 
-/// The time of a log runs on while the clocks are behind it, so that locks keep their length.
+/// The time of a log is what monotonic clocks have counted, wherever the wall clocks are. So locks keep their length.
 #[inline]
-pub(crate) fn time_for_log(clock_ms: u64, continued_ms: u64) -> u64 {
-    clock_ms.max(continued_ms)
+pub(crate) fn time_for_log(_clock_ms: u64, counted_ms: u64) -> u64 {
+    counted_ms
 }
 
-/// The balance of leaders gives a group only to a node that keeps up with its log, and that is fit: not slow, full, or
-/// still applying.
+/// The wall clocks only fill a gap in which no replica ran.
+pub(crate) fn takes_time_from_clocks(has_run: bool) -> bool {
+    !has_run
+}
+
+/// A leader decides from its state only when it has applied its own first entry, and with it all earlier ones.
+#[inline]
+pub(crate) fn may_decide(has_caught_up: bool) -> bool {
+    has_caught_up
+}
+
+/// A member that gets a snapshot needs the log behind it, however long the transfer takes.
+pub(crate) fn log_bytes_kept(is_any_recovering: bool, snapshot_bytes: u64) -> u64 {
+    if is_any_recovering { u64::MAX } else { snapshot_bytes }
+}
+
+/// Chunks of a snapshot are sent without waiting for answers, as many bytes as entries are.
+pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
+    core.config().inflight_bytes_max
+}
+
+/// A change does not wait for a node that waits for the change to end.
+pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
+    does_new_voter_lack_log
+}
+
+/// The balance of leaders gives a group only to a node that keeps up with its log, and that is fit: not slow, full,
+/// drained, still applying, or on probation.
 pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {
     state == ProgressState::Replicate && is_fit
 }

@@ -30,7 +30,7 @@ use crate::payload::{ENTRY_REQUESTS_MAX, REQUEST_PREFIX_BYTES, request_prefix};
 use crate::ports::clients::Requester;
 use crate::ports::io::{AppendPort, Proposed, RETRY_AFTER_US, Replies};
 use crate::rounds::Open;
-use crate::state_machine::{AHEAD_KEY, StateMachine};
+use crate::state_machine::{AHEAD_KEY, Offsets, StateMachine};
 
 /// Back-pressure on commands starts when the open ones cost this many bytes together.
 pub(crate) const COSTLY_BYTES: u64 = 8 << 20;
@@ -55,6 +55,8 @@ struct ClockOperation {
     is_queued: bool,
     /// The last entry in which this leader set the log time, or 0.
     index: Index,
+    /// This leader counts the log time. Until it does, a command holds up all writes.
+    is_known: bool,
 }
 
 /// The open writes of one replica.
@@ -93,7 +95,17 @@ impl Writes {
     }
 
     pub(super) fn is_paused(&self) -> bool {
-        self.is_paused && self.waiters.len() > 0
+        (self.is_paused && self.waiters.len() > 0) || (self.clock.is_wanted && !self.clock.is_known)
+    }
+
+    /// Says whether this replica counts the log time.
+    pub(super) fn set_time_known(&mut self, is_known: bool) {
+        self.clock.is_known = is_known;
+    }
+
+    /// Whether a queued command needs the log time.
+    pub(super) fn wants_time(&self) -> bool {
+        self.clock.is_wanted || self.clock.is_queued
     }
 
     /// Moves the write that was queued last before those of all other clients, if it is this requester's.
@@ -152,7 +164,7 @@ impl Writes {
         machine: &StateMachine,
         now_us: u64,
     ) -> bool {
-        let is_wanted = (self.clock.is_wanted || self.clock.is_queued) && clock_ms > machine.now_ms();
+        let is_wanted = self.wants_time() && clock_ms > machine.now_ms();
         let is_due = || machine.next_due_ms().is_some_and(|due_ms| due_ms <= clock_ms) || is_awaited();
         if is_wanted || (self.clock.index <= machine.last_applied() && is_due()) {
             if self.clock.is_queued {
@@ -165,13 +177,17 @@ impl Writes {
         self.clock.is_queued
     }
 
-    /// Queues the write that records how far the time of the log is ahead, before the commands that need to know it.
-    pub(super) fn queue_ahead(&mut self, ahead_ms: u64, now_us: u64) {
+    /// Queues the write that records how the log time differs from the clocks, before the commands that need to know it.
+    pub(super) fn queue_offsets(&mut self, offsets: Offsets, now_us: u64) {
         if !self.contains(Requester::AHEAD) {
             let clock: Vec<Proposal> = self.proposals.drain(usize::from(self.clock.is_queued)).collect();
-            let (key, value) = (AHEAD_KEY, &ahead_ms.to_le_bytes());
-            // A node of protocol 6 must not find the key: its `FLUSHALL` would remove it.
-            let operation = if ahead_ms == 0 { OperationRef::Delete { key } } else { OperationRef::Put { key, value } };
+            let (key, value) = (AHEAD_KEY, &offsets.encode());
+
+            let operation = if offsets == Offsets::default() {
+                OperationRef::Delete { key }
+            } else {
+                OperationRef::Put { key, value }
+            };
             self.proposals.push_first(Proposal::own(operation, Requester::AHEAD, now_us));
             clock.into_iter().for_each(|clock| self.proposals.push_first(clock));
         }
@@ -254,7 +270,7 @@ impl Writes {
     }
 
     fn take_queued(&mut self) -> impl Iterator<Item = Requester> {
-        self.clock = ClockOperation::default();
+        self.clock = ClockOperation { is_known: self.clock.is_known, ..ClockOperation::default() };
         self.proposals.drain(self.proposals.queue.len()).map(|proposal| proposal.requester)
     }
 }
@@ -450,6 +466,7 @@ mod tests {
     fn a_command_is_preceded_by_one_clock_operation_with_the_latest_time() {
         let machine = StateMachine::new(ringraft_raft::GroupId(0), crate::limits::Limits::default());
         let mut writes = Writes::new(1000);
+        writes.set_time_known(true);
         writes.push(proposal(10));
         assert!(!writes.queue_clock(5, || false, &machine, 1), "a put needs no time");
         writes.push_commands(proposal(10), &machine);

@@ -1,5 +1,5 @@
 //! The keeper thread does a node's blocking housekeeping. It persists the newest topology, the introductions of other
-//! nodes, this node's own admission, the access rights and the audit log. It also reloads the configuration on request
+//! nodes, this node's own admission and drain, the access rights and the audit log. It also reloads the configuration on request
 //! and warns before the certificate expires.
 //!
 //! It communicates through the board and never wakes an executor, so it may wait for a slow disk.
@@ -16,6 +16,7 @@ use tracing::{error, info, warn};
 use super::NodeContext;
 use super::reload::{Reloader, renewal};
 use super::users::UsersKeeper;
+use crate::durable;
 use crate::identity::{finish_introduction, instances};
 use crate::shard::board::Protection;
 use crate::topology::Topology;
@@ -31,10 +32,12 @@ pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader:
         let _ = node.keeper.set(std::thread::current());
         let mut written: Option<Arc<Topology>> = None;
         let (mut failed, mut introductions) = (false, IntroductionsKeeper::default());
+        let mut drain = DrainKeeper::default();
         let (mut certificate, mut users) = (CertificateKeeper::default(), UsersKeeper::default());
         while !done.load(Ordering::Relaxed) {
             std::thread::park_timeout(ROUND);
             introductions.round(&node);
+            drain.round(&node);
             reloader.round(&node);
             reloader.follow_budget(&node);
             certificate.round(&node, reloader.node_id());
@@ -60,6 +63,47 @@ pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader:
         node.audit.end();
     })?;
     Ok(())
+}
+
+/// An empty file in the data directory. While it exists, the node is drained.
+pub(super) const DRAINED: &str = "DRAINED";
+
+/// Keeps a drain over restarts.
+#[derive(Default)]
+struct DrainKeeper {
+    failed: bool,
+}
+
+impl DrainKeeper {
+    fn round(&mut self, node: &NodeContext) {
+        let is_drained = node.board().is_drained;
+        if is_drained == node.board().is_drain_saved {
+            return;
+        }
+        let directory = &node.data_directory;
+        let saved = match is_drained {
+            true => durable::replace(directory, DRAINED, &[]),
+            false => durable::remove(directory, DRAINED),
+        };
+        match &saved {
+            Ok(()) => {
+                node.board().is_drain_saved = is_drained;
+                info!(
+                    "{}",
+                    if is_drained {
+                        "the node is drained: it hands its groups over"
+                    } else {
+                        "the node may lead again"
+                    }
+                );
+            }
+            Err(error) if !self.failed => {
+                warn!(%error, "cannot write the file {DRAINED} in the data directory; trying again")
+            }
+            Err(_) => {}
+        }
+        self.failed = saved.is_err();
+    }
 }
 
 /// The daily warnings start this long before the certificate expires.

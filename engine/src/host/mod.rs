@@ -373,6 +373,8 @@ impl NodeContext {
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
         board.supply_mut().memory_budget_bytes = config.memory_budget_bytes();
+        board.is_drained = data_directory.join(keeper::DRAINED).exists();
+        board.is_drain_saved = board.is_drained;
         let kept = users::kept(config)?;
         if config.tls != Mode::Off {
             board = board.with_users(config.cluster_id.0, kept);

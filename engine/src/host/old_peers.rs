@@ -13,7 +13,7 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use ringraft_net::handshake::{Dialer, HandshakeError};
-use ringraft_net::wire::PROTOCOL_VERSION_BEFORE;
+
 use ringraft_wal::meta::{self, Meta};
 
 use super::{HostError, NodeContext};
@@ -22,6 +22,8 @@ use crate::exit;
 
 /// The only protocol version of the first release.
 const OLD_PROTOCOL: u16 = 3;
+/// A version that all later releases accept from a client.
+const NEXT_PROTOCOL: u16 = 6;
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Fails if a log would be converted although a peer runs that release.
@@ -54,7 +56,7 @@ pub(super) fn check(config: &ValidNodeConfig, node: &NodeContext) -> Result<(), 
 /// A node that requires TLS refuses every version with the same code, so a refusal alone proves nothing.
 fn runs_old_release(address: &str, cluster: [u8; 16]) -> bool {
     let answer = |protocol| greet(address, &Dialer::probe(cluster, protocol));
-    answer(PROTOCOL_VERSION_BEFORE).is_some_and(|answer| answer.is_err_and(|error| error.is_of_version()))
+    answer(NEXT_PROTOCOL).is_some_and(|answer| answer.is_err_and(|error| error.is_of_version()))
         && answer(OLD_PROTOCOL) == Some(Ok(()))
 }
 

@@ -34,6 +34,12 @@ impl DerefMut for AllCounters {
 #[derive(Clone, Debug)]
 pub(crate) struct AddedSample {
     pub(crate) counters: AllCounters,
+    /// How far the time of a log is behind the clocks, at most.
+    pub(crate) log_time_behind_ms: u64,
+    /// Whether the shard would serve clients far worse than other nodes.
+    pub(crate) is_slow: bool,
+    pub(crate) is_drained: bool,
+    pub(crate) needs_operator: bool,
 }
 
 /// Everything that the metrics of a node are made of.
@@ -45,6 +51,11 @@ pub(crate) struct WholeSample {
 }
 
 impl WholeSample {
+    /// The largest of an added number over all shards.
+    pub(super) fn largest_added(&self, number: impl Fn(&AddedSample) -> u64) -> u64 {
+        self.added.iter().map(number).max().unwrap_or(0)
+    }
+
     /// The sum of an added number over all shards.
     pub(super) fn sum_added(&self, number: impl Fn(&AddedSample) -> u64) -> u64 {
         self.added.iter().map(number).sum()

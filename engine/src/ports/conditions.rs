@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use ringraft_net::wire::Condition;
 use ringraft_raft::NodeId;
 
+pub(crate) use super::rules::CLOCKS_APART_MS;
 use super::rules::{self, MajorityClocks};
 
 /// A peer's room and speed count for this long after it may have sent them.
@@ -35,7 +36,7 @@ impl PeerCondition {
     /// The longest that the frame can have been on its way.
     fn delay_us(&self) -> u64 {
         let echo_us = self.condition.echo_us;
-        self.at_us.checked_sub(echo_us).filter(|_| echo_us > 0).unwrap_or(DELAY_US)
+        if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
     }
 
     /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
@@ -48,11 +49,24 @@ impl PeerCondition {
     }
 }
 
+/// What the wall clocks of a group's voters show. If a minority of them is wrong, the true time is between both bounds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct VoterClocks {
+    /// A majority shows this time or a later one.
+    pub(crate) earliest_ms: u64,
+    /// A majority shows this time or an earlier one.
+    pub(crate) latest_ms: u64,
+    /// This node's clock if it is close to `earliest_ms`, because it is known exactly. Else `earliest_ms`.
+    pub(crate) best_ms: u64,
+}
+
 /// What a shard has received from the same shard of the other nodes.
 #[derive(Debug, Default)]
 pub(crate) struct Conditions {
     latest: BTreeMap<NodeId, PeerCondition>,
     now_us: u64,
+    /// This node's wall clock.
+    own_ms: u64,
     /// When the bounds of the agreed time were computed, and what they were then.
     bounds: Option<(u64, MajorityClocks)>,
 }
@@ -98,7 +112,7 @@ impl Conditions {
     /// Takes this node's clocks, and returns the agreed time.
     #[inline]
     pub(crate) fn observe(&mut self, now_us: u64, own_ms: u64) -> u64 {
-        self.now_us = now_us;
+        (self.now_us, self.own_ms) = (now_us, own_ms);
         let agreed = |(at_us, clocks): (u64, MajorityClocks)| {
             let MajorityClocks { earliest_min_ms, latest_min_ms, latest_max_ms } = clocks;
             let [earliest_min_ms, latest_min_ms, latest_max_ms] =
@@ -110,6 +124,26 @@ impl Conditions {
             Some(bounds) if now_us < bounds.0 + BOUNDS_US => agreed(bounds),
             _ => agreed(*self.bounds.insert(self.find_bounds())),
         }
+    }
+
+    /// The clocks of `voters`, of which this node is `me`; `None` while those of a majority are not known.
+    pub(crate) fn of_voters(&self, voters: &[NodeId], me: NodeId) -> Option<VoterClocks> {
+        let bounds = voters.iter().filter_map(|node| match self.latest.get(node) {
+            _ if *node == me => Some((self.own_ms, self.own_ms)),
+            Some(peer) if peer.condition.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
+                Some(peer.clock_ms(self.now_us))
+            }
+            _ => None,
+        });
+        let is_majority = |holds: &dyn Fn((u64, u64)) -> bool| {
+            2 * bounds.clone().filter(|other| holds(*other)).count() > voters.len()
+        };
+        let earliest_ms = bounds.clone().map(|(low, _)| low).filter(|ms| is_majority(&|(low, _)| low >= *ms)).max()?;
+        let latest_ms =
+            bounds.clone().map(|(_, high)| high).filter(|ms| is_majority(&|(_, high)| high <= *ms)).min()?;
+        let (earliest_ms, latest_ms) = rules::clocks_that_count(self.own_ms, (earliest_ms, latest_ms));
+        let best_ms = if self.own_ms.abs_diff(earliest_ms) <= CLOCKS_APART_MS { self.own_ms } else { earliest_ms };
+        Some(VoterClocks { earliest_ms, latest_ms, best_ms })
     }
 
     #[cold]
@@ -155,6 +189,23 @@ mod tests {
         conditions.record(NodeId(2), Condition { echo_us: 99_000_000, ..Condition::UNBOUNDED });
         conditions.record(NodeId(3), Condition { echo_us: 96_000_000, ..Condition::UNBOUNDED });
         assert!(conditions.of(NodeId(2)).is_some() && conditions.of(NodeId(3)).is_none());
+    }
+
+    #[test]
+    fn the_true_time_is_between_the_bounds_of_the_voters_whichever_of_them_are_up() {
+        let bounds = |off_ms: &[i64]| {
+            let mut conditions = Conditions::default();
+            conditions.observe(100_000_000, NOON_MS.strict_add_signed(off_ms[0]));
+            for (node, off_ms) in (2..).zip(&off_ms[1..]) {
+                let unix_ms = NOON_MS.strict_add_signed(*off_ms);
+                conditions.record(NodeId(node), Condition { unix_ms, echo_us: 100_000_000, ..Condition::UNBOUNDED });
+            }
+            let clocks = conditions.of_voters(&[1, 2, 3].map(NodeId), NodeId(1))?;
+            Some([clocks.earliest_ms, clocks.latest_ms].map(|ms| ms.cast_signed() - NOON_MS.cast_signed()))
+        };
+        assert_eq!((bounds(&[DAY_MS, 0, 0]), bounds(&[0, -DAY_MS, 0])), (Some([0, 0]), Some([0, 0])));
+        assert_eq!((bounds(&[DAY_MS, 0]), bounds(&[0, -DAY_MS])), (Some([0, DAY_MS]), Some([-DAY_MS, 0])));
+        assert_eq!(bounds(&[0]), None);
     }
 
     #[test]

@@ -25,7 +25,8 @@ pub enum Fatal {
     /// A leader sent entries that contradict what is committed here: some node has lost or invented a part of its log.
     #[error(
         "leader {leader} of group {group} sent entries from index {index} that contradict what is committed here: \
-         some node has lost or invented a part of its log; nothing was changed, compare the replicas before any restart"
+         the others have lost acknowledged writes, and this node may hold the only copy. It stops, and keeps its log as it is. \
+         See \"A node holds entries that the others have lost\" in troubleshoot.md"
     )]
     Conflict {
         /// The group.

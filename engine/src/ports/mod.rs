@@ -22,6 +22,7 @@ pub(crate) mod room;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod settings;
+pub(crate) mod standings;
 pub(crate) mod storage;
 pub mod views;
 pub mod warnings;

@@ -5,7 +5,6 @@
 //! loss. When a link breaks, its queue is discarded.
 //! Reconnecting and backoff are in `server/dialed.rs`.
 
-use ringraft_net::internal::CONDITIONS_SINCE;
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, Message, NodeId};
@@ -13,6 +12,7 @@ use ringraft_raft::{GroupId, Message, NodeId};
 use super::conditions::Conditions;
 use super::convert;
 use super::heartbeats::HeartbeatBatch;
+use super::standings::Standings;
 
 #[derive(Debug)]
 struct Peer {
@@ -39,14 +39,21 @@ pub struct Peers {
     dropped_before: u64,
     /// What they have told of themselves.
     pub(crate) conditions: Conditions,
+    /// How well they and this shard could lead.
+    pub(crate) standings: Standings,
 }
 
 impl Peers {
     /// Links to `nodes`, `queue_bytes_max` unsent bytes for each.
     #[must_use]
     pub fn new(nodes: impl IntoIterator<Item = NodeId>, queue_bytes_max: usize) -> Self {
-        let mut peers =
-            Self { peers: Vec::new(), queue_bytes_max, dropped_before: 0, conditions: Conditions::default() };
+        let mut peers = Self {
+            peers: Vec::new(),
+            queue_bytes_max,
+            dropped_before: 0,
+            conditions: Conditions::default(),
+            standings: Standings::default(),
+        };
         nodes.into_iter().for_each(|node| peers.add(node));
         peers
     }
@@ -63,6 +70,7 @@ impl Peers {
             std::mem::take(&mut self.peers).into_iter().partition(|peer| nodes.contains(&peer.node));
         self.peers = kept;
         self.conditions.keep(nodes);
+        self.standings.keep(nodes);
         for node in nodes {
             if self.find(*node).is_none() {
                 self.add(*node);
@@ -118,6 +126,11 @@ impl Peers {
     /// Whether `node` is known to understand what the protocol version `since` introduced.
     pub(crate) fn understands(&self, node: NodeId, since: u16) -> bool {
         self.protocol(node) >= Some(since)
+    }
+
+    /// Whether `node` may be given a group for the sake of balance: it is fit, and has had no trouble lately.
+    pub(crate) fn may_get_groups(&self, node: NodeId) -> bool {
+        self.conditions.is_fit(node) && !self.standings.is_on_probation(node)
     }
 
     /// The link to `node` broke.
@@ -232,10 +245,10 @@ impl Peers {
         }
     }
 
-    /// Queues this shard's condition for a peer that understands it.
+    /// Queues this shard's condition.
     pub(crate) fn send_condition(&mut self, to: NodeId, condition: wire::Condition) {
         let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
-        self.send_since(CONDITIONS_SINCE, to, |out| condition.append_frame(out));
+        self.send_since(wire::PROTOCOL_VERSION_BEFORE, to, |out| condition.append_frame(out));
     }
 
     /// Queues a frame that the protocol version `since` introduced, unless the peer may speak an older one.

@@ -6,11 +6,19 @@ mod sound;
 use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::wire::Condition;
 
-pub(crate) use self::sound::MajorityClocks;
+pub(crate) use self::sound::{CLOCKS_APART_MS, MajorityClocks};
 use crate::state_machine::Growth;
 
 pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     if is_active(Mutant::OwnClockBelieved) { own_ms } else { sound::agreed_time(own_ms, clocks) }
+}
+
+pub(crate) fn clocks_that_count(own_ms: u64, of_majority: (u64, u64)) -> (u64, u64) {
+    if is_active(Mutant::OwnClockBelieved) { (own_ms, own_ms) } else { sound::clocks_that_count(own_ms, of_majority) }
+}
+
+pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
+    if is_active(Mutant::FlappingNodePreferred) { 0 } else { sound::next_probation_us(last_us, least_us) }
 }
 
 pub(crate) fn needs_room(growth: Growth) -> bool {

@@ -1,11 +1,11 @@
-//! The rules of room and of clocks, one function each. `planted.rs` breaks them for the simulator.
+//! The rules of room, of clocks and of probation, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_net::wire::Condition;
 
 use crate::state_machine::Growth;
 
 /// Clocks that differ by no more than this agree.
-const CLOCKS_APART_MS: u64 = 250;
+pub(crate) const CLOCKS_APART_MS: u64 = 250;
 
 /// Bounds of the latest and the earliest time that a majority of the clocks can show, whatever this node's clock shows.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +26,17 @@ pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     } else {
         own_ms
     }
+}
+
+/// The time of a log is compared only with what a majority of the clocks shows, never with this node's alone.
+#[inline]
+pub(crate) fn clocks_that_count(_own_ms: u64, of_majority: (u64, u64)) -> (u64, u64) {
+    of_majority
+}
+
+/// A node waits twice as long for groups each time that it has had trouble.
+pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
+    (2 * last_us).max(least_us)
 }
 
 /// Only a write that adds bytes is refused for want of room. The others are the way out (Redis: `denyoom`).

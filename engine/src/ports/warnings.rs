@@ -30,6 +30,8 @@ struct OpenWarning {
     text: String,
     until_us: u64,
     logged_us: Option<u64>,
+    /// It does not end by itself.
+    needs_operator: bool,
 }
 
 /// The warnings of a shard.
@@ -59,7 +61,17 @@ impl Warnings {
     /// Reports something that an operator should see for `lasts_us`.
     pub(crate) fn raise(&mut self, topic: &'static str, text: String, lasts_us: u64) {
         let logged_us = self.open.get(topic).and_then(|open| open.logged_us).filter(|us| self.now_us < us + AGAIN_US);
-        self.open.insert(topic, OpenWarning { text, until_us: self.now_us + lasts_us, logged_us });
+        self.open
+            .insert(topic, OpenWarning { text, until_us: self.now_us + lasts_us, logged_us, needs_operator: false });
+    }
+
+    /// Says that the warning which was just reported keeps a replica from getting back until an operator acts.
+    pub(crate) fn call_operator(&mut self, topic: &str) {
+        self.open.get_mut(topic).into_iter().for_each(|open| open.needs_operator = true);
+    }
+
+    pub(crate) fn needs_operator(&self) -> bool {
+        self.open.values().any(|open| open.needs_operator && self.now_us < open.until_us)
     }
 
     /// Ends a warning at the next tick.

@@ -221,6 +221,9 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             }
         }
         self.stopping = self.stopping.map(|ticks| ticks + 1);
+        if self.stopping > Some(MARK_TICKS) && self.shard.is_drained() {
+            self.shard.close_log();
+        }
         if let Some(count) = self.limits.refused.end_round(now.clock_us) {
             self.tell(Notice::MoreRefused(count));
         }
@@ -263,12 +266,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         self.stopping.is_some()
     }
 
-    /// Whether a stopping shard may end now: it is drained, or the time limit has passed. It waits only `MARK_TICKS`
-    /// for the marks at the end of an idle log.
+    /// Whether a stopping shard may end now: it is drained, or the time limit has passed. It waits only briefly for
+    /// the marks at the end of its log, and after `MARK_TICKS` takes no more entries so that they can be written.
     #[must_use]
     pub fn may_end(&self) -> bool {
         self.stopping.is_some_and(|ticks| {
-            let is_done = self.shard.is_drained() && (self.shard.is_marked() || ticks > MARK_TICKS);
+            let is_done = self.shard.is_drained() && (self.shard.is_marked() || ticks > 3 * MARK_TICKS);
             is_done || ticks > self.local.stop_ticks_max
         })
     }

@@ -180,7 +180,10 @@ impl<'a, D: Disk> Admission<'a, D> {
                 replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, self.io));
             }
             RequestClass::Write => {
-                if self.io.room.spent_bytes >= self.io.room.credit_bytes {
+                // The room of a leader that still replays its log is less than was measured.
+                let backlog_bytes =
+                    if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) };
+                if self.io.room.spent_bytes + backlog_bytes >= self.io.room.credit_bytes {
                     check_room(request, replica, self.settings, self.io)?;
                 }
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
@@ -282,7 +285,9 @@ fn check_room<D: Disk>(
     io: &mut Io<D>,
 ) -> Result<(), NotAdmitted> {
     let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
-    let (reason, message) = match io.room.check(growth, settings.node, voters, &io.peers.conditions, settings.shards) {
+    let checked = io.room.check(growth, settings.node, voters, &io.peers.conditions, settings.shards);
+    // Until the state has caught up, it does not tell what a write adds.
+    let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(NoRoom::Briefly)) {
         Ok(()) => return Ok(()),
         Err(NoRoom::Briefly) => {
             io.counters.overloaded += 1;

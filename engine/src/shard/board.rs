@@ -161,6 +161,9 @@ pub struct NodeBoard {
     reloading: Reloading,
     /// Replaces that of every shard, once the configuration was reloaded.
     pub(crate) tuning: Option<Tuning>,
+    /// Whether an operator has told the node to lead no group, and whether its data directory says so.
+    pub(crate) is_drained: bool,
+    pub(crate) is_drain_saved: bool,
 }
 
 /// Access to a node's board, which may involve a lock.
@@ -193,6 +196,8 @@ impl NodeBoard {
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
             tuning: None,
+            is_drained: false,
+            is_drain_saved: false,
         }
     }
 

@@ -21,6 +21,8 @@ impl<D: Disk> Shard<D> {
     pub fn exchange(&mut self, board: &mut NodeBoard) {
         let is_source = self.settings.shard == 0;
         self.control.read_board(board);
+        board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
+        self.fitness.is_drained = board.is_drained;
         if is_source {
             if let Some(topology) = self.control.lead.read_topology(&mut port!(self)) {
                 self.adopt(Arc::new(topology));

@@ -1,28 +1,32 @@
-//! Tells whether a shard is fit to lead, by comparing its flushes with those of its peers.
+//! Tells whether a shard should lead, by comparing what its clients would get with what other nodes could give.
+//!
+//! A write waits for the leader's flush, and for a round trip to a majority. A shard measures both, whether it leads or
+//! not, so a slow disk, a distant or lossy network and a starved process all show in one number.
 //!
 //! ```text
-//!   fit ── clearly slower than two peers for three seconds ──> slow: it hands its groups over
-//!    ^                                                          │ not slower any more
-//!    └──── well for half a minute, longer after each relapse ── on probation: it gets no groups
+//!   fit ── far slower than two peers for three seconds, or drained ──> it hands its groups over, and gets none
 //! ```
-//! Invariant: only a comparison makes a shard slow, with peers that write about as much. So a cluster that is evenly slow
-//! or merely busy keeps its leaders.
+//! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
+//! its leaders. `ports/standings.rs` keeps a node waiting after its trouble has ended.
 
-use ringraft_net::wire::Condition;
+use ringraft_net::internal::{STANDING_SINCE, Standing};
+use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::port::ShardPort;
-use super::rules;
+use super::rules::{self, WriteCost};
+use crate::group::Group;
 
 /// Report intervals in a row in which a shard must be slower than its peers.
 const SLOW_REPORTS: u32 = 3;
-/// Report intervals for which a shard must be well after it was slow for the first time, and after many relapses.
-const PROBATION_REPORTS: (u32, u32) = (30, 960);
-
 /// Report intervals for which a shard must have room again after its disk was full.
 const FULL_REPORTS: u32 = 5;
+/// The round trips that are measured in a report interval.
+const TRIPS_PER_REPORT: u64 = 4;
+/// A shard that logs this much in a report interval may fill its links itself, so its round trips prove nothing.
+const BUSY_BYTES: u64 = 8 << 20;
 
-/// The speed of a shard's disk.
+/// The speed of a shard's disk and network.
 #[derive(Debug, Default)]
 pub(super) struct Fitness {
     /// The flush that is being timed, and when it began.
@@ -31,10 +35,12 @@ pub(super) struct Fitness {
     flushes: (u64, u64),
     /// The bytes that the log had written when the interval began.
     written_bytes: u64,
+    /// What it was in the last interval.
+    cost: WriteCost,
     slow_reports: u32,
-    probation_reports: u32,
-    /// The length of the latest probation. It shrinks while the shard is well.
-    last_probation_reports: u32,
+    full_reports: u32,
+    /// An operator has told the node to lead no group.
+    pub(super) is_drained: bool,
 }
 
 impl Fitness {
@@ -54,60 +60,122 @@ impl Fitness {
 
     /// The disk is full. Else disks that are all nearly full would pass the groups around.
     pub(super) fn on_full(&mut self) {
-        self.probation_reports = self.probation_reports.max(FULL_REPORTS);
+        self.full_reports = FULL_REPORTS;
     }
 
     pub(super) fn is_slow(&self) -> bool {
         self.slow_reports >= SLOW_REPORTS
     }
 
-    /// Ends an interval: writes its figures into `own`, and compares them with those of the peers.
-    fn judge<'a>(
-        &mut self,
-        own: &mut Condition,
-        peers: impl Iterator<Item = &'a Condition>,
-        written_bytes: u64,
-        now_us: u64,
-    ) {
-        let (count, total_us) = std::mem::take(&mut self.flushes);
-        own.flush_us =
-            total_us.checked_div(count).unwrap_or_else(|| self.timed.map_or(0, |(_, began_us)| now_us - began_us));
-        own.flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
-        let was_slow = self.is_slow();
-        let is_slower = peers.filter(|peer| rules::is_clearly_faster(peer, own)).nth(1).is_some();
-        self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
-        if self.is_slow() {
-            let (least, most) = PROBATION_REPORTS;
-            let is_relapse = !was_slow && self.probation_reports == 0;
-            self.last_probation_reports = (self.last_probation_reports << u32::from(is_relapse)).clamp(least, most);
-            self.probation_reports = self.last_probation_reports;
-        } else if self.probation_reports > 0 {
-            self.probation_reports -= 1;
-        } else {
-            self.last_probation_reports = self.last_probation_reports.saturating_sub(1);
+    /// Whether it is slow, and more by its disk than by its network.
+    pub(super) fn is_disk_slow(&self) -> bool {
+        self.is_slow() && self.cost.flush_us > self.cost.quorum_us
+    }
+
+    fn standing<D: Disk>(&self, has_log: bool, shard: &ShardPort<'_, D>) -> Standing {
+        Standing {
+            asked_us: shard.io.now_us,
+            quorum_us: self.cost.quorum_us,
+            is_answer: false,
+            is_slow: self.is_slow(),
+            has_lost_group: shard.io.peers.standings.has_lost_group(shard.io.now_us),
+            lacks_log: !has_log,
         }
     }
 
-    /// Once a second: finds out whether this shard should lead, and hands its groups over if its disk is slow.
+    /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
+    pub(super) fn ask_peers<D: Disk>(&self, has_log: bool, shard: &mut ShardPort<'_, D>) {
+        let consensus = &shard.settings.consensus;
+        // With the heartbeats, so that an idle shard wakes its peers no more often.
+        let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
+        let period = (shard.settings.reports(1) / TRIPS_PER_REPORT / heartbeat_ticks).max(1) * heartbeat_ticks;
+        if !shard.ticks.is_multiple_of(period) {
+            return;
+        }
+        let (own, peers) = (self.standing(has_log, shard), &mut shard.io.peers);
+        let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
+        let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
+        peers.standings.look(&own, |node| linked.contains(&node), silence_us, own.asked_us);
+        linked.into_iter().for_each(|node| peers.send_since(STANDING_SINCE, node, |out| own.append_frame(out)));
+    }
+
+    /// Takes a peer's standing, and answers it if it is a question.
+    pub(super) fn on_standing<D: Disk>(
+        &self,
+        from: NodeId,
+        told: Standing,
+        has_log: bool,
+        shard: &mut ShardPort<'_, D>,
+    ) {
+        shard.io.peers.standings.record(from, told, shard.io.now_us);
+        if !told.is_answer {
+            let answer = Standing { asked_us: told.asked_us, is_answer: true, ..self.standing(has_log, shard) };
+            shard.io.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
+        }
+    }
+
+    /// Ends an interval, and returns its figures.
+    fn measure<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> WriteCost {
+        let (peers, now_us) = (&shard.io.peers, shard.io.now_us);
+        let (count, total_us) = std::mem::take(&mut self.flushes);
+        let flush_us =
+            total_us.checked_div(count).unwrap_or_else(|| self.timed.map_or(0, |(_, began_us)| now_us - began_us));
+        let written_bytes = shard.io.storage.wal.stats().bytes_written;
+        let flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
+        let is_older = |node| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
+        let mut trips_us: Vec<u64> = shard
+            .settings
+            .others()
+            .map(|node| if is_older(node) { 0 } else { peers.standings.trip_us(node) })
+            .collect();
+        trips_us.sort_unstable();
+        // With this node, so many others are a majority.
+        let needed = trips_us.len().div_ceil(2);
+        let quorum_us = trips_us[..needed].last().copied().filter(|_| flushed_bytes < BUSY_BYTES).unwrap_or(0);
+        WriteCost { quorum_us, flush_us, flushed_bytes }
+    }
+
+    /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
     pub(super) fn update<D: Disk>(&mut self, stalled: bool, shard: &mut ShardPort<'_, D>) {
-        let io = &mut *shard.io;
-        self.judge(&mut io.room.own, io.peers.conditions.all(), io.storage.wal.stats().bytes_written, io.now_us);
+        self.cost = self.measure(shard);
+        let (io, own) = (&mut *shard.io, self.cost);
+        let costs = io.peers.nodes().filter_map(|node| {
+            let (condition, standing) = (io.peers.conditions.of(node)?, io.peers.standings.of(node));
+            let quorum_us = standing.map_or(own.quorum_us, |standing| standing.quorum_us);
+            Some(WriteCost { quorum_us, flush_us: condition.flush_us, flushed_bytes: condition.flushed_bytes })
+        });
+        let is_slower = costs.filter(|peer| rules::is_clearly_faster(peer, &own)).nth(1).is_some();
+        self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
+        self.full_reports = self.full_reports.saturating_sub(1);
+
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-        io.room.own.is_fit = self.probation_reports == 0 && !applies && !stalled;
-        if self.is_slow() {
-            let text = format!(
-                "a flush takes {} ms, far longer than on the other nodes, so this node leads no group that they can lead: check \
-                 its disk, and what else uses it",
-                io.room.own.flush_us / 1_000
-            );
-            io.warnings.state("the speed of the disk", text);
+        let gives_up = self.is_slow() || self.is_drained;
+        (io.room.own.flush_us, io.room.own.flushed_bytes) = (own.flush_us, own.flushed_bytes);
+        io.room.own.is_fit = !gives_up && self.full_reports == 0 && !applies && !stalled;
+        self.warn(shard);
+        if gives_up && shard.groups.iter().any(Group::is_leader) {
             shard.groups.for_each(|group| {
                 if group.is_leader() {
                     group.leadership.on_unfit();
                 }
             });
+        }
+    }
+
+    fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        const RESULT: &str = "far longer than on the other nodes, so this node leads no group that they can lead";
+        let [flush_ms, quorum_ms] = [self.cost.flush_us, self.cost.quorum_us].map(|us| us / 1_000);
+        if self.is_disk_slow() {
+            let text = format!("a flush takes {flush_ms} ms, {RESULT}: check its disk, and what else uses it");
+            shard.io.warnings.state("the speed of the disk", text);
+        } else if self.is_slow() && shard.settings.leader_priority > 0 {
+            let text = format!(
+                "a round trip to a majority takes {quorum_ms} ms, {RESULT}: check its network and its CPU, or set \
+                 leader_priority = 0 if it is meant to be far away"
+            );
+            shard.io.warnings.state("the speed of the network", text);
         }
     }
 }

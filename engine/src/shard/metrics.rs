@@ -18,7 +18,13 @@ impl<D: Disk> Shard<D> {
 
     /// What [`Self::sample`] has no field for.
     pub(super) fn added_sample(&self) -> AddedSample {
-        AddedSample { counters: self.counters() }
+        AddedSample {
+            counters: self.counters(),
+            log_time_behind_ms: self.gauges.behind_ms,
+            is_slow: self.fitness.is_slow(),
+            is_drained: self.fitness.is_drained,
+            needs_operator: self.io.warnings.needs_operator(),
+        }
     }
 
     /// Takes a sample of this shard.
@@ -51,7 +57,7 @@ impl<D: Disk> Shard<D> {
             peer_messages_dropped: io.peers.dropped(),
             topology_epoch: self.settings.topology.epoch(),
             disk_stalled: self.stalled,
-            disk_slow: self.fitness.is_slow(),
+            disk_slow: self.fitness.is_disk_slow(),
             room: self.room_status(),
             damaged_files: scrub::damaged_files(&io.storage).count() as u64,
             repair: self.repair_status().map(|repair| (repair.waits_for.len() as u64, repair.groups_left.len() as u64)),

@@ -39,6 +39,7 @@ mod settings;
 pub mod shutdown;
 pub mod status;
 mod stop;
+mod stragglers;
 pub(crate) mod unpin;
 mod watches;
 
@@ -58,6 +59,7 @@ use self::repair::Repair;
 use self::replicas::Replicas;
 use self::room::Gauges;
 use self::scrub::Scrub;
+use self::stragglers::Stragglers;
 use self::unpin::Shrinking;
 use crate::group::leadership::LeaderChange;
 use crate::metrics::added::AllCounters;
@@ -93,6 +95,7 @@ pub struct Shard<D: Disk> {
     gauges: Gauges,
     shrinking: Shrinking,
     fitness: Fitness,
+    stragglers: Stragglers,
     repair: Repair,
     scrub: Scrub,
     ticks: u64,
@@ -102,6 +105,8 @@ pub struct Shard<D: Disk> {
     read_progress_tick: u64,
     stalled: bool,
     stopping: bool,
+    /// It is about to end, and takes no more entries.
+    is_closed: bool,
     founding: Founding,
     changes: Changes,
     /// Reads the CPU time of the process, only for the status. A simulated host gives none.
@@ -145,6 +150,7 @@ impl<D: Disk> Shard<D> {
             gauges: Gauges::default(),
             shrinking: Shrinking::default(),
             fitness: Fitness::default(),
+            stragglers: Stragglers::default(),
             repair: Repair::default(),
             scrub: Scrub::default(),
             ticks: 0,
@@ -153,6 +159,7 @@ impl<D: Disk> Shard<D> {
             stalled: false,
             cpu_clock: None,
             stopping: false,
+            is_closed: false,
             founding,
             changes: Changes::default(),
         }
@@ -212,8 +219,8 @@ impl<D: Disk> Shard<D> {
         self.changes.take(&port!(self))
     }
 
-    /// Sets the time. Call it before every event, with a time taken after the event's data arrived. Leases and read
-    /// staleness use the monotonic clock, and key expiry the wall clock. None of them works without this call.
+    /// Sets the time. Call it before every event, with a time taken after the event's data arrived. Leases, read
+    /// staleness and times to live use the monotonic clock, and absolute times the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
         self.io.unix_ms = self.io.peers.conditions.observe(self.io.now_us, now.unix_ms);
@@ -231,13 +238,18 @@ impl<D: Disk> Shard<D> {
         self.io.clients.send_late();
         self.run_redis(Redis::tick);
         self.io.storage.wal.tick(&mut self.io.storage.disk);
+        let uncommitted = self.groups.iter().map(|group| (group.id().0, group.core().commit_index() + 1));
+        self.io.storage.wal.note_reach(self.stopping, uncommitted, &mut self.io.storage.disk);
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
         if self.settings.is_report_due(self.ticks) {
             self.fitness.update(self.stalled, &mut port!(self));
             self.gauges.warn_of_room_and_time(&mut port!(self));
             self.gauges.tell_condition(&mut port!(self));
+            self.stragglers.look(&mut port!(self));
+            self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
+        self.fitness.ask_peers(self.repair.has_log(), &mut port!(self));
         self.repair.tick(self.control.reported_topology(&self.settings), &mut port!(self));
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
@@ -291,6 +303,9 @@ impl<D: Disk> Shard<D> {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
         self.gauges.tell_condition_to(node, &mut port!(self));
+        for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
+            group.tell_log_time(node, &mut self.io.peers, self.io.now_us);
+        }
     }
 
     /// The link to `node` broke.

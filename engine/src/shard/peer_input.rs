@@ -38,6 +38,9 @@ impl<D: Disk> Shard<D> {
             if self.founding.is_newcomer() && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
                 continue; // to the other nodes' groups, this node appears to be down
             }
+            if self.is_closed && parsed.kind == FrameKind::Append {
+                continue;
+            }
             self.io.metrics.timeline.caused_by(from.0);
             if parsed.kind == FrameKind::Append {
                 self.redis.note_others(self.io.now_us);
@@ -60,6 +63,12 @@ impl<D: Disk> Shard<D> {
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
             Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
+            Tagged::Standing(standing) => self.fitness.on_standing(from, standing, self.repair.has_log(), shard),
+            Tagged::LogTime(reading) => {
+                shard
+                    .groups
+                    .wake_briefly(GroupId(reading.group), |replica| replica.on_log_time(from, &reading, shard.io));
+            }
         }
         Ok(())
     }

@@ -5,9 +5,10 @@ mod sound;
 
 use ringraft_access::Access;
 use ringraft_mutants::internal::{Mutant, is_active};
-use ringraft_net::wire::{Condition, RepairQuestion};
+use ringraft_net::wire::RepairQuestion;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
+pub(crate) use self::sound::WriteCost;
 use crate::group::Group;
 use crate::ports::clients::{Clients, ConnectionId};
 use crate::ports::views::MembershipView;
@@ -52,11 +53,12 @@ pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<Ent
         .map(|floor| if is_active(Mutant::DroppedWithoutProof) { last } else { floor })
 }
 
-pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
+pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     if is_active(Mutant::SlowWithoutComparison) {
-        return own.flush_us > 25_000;
+        return own.flush_us + own.quorum_us > 25_000;
     }
-    !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, own)
+    let own = WriteCost { quorum_us: if is_active(Mutant::NetworkNotJudged) { 0 } else { own.quorum_us }, ..*own };
+    !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, &own)
 }
 
 pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {

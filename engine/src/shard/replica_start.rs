@@ -77,7 +77,9 @@ pub(super) fn make_group(
         recent_bytes: settings.watches.bytes_of_group(settings.groups, settings.shards),
         live: &settings.live,
     };
-    Ok(Group::new(group, core, machine, snapshot_files, &settings))
+    let mut replica = Group::new(group, core, machine, snapshot_files, &settings);
+    replica.replication.committed_before = found.committed_index();
+    Ok(replica)
 }
 
 /// The members at the start of a log: the group's initial members, or none if this replica was created later.

@@ -26,7 +26,7 @@ const ENTRY_BYTES: u64 = 32;
 const SHRINK_PATIENCE_REPORTS: u64 = 2;
 /// A clock that is off by more than this is reported.
 const CLOCK_OFF_MS: u64 = 1_000;
-/// A time of the log that got ahead is reported for this long.
+/// A time of the log that has left the clocks is reported for this long.
 const AHEAD_REPORTED_US: u64 = 3_600_000_000;
 
 /// The sizes of a shard's groups.
@@ -63,8 +63,9 @@ pub(super) struct Gauges {
     pub(super) trims_until: u64,
     /// How far this node's wall clock is ahead of the agreed time.
     pub(super) clock_off_ms: i64,
-    /// How far the time of a log is ahead of the agreed time, at most.
+    /// How far the time of a log is ahead of the clocks, and behind them, at most.
     pub(super) ahead_ms: u64,
+    pub(super) behind_ms: u64,
     /// The number of applied entries when the groups were measured.
     measured_at: u64,
     /// The last tick at which the log left the data its space.
@@ -84,6 +85,7 @@ impl Default for Gauges {
             connection_bytes: 0,
             clock_off_ms: 0,
             ahead_ms: 0,
+            behind_ms: 0,
             measured_at: 0,
             log_fitted_at: 0,
             told,
@@ -196,7 +198,7 @@ impl Gauges {
 
     /// Once a second: tells the operator what is short, and which clock is wrong.
     pub(super) fn warn_of_room_and_time<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
-        let (own, now, is_first) = (shard.io.room.own, shard.io.now(), shard.settings.shard == 0);
+        let (own, is_first) = (shard.io.room.own, shard.settings.shard == 0);
         let warnings = &mut shard.io.warnings;
         if own.memory_room_bytes <= 0 && is_first {
             warnings.state("memory", room::out_of_memory(shard.settings.node, &own));
@@ -212,21 +214,24 @@ impl Gauges {
         if self.clock_off_ms.unsigned_abs() > CLOCK_OFF_MS && is_first {
             let side = if self.clock_off_ms > 0 { "ahead of" } else { "behind" };
             let seconds = self.clock_off_ms.unsigned_abs() / 1_000;
-            let text =
-                format!("the clock of this node is {seconds} s {side} the others, so keys expire by theirs: set it");
+            let text = format!("the clock of this node is {seconds} s {side} the others, which overrule it: set it");
             warnings.state("the clock", text);
         }
-        let states = || shard.groups.iter().map(|group| &group.state);
-        let unrecorded = states().filter_map(|state| state.unrecorded_ahead_ms(now)).max().filter(|ms| *ms > 0);
-        let ahead_ms = states().map(|state| state.machine().ahead_ms()).chain(unrecorded).max().unwrap_or(0);
-        if std::mem::replace(&mut self.ahead_ms, ahead_ms) + CLOCK_OFF_MS < ahead_ms {
+        let offsets = || shard.groups.iter().map(|group| group.state.machine().offsets().absolute_ms);
+        let ahead_ms = offsets().max().unwrap_or(0).max(0).unsigned_abs();
+        let behind_ms = offsets().min().unwrap_or(0).min(0).unsigned_abs();
+        let (before_ms, off_ms) = (self.ahead_ms.max(self.behind_ms), ahead_ms.max(behind_ms));
+        (self.ahead_ms, self.behind_ms) = (ahead_ms, behind_ms);
+        if before_ms + CLOCK_OFF_MS < off_ms {
+            let (side, cause) =
+                if ahead_ms > behind_ms { ("ahead of", "were set back") } else { ("behind", "have jumped ahead") };
             let text = format!(
-                "the time of the log is {} s ahead of the clocks: they were set back, or are behind now. Keys may have expired \
-                 early. Check the clocks; nothing else is needed once all nodes run this release",
-                ahead_ms / 1_000
+                "the time of the log is {} s {side} the clocks, because they {cause}. Times to live keep their length. Check \
+                 the clocks; nothing else is needed",
+                off_ms / 1_000
             );
             warnings.raise("the time of the log", text, AHEAD_REPORTED_US);
-        } else if ahead_ms == 0 {
+        } else if off_ms == 0 {
             warnings.end("the time of the log");
         }
     }

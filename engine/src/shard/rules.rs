@@ -1,7 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
-use ringraft_net::wire::{Condition, RepairQuestion};
+use ringraft_net::wire::RepairQuestion;
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore};
 
 use crate::group::Group;
@@ -59,10 +59,22 @@ pub(crate) fn vote_floor_after_drop(last: EntryId, proof: EntryId) -> Option<Ent
     (last <= proof).then_some(proof)
 }
 
-/// A peer is clearly faster if its flushes take a quarter of the time and 25 ms less, although it writes about as much.
+/// What a write waits for if a shard leads.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct WriteCost {
+    pub(crate) quorum_us: u64,
+    pub(crate) flush_us: u64,
+    /// The load under which the flushes were timed.
+    pub(crate) flushed_bytes: u64,
+}
+
+/// A peer is clearly faster if a write there takes a quarter of the time and 25 ms less. Flushes count only if the peer
+/// writes about as much.
 #[inline]
-pub(crate) fn is_clearly_faster(peer: &Condition, own: &Condition) -> bool {
-    peer.flushed_bytes > own.flushed_bytes / 2 && own.flush_us > peer.flush_us.saturating_mul(4).saturating_add(25_000)
+pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
+    let counts_flushes = peer.flushed_bytes > own.flushed_bytes / 2;
+    let write_us = |cost: &WriteCost| cost.quorum_us.saturating_add(if counts_flushes { cost.flush_us } else { 0 });
+    write_us(own) > write_us(peer).saturating_mul(4).saturating_add(25_000)
 }
 
 /// The limits of a log follow its volume, whatever the settings allow. A 32nd of it is left to other files, at most 1 GiB.

@@ -12,6 +12,7 @@ use crate::metrics::counters::{Counters, LatencyStatus, RoomStatus, WalStatus};
 use crate::ports::losses::LossStatus;
 pub use crate::ports::views::{FollowerStatus, GroupStatus};
 use crate::ports::warnings::WarningLine;
+use crate::topology::{CONTROL_VOTERS_MAX, NodeState};
 
 /// The state of one shard.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -93,6 +94,16 @@ struct HostedStatus {
     counters: AllCounters,
     /// The CPU time of the node's process since its start, all shards together.
     process_cpu_us: Option<u64>,
+    /// See [`Shard::is_slow`].
+    slow: bool,
+    /// An operator has told the node to lead no group, and a restart keeps that.
+    drained: bool,
+    /// See [`Shard::needs_operator`].
+    needs_operator: bool,
+    /// The nodes that are getting their first data.
+    joining_nodes: Vec<u64>,
+    /// The voters that every group has at least, once it is where it should be.
+    voters_wanted: usize,
 }
 
 impl<D: Disk> Shard<D> {
@@ -136,7 +147,7 @@ impl<D: Disk> Shard<D> {
             losses: self.io.losses.latest(),
             clients: self.io.clients.open_count(),
             disk_stalled: self.stalled,
-            disk_slow: self.fitness.is_slow(),
+            disk_slow: self.fitness.is_disk_slow(),
             room: self.room_status(),
             damaged_files: scrub::damaged_files(&self.io.storage).collect(),
             repair: self.repair_status(),
@@ -159,7 +170,21 @@ impl<D: Disk> Shard<D> {
     /// Whether its flushes are far slower than those of the other nodes.
     #[must_use]
     pub fn is_disk_slow(&self) -> bool {
+        self.fitness.is_disk_slow()
+    }
+
+    /// Whether its disk and network together are far slower than those of the other nodes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_slow(&self) -> bool {
         self.fitness.is_slow()
+    }
+
+    /// Whether one of its warnings keeps a replica from getting back until an operator acts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_operator(&self) -> bool {
+        self.io.warnings.needs_operator()
     }
 
     /// The room of this shard and its node, as of the last tick.
@@ -227,7 +252,19 @@ impl<D: Disk> Shard<D> {
         let Ok(Value::Object(mut shard)) = serde_json::to_value(frozen) else { unreachable!("a struct is an object") };
         shard.retain(|key, _| !["groups", "counters"].contains(&key.as_str()));
         let process_cpu_us = self.cpu_clock.map(|read| read());
-        let status = HostedStatus { shard, groups, counters: self.counters(), process_cpu_us };
+        let (topology, nodes) = (&self.settings.topology, self.settings.topology.nodes().iter());
+        let staying = nodes.clone().filter(|node| node.is_placeable()).count();
+        let status = HostedStatus {
+            shard,
+            groups,
+            counters: self.counters(),
+            process_cpu_us,
+            slow: self.is_slow(),
+            drained: self.control.is_drain_saved,
+            needs_operator: self.needs_operator(),
+            joining_nodes: nodes.filter(|node| node.state == NodeState::Joining).map(|node| node.id.0).collect(),
+            voters_wanted: staying.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX),
+        };
         serde_json::to_string(&status).unwrap_or_else(|error| error_json(&error.to_string()))
     }
 

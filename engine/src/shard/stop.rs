@@ -34,10 +34,15 @@ impl<D: Disk> Shard<D> {
         is_answered && handed_over && self.io.storage.wal.durable_sequence() >= self.io.storage.wal.accepted_sequence()
     }
 
-    /// Whether the end of the log has all of its durability marks. This never happens while the log is still being
-    /// written, as a follower's is while its leader sends entries.
+    /// Takes no more entries from leaders, so that the end of the log can be marked.
+    pub(crate) fn close_log(&mut self) {
+        self.is_closed = true;
+    }
+
+    /// Whether the end of the log has all of its durability marks, and is noted outside it. This never happens while the
+    /// log is still being written, as a follower's is while it takes entries.
     #[must_use]
     pub fn is_marked(&self) -> bool {
-        !self.io.storage.wal.wants_mark()
+        !self.io.storage.wal.wants_mark() && self.io.storage.wal.is_reach_noted()
     }
 }

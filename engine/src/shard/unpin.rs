@@ -8,7 +8,8 @@
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
 //!
 //! Invariants: no group writes its state more often than `snapshot_state_percent` implies, unless disk space requires
-//! it. Entries that leaders retain for other members are released first.
+//! it. Entries that leaders retain for other members are released first. For a member that recovers from a snapshot
+//! they stay beyond the settings, until half of the space for the log is taken.
 
 use ringraft_net::wire::Condition;
 use ringraft_raft::GroupId;
@@ -57,6 +58,10 @@ impl Shrinking {
             || shard.io.storage.wal.retiring().is_some();
         let is_long =
             log.segments as u32 > limits.files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
+        // The entries of a long log take memory too.
+        let spares_recovery = !is_long
+            && log.segments as u32 <= shard.io.storage.wal.config().segments_max / 2
+            && shard.io.room.own.memory_room_bytes > 0;
         if log.segments > 1
             && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard))
         {
@@ -65,7 +70,7 @@ impl Shrinking {
                 let applied = group.state.last_applied();
                 if is_urgent {
                     group.snapshots.release(applied.min(end - 1));
-                } else {
+                } else if !(spares_recovery && group.snapshots.keep_log_for_recovery()) {
                     group.snapshots.unpin(&mut group.replication, applied, &mut shard.io.storage);
                 }
             }

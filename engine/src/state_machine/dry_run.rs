@@ -5,12 +5,13 @@
 //! ```
 //! Several scripts can share a dry run. Each sees what those before it have kept.
 //! Invariant: a request built from [`DryRun::finish`] has the effect of the kept commands, or no effect: it first checks
-//! the version of every key that any command touched.
+//! the version of every key that any command touched. A time to live stays relative in it, so that no change of the
+//! clocks before the request is applied can shorten it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_net::redis::commands::Verb;
-use ringraft_net::redis::{Version, commands, reply};
+use ringraft_net::redis::{Version, commands, reply, strings};
 use ringraft_net::slots;
 use ringraft_net::wire::Operation;
 
@@ -41,6 +42,8 @@ pub struct DryRun<'a> {
     seen: BTreeMap<Vec<u8>, u64>,
     /// The keys that the present script has touched, and what those were that it may have changed.
     pre_images: BTreeMap<Vec<u8>, Option<PreImage>>,
+    /// The keys for which the present script has named an absolute time.
+    absolute: BTreeSet<Vec<u8>>,
     /// The changes of the scripts before it.
     writes: Vec<Operation>,
     /// The bytes of the values in `writes`.
@@ -51,7 +54,7 @@ pub struct DryRun<'a> {
 }
 
 impl StateMachine {
-    /// Starts a dry run of commands on the keys of one slot. `now_ms` is the wall-clock time.
+    /// Starts a dry run of commands on the keys of one slot. `now_ms` is the time of the log now.
     #[must_use]
     pub fn dry_run(&self, slot: u16, now_ms: u64) -> DryRun<'_> {
         let mut copies = Store::new();
@@ -59,8 +62,19 @@ impl StateMachine {
         if let Some(ahead) = self.store.get(AHEAD_KEY) {
             copies.put(AHEAD_KEY, ahead, 0);
         }
-        let (seen, pre_images, writes) = Default::default();
-        DryRun { machine: self, copies, seen, pre_images, writes, value_bytes: 0, slot, changes: 0, written_bytes: 0 }
+        let (seen, pre_images, absolute, writes) = Default::default();
+        DryRun {
+            machine: self,
+            copies,
+            seen,
+            pre_images,
+            absolute,
+            writes,
+            value_bytes: 0,
+            slot,
+            changes: 0,
+            written_bytes: 0,
+        }
     }
 }
 
@@ -82,6 +96,9 @@ impl DryRun<'_> {
             return Err("ERR This Redis command is not allowed from script");
         }
         let limits = &self.machine.wire_limits;
+        let is_option = |word: &[u8]| word.eq_ignore_ascii_case(b"EXAT") || word.eq_ignore_ascii_case(b"PXAT");
+        let names_time = matches!(command.verb, Verb::ExpireAt | Verb::PExpireAt)
+            || strings(text).into_iter().flatten().skip(2).any(is_option);
         for key in commands::keys(text) {
             if slots::slot(key) != self.slot {
                 return Err("ERR Script attempted to access a non local key in a cluster node");
@@ -96,6 +113,7 @@ impl DryRun<'_> {
                 // A key that is due has no version: the log gets the time before it gets this request.
                 self.seen.insert(key.to_vec(), self.copies.version(key));
             }
+            self.absolute.extend(names_time.then(|| key.to_vec()));
             let pre_image = self.pre_images.entry(key.to_vec()).or_default();
             if !command.reads() && pre_image.is_none() {
                 let content = self.copies.item(key).map_or(Content::lasting(&[]), |item| item.content());
@@ -154,11 +172,20 @@ impl DryRun<'_> {
                 continue;
             };
             value_bytes += value.len();
-            writes.push(match expires_ms.map(|time| time.saturating_sub(self.copies.ahead_ms()).max(1)) {
+            let set_with = |option: &[u8], ms: u64| {
+                Operation::command(&[b"SET", key, value, option, ms.max(1).to_string().as_bytes()])
+            };
+            let before_ms = self.pre_images[key].as_ref().and_then(|before| before.expires_ms);
+            writes.push(match expires_ms {
                 None => Operation::command(&[b"SET", key, value]),
-                Some(time) => Operation::command(&[b"SET", key, value, b"PXAT", time.to_string().as_bytes()]),
+                Some(_) if expires_ms == before_ms => Operation::command(&[b"SET", key, value, b"KEEPTTL"]),
+                Some(due_ms) if self.absolute.contains(key) => {
+                    set_with(b"PXAT", self.copies.offsets().to_clocks(due_ms))
+                }
+                Some(due_ms) => set_with(b"PX", due_ms - self.copies.now_ms()),
             });
         }
+        self.absolute.clear();
         (self.writes, self.value_bytes) = (writes, value_bytes);
         self.pre_images.clear();
     }
@@ -200,6 +227,20 @@ mod tests {
     }
 
     #[test]
+    fn a_time_is_logged_in_the_form_in_which_the_script_gave_it() {
+        let mut machine = StateMachine::new(GroupId(0), Limits::default());
+        machine.store.set(b"a", Content { value: b"1", expires_ms: Some(9_000) }, 7);
+        for (line, logged) in
+            [("INCR a", "2 KEEPTTL"), ("PEXPIRE a 700", "1 PX 700"), ("SET a 3 pxat 7000", "3 PXAT 7000")]
+        {
+            let mut run = machine.dry_run(slots::slot(b"a"), 5_000);
+            call(&mut run, line);
+            let words: Vec<&[u8]> = ["SET", "a"].into_iter().chain(logged.split(' ')).map(str::as_bytes).collect();
+            assert_eq!(run.finish().unwrap().last(), Some(&Operation::command(&words)), "{line}");
+        }
+    }
+
+    #[test]
     fn commands_see_each_other_and_nobody_else_sees_them() {
         let mut machine = StateMachine::new(GroupId(0), Limits::default());
         machine.store.put(b"a", b"1", 7);
@@ -225,8 +266,7 @@ mod tests {
                 other => panic!("{other:?}"),
             })
             .collect();
-        let expected =
-            ["a 7", "{a}gone 8", "{a}new 0", "{a}none 0", "SET a 2", "DEL {a}gone", "SET {a}new x PXAT 6000"];
+        let expected = ["a 7", "{a}gone 8", "{a}new 0", "{a}none 0", "SET a 2", "DEL {a}gone", "SET {a}new x PX 1000"];
         assert_eq!(lines, expected);
         assert_eq!(machine.get(b"a"), Some(&b"1"[..]));
         assert!(machine.dry_run(0, 0).finish().unwrap().is_empty());

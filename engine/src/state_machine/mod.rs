@@ -16,6 +16,7 @@ mod commands;
 mod digest;
 mod dry_run;
 mod growth;
+mod offsets;
 mod prefetch;
 mod recent;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
@@ -34,6 +35,7 @@ use self::commands::{Keyspace, KeyspaceView};
 pub use self::digest::StateDigest;
 pub use self::dry_run::DryRun;
 pub(crate) use self::growth::Growth;
+pub(crate) use self::offsets::Offsets;
 use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
@@ -60,7 +62,7 @@ pub const TOPOLOGY_KEY: &[u8] = b"\0ringraft/topology";
 /// Group 0 stores the users and roles under this key, once any exist.
 pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 
-/// A group whose time of the log is ahead of the clocks stores the difference under this key, in milliseconds as a `u64`.
+/// A group whose time of the log differs from the clocks stores its [`Offsets`] under this key.
 pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
 
 /// The keys of the cluster that stay when the others go.
@@ -396,10 +398,10 @@ impl StateMachine {
         self.store.now_ms()
     }
 
-    /// How far the time of the log is known to be ahead of the clocks. Commands add it to the times that clients give.
+    /// How the time of the log is known to differ from the clocks.
     #[inline]
-    pub(crate) fn ahead_ms(&self) -> u64 {
-        self.store.ahead_ms()
+    pub(crate) fn offsets(&self) -> Offsets {
+        self.store.offsets()
     }
 
     /// Whether a read may return a key that has expired by `unix_ms` but not yet by the time of the log.

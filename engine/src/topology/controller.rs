@@ -60,7 +60,7 @@ pub struct LiveNode {
 /// Limits on one plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlanBounds {
-    /// Groups on the move at once, group 0 not counted.
+    /// Groups on the move at once, group 0 not counted. As many may move off leaving nodes that are dead or behind.
     pub moves_max: usize,
     /// Transfers of leadership in one plan.
     pub transfers_max: usize,
@@ -89,7 +89,18 @@ pub struct ControllerPlan {
 /// Plans the next step. The order of reports and of nodes alive does not matter.
 #[must_use]
 pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> ControllerPlan {
-    let view = ControllerView::new(topology, reports, alive);
+    plan_around(topology, reports, alive, &[], bounds)
+}
+
+/// Like [`plan`], but the nodes in `unfit` get no groups to lead.
+pub(crate) fn plan_around(
+    topology: &Topology,
+    reports: &[GroupReport],
+    alive: &[LiveNode],
+    unfit: &[NodeId],
+    bounds: PlanBounds,
+) -> ControllerPlan {
+    let view = ControllerView::new(topology, reports, alive, unfit);
     let mut next = topology.clone();
     view.activate(&mut next);
     view.let_go(&mut next);
@@ -108,10 +119,11 @@ struct ControllerView<'a> {
     /// The report of each group; `None` if there is no current one.
     reports: Vec<Option<&'a GroupReport>>,
     alive: &'a [LiveNode],
+    unfit: &'a [NodeId],
 }
 
 impl<'a> ControllerView<'a> {
-    fn new(topology: &'a Topology, reports: &'a [GroupReport], alive: &'a [LiveNode]) -> Self {
+    fn new(topology: &'a Topology, reports: &'a [GroupReport], alive: &'a [LiveNode], unfit: &'a [NodeId]) -> Self {
         let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
         for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
             let Some(place) = known.get_mut(report.group.0 as usize) else { continue };
@@ -119,7 +131,7 @@ impl<'a> ControllerView<'a> {
                 *place = Some(report);
             }
         }
-        Self { topology, reports: known, alive }
+        Self { topology, reports: known, alive, unfit }
     }
 
     fn groups(&self) -> impl Iterator<Item = GroupId> + use<> {
@@ -196,21 +208,34 @@ impl<'a> ControllerView<'a> {
         let wanted = self.topology.placements_of_ring(self.topology.groups());
         let (draining, others): (Vec<GroupId>, Vec<GroupId>) =
             self.groups().partition(|group| self.is_draining(*group));
-        let moving = self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group)).count();
-        let mut room = moves_max.saturating_sub(moving);
+        let moving = || self.groups().filter(|group| *group != CONTROL_GROUP && !self.is_settled(*group));
+        let mut room = moves_max.saturating_sub(moving().count());
+        // Other moves may wait for a repair, and a repair waits until the leaving nodes that do not answer are removed.
+        let mut room_to_release =
+            moves_max.saturating_sub(moving().filter(|group| self.holds_absent_leaver(*group)).count());
         for group in draining.into_iter().chain(others) {
             let target = &wanted[group.0 as usize];
             if *target == self.topology.replicas(group) || !self.may_place(group, target) {
                 continue;
             }
             if self.is_settled(group) && group != CONTROL_GROUP {
-                if room == 0 {
+                let releases = self.holds_absent_leaver(group);
+                if room == 0 && !(releases && room_to_release > 0) {
                     continue;
                 }
-                room -= 1;
+                room = room.saturating_sub(1);
+                room_to_release = room_to_release.saturating_sub(usize::from(releases));
             }
             next.placements[group.0 as usize].clone_from(target);
         }
+    }
+
+    /// Whether a member of a group is leaving, and is dead or behind. A group without a report may have one.
+    fn holds_absent_leaver(&self, group: GroupId) -> bool {
+        self.report(group).is_none_or(|report| {
+            let is_absent = |node: NodeId| !self.is_alive(node) || !report.has_caught_up(node);
+            report.membership.members().into_iter().any(|node| self.is_leaving(node) && is_absent(node))
+        })
     }
 
     /// Whether a group's target includes a leaving node.
@@ -239,10 +264,10 @@ impl<'a> ControllerView<'a> {
                 None => leaders.count_unknown(),
             }
         }
-        let (unfit, others): (Vec<&GroupReport>, _) =
+        let (misled, others): (Vec<&GroupReport>, _) =
             known.iter().partition(|report| self.is_leaving(report.leader) || self.is_outranked(report));
         let mut transfers = Vec::new();
-        for report in unfit {
+        for report in misled {
             if let Some(to) = leaders.least(self.candidates(report)).filter(|_| transfers.len() < transfers_max) {
                 leaders.count(to);
                 transfers.push(PlannedTransfer { group: report.group, from: report.leader, to });
@@ -271,13 +296,18 @@ impl<'a> ControllerView<'a> {
         self.is_settled(report.group) && self.priority(report.leader).zip(best).is_some_and(|(own, best)| own < best)
     }
 
-    /// The candidates for leading a group: its live voters that have caught up. Nodes that stay are preferred, and then
+    /// The candidates for leading a group: its live, fit voters that have caught up. Nodes that stay are preferred, and then
     /// only those with the highest priority remain.
     fn candidates(&self, report: &GroupReport) -> Vec<NodeId> {
         if report.membership.is_joint() {
             return Vec::new();
         }
-        let voters = report.membership.voters().iter().copied();
+        let voters = report
+            .membership
+            .voters()
+            .iter()
+            .copied()
+            .filter(|node| *node == report.leader || !self.unfit.contains(node));
         let able: Vec<NodeId> = voters.filter(|node| self.is_alive(*node) && report.has_caught_up(*node)).collect();
         let target = self.topology.replicas(report.group);
         let staying: Vec<NodeId> =

@@ -29,6 +29,7 @@ mod valid;
 
 pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
+pub(crate) use controller::plan_around;
 pub use controller::{ControllerPlan, GroupReport, LiveNode, PlanBounds, PlannedTransfer, plan};
 use ring::Ring;
 pub use valid::{

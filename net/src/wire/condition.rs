@@ -1,6 +1,6 @@
 //! The condition of a shard, which it tells the same shard of every other node: its clock, its room and its disk's speed.
 //!
-//! It is the head of a `Report` frame whose correlation is [`CONDITION`], and goes only over links of protocol 7.
+//! It is the head of a `Report` frame whose correlation is [`CONDITION`].
 //! It is soft state: the safety of a log never depends on it.
 
 use rkyv::{Archive, Deserialize, Serialize};

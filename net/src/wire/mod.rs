@@ -20,6 +20,7 @@
 //! | `Report` | archive | | [`view_report`] | [`Report::append_frame`] |
 //! | `Report` of a repair | archive | | [`view_repair_question`], [`view_repair_answer`] | [`RepairQuestion::append_frame`], [`RepairAnswer::append_frame`] |
 //! | `Report` with correlation 1 | archive, 73 bytes | | [`view_condition`] | [`Condition::append_frame`] |
+//! | `Report` with correlation 4 or 5 | archive, 20 or 23 bytes | | `standing.rs` | `standing.rs` |
 //! | `TransferWish` | archive, 12 bytes | | [`view_transfer_wish`] | [`TransferWish::append_frame`] |
 //! | `Heartbeats` | archive | | [`view_heartbeats`] | [`HeartbeatsRef::append_frame`] |
 //! | `HeartbeatAnswers` | archive | | [`view_heartbeat_answers`] | [`HeartbeatAnswersRef::append_frame`] |
@@ -43,6 +44,7 @@ mod reply;
 mod report;
 mod request;
 mod session;
+pub(crate) mod standing;
 pub(crate) mod tagged;
 mod watch;
 

@@ -12,10 +12,10 @@ use crate::slots;
 use rkyv::{Archive, Deserialize, Serialize};
 
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
-pub const PROTOCOL_VERSION: u16 = 7;
+pub const PROTOCOL_VERSION: u16 = 8;
 
 /// The oldest version that is spoken with other nodes, so that rolling upgrades work.
-pub const PROTOCOL_VERSION_BEFORE: u16 = 6;
+pub const PROTOCOL_VERSION_BEFORE: u16 = 7;
 
 /// The version that clients offer: the oldest that nodes accept. It does not limit what a client sends.
 pub const CLIENT_PROTOCOL_VERSION: u16 = 3;

@@ -10,13 +10,10 @@ use super::repair::{
     REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
 };
 use super::report::{Report, view_report};
+use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_time, view_standing};
 use crate::frame::Frame;
 
 const REPORT: u32 = 0;
-
-/// The peer protocol version that introduced conditions, the questions and answers of a repair, and the key
-/// `\0ringraft/ahead`.
-pub const CONDITIONS_SINCE: u16 = 7;
 
 /// The content of a `Report` frame.
 #[derive(Debug, PartialEq, Eq)]
@@ -29,6 +26,10 @@ pub enum Tagged {
     RepairQuestion(RepairQuestion),
     /// What it may have promised.
     RepairAnswer(RepairAnswer),
+    /// How well a shard could lead.
+    Standing(Standing),
+    /// The time of the log of a group.
+    LogTime(LogTimeReading),
 }
 
 impl Tagged {
@@ -42,6 +43,8 @@ impl Tagged {
             CONDITION => view_condition(frame.head).map(Self::Condition),
             REPAIR_QUESTION => view_repair_question(frame.head).map(Self::RepairQuestion),
             REPAIR_ANSWER => view_repair_answer(frame.head).map(Self::RepairAnswer),
+            STANDING => view_standing(frame.head).map(Self::Standing),
+            LOG_TIME => view_log_time(frame.head).map(Self::LogTime),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

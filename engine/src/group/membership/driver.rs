@@ -16,7 +16,7 @@
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{Membership, NodeId, RaftCore, Role};
 
-use super::plan::{MembershipStep, Target, next_step};
+use super::plan::{MembershipStep, Target, next_step, without_absent};
 use crate::group::apply::AppliedState;
 use crate::group::leadership::successors;
 use crate::group::rules;
@@ -112,6 +112,11 @@ impl MembershipDriver {
         matches!(self.stage, ChangeStage::Idle | ChangeStage::Settled)
     }
 
+    /// Whether this leader has asked another node to lead, because it is to leave the group.
+    pub(in crate::group) fn is_handing_over(&self) -> bool {
+        self.handovers > 0
+    }
+
     pub(in crate::group) fn on_elected(&mut self) {
         (self.stage, self.handovers) = (ChangeStage::Idle, 0);
     }
@@ -140,7 +145,9 @@ impl MembershipDriver {
                 Some(_) => {
                     let has_caught_up = |node| core.has_caught_up(node, self.catch_up_bytes);
                     let step = next_step(core.membership(), target, core.config().id, has_caught_up);
-                    self.start(step, core, peers)
+                    let around =
+                        (step == MembershipStep::CatchUp).then(|| around_repair(target, core, peers, has_caught_up));
+                    self.start(around.flatten().map_or(step, MembershipStep::Propose), core, peers)
                 }
             },
         };
@@ -177,6 +184,21 @@ impl MembershipDriver {
         self.handovers += 1;
         core.transfer_leadership(to).is_ok()
     }
+}
+
+/// The configuration without the absent voters, if a voter of the target waits for them in a repair.
+fn around_repair(
+    target: &Target,
+    core: &RaftCore,
+    peers: &Peers,
+    has_caught_up: impl Fn(NodeId) -> bool,
+) -> Option<Membership> {
+    if !rules::drops_absent_voters_first(target.voters().iter().any(|node| peers.standings.lacks_log(*node))) {
+        return None;
+    }
+    let is_current = |node| node == core.config().id || has_caught_up(node);
+    let is_absent = |node| !is_current(node) && peers.standings.of(node).is_none_or(|standing| standing.lacks_log);
+    without_absent(core.membership(), target, is_absent, is_current)
 }
 
 /// A future voter that has no room for the group. A learner may hold it already.

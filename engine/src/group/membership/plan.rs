@@ -12,8 +12,8 @@
 //!      v                                                          {3,4,5}
 //! ```
 //! Invariants: every step is allowed from where it starts. From any configuration that is not joint, the steps reach the
-//! target and then stop. The voters change only to those of the target, so the next leader can continue an interrupted
-//! change. `driver.rs` carries the steps out.
+//! target and then stop. A step depends on no earlier one, so the next leader can continue an interrupted change.
+//! `driver.rs` carries the steps out.
 
 use ringraft_raft::{Membership, NodeId};
 
@@ -143,6 +143,20 @@ pub(crate) fn next_step(
     }
 }
 
+/// The step that drops the absent voters which the target does not have, before the new ones have caught up. A new voter
+/// that repairs its log needs it: it takes no replica until the absent nodes have answered or were removed.
+pub(crate) fn without_absent(
+    membership: &Membership,
+    target: &Target,
+    is_absent: impl Fn(NodeId) -> bool,
+    is_current: impl Fn(NodeId) -> bool,
+) -> Option<Membership> {
+    let staying: Vec<NodeId> =
+        membership.voters().iter().copied().filter(|node| target.is_voter(*node) || !is_absent(*node)).collect();
+    let is_possible = staying != membership.voters() && Membership::new(staying.clone()).has_quorum(is_current);
+    is_possible.then(|| membership.enter_joint(staying, membership.learners().to_vec()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -199,6 +213,16 @@ mod tests {
         let members = members(&[1, 2, 3], &[], &[]);
         assert_eq!(next_step(&members, &target, NodeId(1), |node| node.0 == 2), MembershipStep::CatchUp);
         assert!(matches!(next_step(&members, &target, NodeId(1), |_| true), MembershipStep::HandOver { .. }));
+    }
+
+    #[test]
+    fn only_an_absent_voter_outside_the_target_goes_first_and_only_if_the_rest_answer() {
+        let (waiting, target) = (members(&[1, 2, 3], &[], &[4]), target(&[1, 2, 4], &[]));
+        let step = |absent: u64, current: u64| {
+            without_absent(&waiting, &target, |node| node.0 == absent, |node| node.0 <= current)
+        };
+        assert_eq!(step(3, 2), Some(members(&[1, 2], &[1, 2, 3], &[4])));
+        assert_eq!((step(2, 3), step(3, 1)), (None, None));
     }
 
     #[test]

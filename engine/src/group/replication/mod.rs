@@ -89,6 +89,8 @@ pub(crate) struct Replication {
     /// One for each follower that this replica has sent entries to.
     backlogs: Vec<Backlog>,
     checked: CheckedRecords,
+    /// The entries up to this one were known to be committed before this process started.
+    pub(crate) committed_before: Index,
 }
 
 impl Replication {
@@ -103,6 +105,7 @@ impl Replication {
             installing: None,
             backlogs: Vec::new(),
             checked: CheckedRecords::default(),
+            committed_before: 0,
         }
     }
 
@@ -200,12 +203,37 @@ impl Replication {
         Ok(requests)
     }
 
+    /// Compares entries of the leader of `term` with those that are known to be committed here, also from before a restart.
+    ///
+    /// # Errors
+    /// They differ. The node stops, so that its log stays as it is.
+    pub(super) fn check_committed(
+        &self,
+        from: NodeId,
+        term: Term,
+        entries: impl IntoIterator<Item = EntryId>,
+    ) -> Result<(), Fatal> {
+        let committed = self.committed_before.max(self.core.commit_index());
+        let differs = |entry: &EntryId| {
+            entry.index <= committed && self.core.term_at(entry.index).is_some_and(|own| own != entry.term)
+        };
+        match entries.into_iter().filter(|_| term >= self.core.term()).find(differs) {
+            Some(entry) => Err(Fatal::Conflict { group: self.group.0, leader: from.0, index: entry.index }),
+            None => Ok(()),
+        }
+    }
+
     /// Gives the checked records to the core. Returns the offset of the first record that is new to the log, if any.
     ///
     /// # Errors
     /// The entries contradict committed ones.
     pub(super) fn step_append(&mut self, from: NodeId, append: &Append) -> Result<Option<usize>, Fatal> {
         let (&Append { term, prev, leader_commit, .. }, checked) = (append, &self.checked);
+        if prev.index <= self.committed_before {
+            let entries =
+                (prev.index + 1..).zip(&checked.metas).map(|(index, meta)| EntryId { term: meta.term, index });
+            self.check_committed(from, term, entries.chain([prev]))?;
+        }
         let incoming =
             IncomingEntries { term, prev, leader_commit, entries: &checked.metas, changes: &checked.changes };
         let outcome = self.core.step_append(from, &incoming);

@@ -17,6 +17,10 @@ const PAUSE_TICKS: u32 = 40;
 /// to a slow medium.
 const OPERATOR_TIMEOUT_FACTOR: u32 = 30;
 
+/// Commands handle a byte several times more slowly than a put replays one, so this part of `log_bytes` is enough work
+/// for a snapshot. It must also be this many times the share of the state, or snapshots would cost more than they save.
+const WORK_FACTOR: u64 = 4;
+
 /// The state that all snapshot activities of a replica share.
 #[derive(Debug)]
 pub(super) struct Catalog {
@@ -44,11 +48,15 @@ impl Catalog {
         self.settings.patience_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
     }
 
-    /// Whether a snapshot is wanted, or the log has grown enough to be worth one.
+    /// Whether a snapshot is wanted, or the log has grown enough to be worth one: in size, or in the work of a replay.
     pub(super) fn is_due(&self, state: &AppliedState) -> bool {
         let (settings, growth) = (&self.settings, state.since_snapshot);
         let share_of_state = state.machine().bytes().saturating_mul(u64::from(settings.state_percent)) / 100;
-        self.wanted || growth.bytes >= settings.log_bytes.max(share_of_state) || growth.entries >= settings.log_entries
+        let work_bytes = (settings.log_bytes / WORK_FACTOR).max(share_of_state.saturating_mul(WORK_FACTOR));
+        self.wanted
+            || growth.work_bytes >= work_bytes
+            || growth.bytes >= settings.log_bytes.max(share_of_state)
+            || growth.entries >= settings.log_entries
     }
 
     /// The sentence for an operator about a snapshot that has failed.

@@ -8,7 +8,8 @@
 //!              ^ a lagging member continues here: the cut waits for it
 //! ```
 //! Invariant: the log is kept for a member only while the member answers, and only while that log is smaller than the
-//! snapshot that would replace it. It is never kept when the WAL is too long (`shard/unpin.rs`) or the disk is full.
+//! snapshot that would replace it. Once a member has needed a snapshot, it is kept until that member has caught up, as far
+//! as disk and memory allow (`shard/unpin.rs`).
 
 use ringraft_raft::Index;
 use ringraft_wal::Disk;
@@ -16,6 +17,7 @@ use ringraft_wal::Disk;
 use super::catalog::Catalog;
 use super::send::SnapshotSender;
 use crate::group::replication::Replication;
+use crate::group::rules;
 use crate::ports::storage::Storage;
 
 /// The compaction of one replica's log.
@@ -54,8 +56,9 @@ impl Compaction {
             allowed
         } else {
             let snapshot_bytes = storage.wal.snapshot_marks(catalog.group.0).last().map_or(0, |mark| mark.file_bytes);
+            let bytes_max = rules::log_bytes_kept(sender.is_any_recovering(), snapshot_bytes);
             let sent_to = |node| sender.index_for(node);
-            replication.core.compactable(allowed, sent_to, catalog.settings.patience_ticks, snapshot_bytes)
+            replication.core.compactable(allowed, sent_to, catalog.settings.patience_ticks, bytes_max)
         };
         self.deferred = (unneeded < allowed).then_some(allowed);
         cut_log(unneeded, replication, applied, storage);

@@ -3,7 +3,7 @@
 //! ```text
 //!   take.rs      due -> slices of the state -> chunks -> part file -> finished -> mark in the log -> durable
 //!   compact.rs   then the log is cut up to the previous snapshot, and older files are removed
-//!   send.rs      a finished file goes to a follower, one acknowledged chunk at a time
+//!   send.rs      a finished file goes to a follower, a window of chunks at a time
 //!   receive.rs   chunks -> part file and a new state machine -> finished -> installed
 //!   load.rs      the installed file -> the keys of a state that was installed hollow
 //!   requests.rs  an operator waits for a snapshot
@@ -39,6 +39,7 @@ use self::send::SnapshotSender;
 use self::take::SnapshotTaker;
 use super::apply::AppliedState;
 use super::replication::Replication;
+use super::rules;
 use crate::limits::Limits;
 use crate::ports::clients::Requester;
 use crate::ports::io::{Budget, Replies, SnapshotPort};
@@ -126,6 +127,21 @@ impl Snapshots {
     /// Whether it sends a snapshot to a member.
     pub(crate) fn is_sending(&self) -> bool {
         self.sender.is_active()
+    }
+
+    /// Whether it sends a snapshot to `node`.
+    pub(crate) fn is_sending_to(&self, node: NodeId) -> bool {
+        self.sender.index_for(node).is_some()
+    }
+
+    /// The snapshots that `node` has got since it last was up to date.
+    pub(crate) fn sent_in_vain(&self, node: NodeId) -> u32 {
+        self.sender.sent_in_vain(node)
+    }
+
+    /// Whether the log is kept for a member that gets a snapshot or catches up after one, and would need another without it.
+    pub(crate) fn keep_log_for_recovery(&self) -> bool {
+        self.keep_log() && rules::log_bytes_kept(self.sender.is_any_recovering(), 0) > 0
     }
 
     /// Whether a turn may have work to do here.
@@ -335,6 +351,9 @@ impl Snapshots {
         }
         let state_bytes = state.machine().memory_bytes();
         let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
+        if selected.is_ok() && self.receiver.queue(piece.offset, chunk, core.config().inflight_bytes_max) {
+            return None;
+        }
         if let Err(next_offset) =
             selected.and_then(|()| self.receiver.write(piece.offset, chunk, state_bytes, &self.catalog, port))
         {
@@ -348,9 +367,17 @@ impl Snapshots {
         &mut self,
         done: &SnapshotDone<D::Buffer>,
         core: &RaftCore,
+        state: &AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> bool {
-        self.receiver.on_done(done, &mut self.catalog, core.term(), port)
+        let is_complete = self.receiver.on_done(done, &mut self.catalog, core.term(), port);
+        if let Some((offer, offset, chunk)) = self.receiver.next_queued()
+            && let Err(next_offset) =
+                self.receiver.write(offset, &chunk, state.machine().memory_bytes(), &self.catalog, port)
+        {
+            offer.answer(next_offset, self.catalog.group, core.term(), port.peers);
+        }
+        is_complete
     }
 
     /// Replaces the log and the state with the received snapshot, if one is complete and the WAL has room for its mark.

@@ -10,6 +10,8 @@
 //! - The log and the state are replaced together, and only if the log lacks the last entry of the snapshot.
 //! - The core acknowledges the snapshot to the leader only when its mark is durable.
 
+use std::collections::VecDeque;
+
 use ringraft_net::wire::SnapshotAnswer;
 use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
@@ -88,6 +90,9 @@ struct Receiving {
     content: Option<(FileHead, StateLoader)>,
     /// The bytes written so far.
     offset: u64,
+    /// The chunks that came while another was written, and the offset after the last.
+    queued: VecDeque<Vec<u8>>,
+    queued_until: u64,
     /// The memory that is set aside for the new state; `None` if that is hollow.
     reserved_bytes: Option<u64>,
     stage: ReceiveStage,
@@ -249,10 +254,32 @@ impl SnapshotReceiver {
             reader,
             content: None,
             offset: 0,
+            queued: VecDeque::new(),
+            queued_until: 0,
             reserved_bytes: None,
             stage: ReceiveStage::Waiting,
         });
         Ok(())
+    }
+
+    /// Keeps a chunk for later if it is the next one, another is being written, and less than `bytes_max` are kept.
+    /// Returns whether it did.
+    pub(super) fn queue(&mut self, offset: u64, chunk: &[u8], bytes_max: u64) -> bool {
+        let Some(receiving @ Receiving { stage: ReceiveStage::Writing(..), .. }) = &mut self.receiving else {
+            return false;
+        };
+        let is_kept = offset == receiving.queued_until && offset - receiving.offset <= bytes_max;
+        if is_kept {
+            receiving.queued_until += chunk.len() as u64;
+            receiving.queued.push_back(chunk.to_vec());
+        }
+        is_kept
+    }
+
+    /// Takes out the oldest chunk that was kept, with its offset, once the one before it is written.
+    pub(super) fn next_queued(&mut self) -> Option<(SnapshotOffer, u64, Vec<u8>)> {
+        let receiving = self.receiving.as_mut().filter(|receiving| matches!(receiving.stage, ReceiveStage::Waiting))?;
+        Some((receiving.offer, receiving.offset, receiving.queued.pop_front()?))
     }
 
     /// Loads a chunk of the selected snapshot and starts to write it. The leader is answered when the write completes.
@@ -270,7 +297,7 @@ impl SnapshotReceiver {
         let before_bytes = self.memory_bytes(state_bytes);
         self.silent_ticks = 0;
         let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else {
-            return Ok(()); // the chunk is a duplicate
+            return Ok(()); // the chunk is a duplicate, or beyond the window
         };
         if offset != receiving.offset {
             return Err(receiving.offset);
@@ -283,15 +310,17 @@ impl SnapshotReceiver {
             Ok(ticket) => receiving.stage = ReceiveStage::Writing(ticket, chunk.len()),
             Err(error) => return Err(self.fail(&error.to_string(), port)),
         }
+        receiving.queued_until = receiving.queued_until.max(offset + chunk.len() as u64);
         let (is_hollow, file_bytes) = (receiving.reserved_bytes.is_none(), receiving.offer.file_bytes);
         let grown_bytes = self.memory_bytes(state_bytes).saturating_sub(before_bytes);
         if is_hollow && grown_bytes > 0 && !port.room.can_follow(grown_bytes) {
             let needed_bytes = self.memory_bytes(state_bytes) - state_bytes + (file_bytes - offset.min(file_bytes)) / 2;
             self.too_large =
                 Some(TooLarge { file_bytes, needed_bytes: needed_bytes.cast_signed(), ticks_left: TOO_LARGE_TICKS });
-            return Err(
-                self.fail("it does not fit: delete keys, or give this node more memory (memory_bytes_max)", port)
-            );
+            let refused =
+                self.fail("it does not fit: delete keys, or give this node more memory (memory_bytes_max)", port);
+            port.warnings.call_operator(TOPIC);
+            return Err(refused);
         }
         port.room.headroom_bytes = port.room.headroom_bytes.saturating_sub_unsigned(grown_bytes);
         Ok(())

@@ -1,17 +1,22 @@
 //! Sends a snapshot to a follower that needs entries which the log no longer holds (Raft 7).
 //!
-//! Chunks use the same link as messages. They go one at a time, and the follower answers each.
+//! Chunks use the same link as messages. The follower answers each. The first goes alone, and its answer says where to
+//! go on; then a window of chunks is on its way, so that distance does not limit the rate.
 //!
 //! Invariants:
 //! - Only a finished file that a mark names is sent.
 //! - The follower says where the next chunk starts, so an interrupted transfer resumes.
 //! - A transfer that gets no answer in time is given up, and the core asks for it again.
 
+use std::collections::BTreeMap;
+
+use ringraft_net::internal::STANDING_SINCE;
 use ringraft_net::wire::{SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{Index, NodeId, RaftCore, Role};
 use ringraft_wal::{Disk, Done, SnapshotDone, SnapshotMark, Ticket};
 
 use super::catalog::Catalog;
+use crate::group::rules;
 use crate::ports::io::{Budget, SnapshotPort};
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{ChunkBytes, chunk_length};
@@ -23,32 +28,42 @@ const TOPIC: &str = "sending snapshots";
 struct Sending {
     to: NodeId,
     mark: SnapshotMark,
+    /// The follower has the bytes before this offset.
+    answered: u64,
     /// Where the next chunk starts.
     offset: u64,
-    stage: SendStage,
+    /// The bytes that may be unanswered when another chunk leaves.
+    window_bytes: u64,
+    /// The read of the next chunk. It is `None` again if the follower asks for another chunk meanwhile.
+    reading: Option<Ticket>,
     /// The ticks since the last answer.
     silent_ticks: u32,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum SendStage {
-    /// The next chunk may be read.
-    Idle,
-    Reading(Ticket),
-    /// The chunk waits for its answer.
-    Sent,
-}
-
 impl Sending {
+    fn may_read(&self) -> bool {
+        let window_bytes = if self.answered == 0 { 0 } else { self.window_bytes };
+        self.reading.is_none() && self.offset < self.mark.file_bytes && self.offset - self.answered <= window_bytes
+    }
+
+    /// Takes the offset that the follower wants next. It is lower than before if the follower has begun again.
+    fn on_answer(&mut self, next_offset: u64) {
+        let goes_back = next_offset < self.answered || next_offset == 0;
+        if goes_back || next_offset > self.offset {
+            (self.offset, self.reading) = (next_offset, None);
+        }
+        if goes_back || next_offset > self.answered {
+            (self.answered, self.silent_ticks) = (next_offset, 0);
+        }
+    }
+
     fn start_read<D: Disk>(&mut self, bytes: usize, catalog: &Catalog, storage: &mut Storage<D>) {
         let length = (self.mark.file_bytes - self.offset).min(bytes as u64) as usize;
         let started = storage.start_file_operation(FileOwner::Sender, |wal, disk| {
             wal.read_snapshot(catalog.name(self.mark.index), self.offset, length, disk)
         });
         // If the WAL is busy and refuses, the next turn tries again.
-        if let Ok(ticket) = started {
-            self.stage = SendStage::Reading(ticket);
-        }
+        self.reading = started.ok();
     }
 }
 
@@ -58,6 +73,8 @@ pub(super) struct SnapshotSender {
     streams: Vec<Sending>,
     /// The indexes of marked snapshots whose transfer has failed.
     suspect: Vec<Index>,
+    /// The members that have needed a snapshot and have not caught up since, with the number that they have got.
+    recovering: BTreeMap<NodeId, u32>,
 }
 
 impl SnapshotSender {
@@ -75,6 +92,16 @@ impl SnapshotSender {
         self.streams.iter().find(|stream| stream.to == node).map(|stream| stream.mark.index)
     }
 
+    /// Whether a member gets a snapshot, or catches up after one.
+    pub(super) fn is_any_recovering(&self) -> bool {
+        !self.recovering.is_empty()
+    }
+
+    /// The snapshots that `node` has got since it last was up to date.
+    pub(super) fn sent_in_vain(&self, node: NodeId) -> u32 {
+        self.recovering.get(&node).copied().unwrap_or(0)
+    }
+
     /// Starts a transfer to `to`. If that is not possible now, the core asks again after the next heartbeats.
     pub(super) fn start<D: Disk>(
         &mut self,
@@ -87,7 +114,19 @@ impl SnapshotSender {
         self.stop(|node| node == to, port.budget);
         match self.choose(port.storage.wal.snapshot_marks(catalog.group.0), core.first_index(), applied) {
             Some(mark) if port.budget.streams < catalog.settings.streams_max => {
-                self.streams.push(Sending { to, mark, offset: 0, stage: SendStage::Idle, silent_ticks: 0 });
+                // An older follower drops a chunk that arrives while it writes another.
+                let takes_window = port.peers.understands(to, STANDING_SINCE);
+                let window_bytes = if takes_window { window_bytes(core, catalog) } else { 0 };
+                self.streams.push(Sending {
+                    to,
+                    mark,
+                    answered: 0,
+                    offset: 0,
+                    window_bytes,
+                    reading: None,
+                    silent_ticks: 0,
+                });
+                self.recovering.entry(to).or_default();
                 port.budget.streams += 1;
             }
             Some(_) | None => core.snapshot_failed(to),
@@ -111,10 +150,10 @@ impl SnapshotSender {
         budget.streams -= self.streams.extract_if(.., |stream| stops(stream.to)).count();
     }
 
-    /// Starts to read the next chunk of each idle transfer, if there is budget.
+    /// Starts to read the next chunk of each transfer, if its window, its link and the budget allow.
     pub(super) fn start_reads<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) {
         for stream in &mut self.streams {
-            if port.budget.send_bytes > 0 && stream.stage == SendStage::Idle {
+            if port.budget.send_bytes > 0 && stream.may_read() && !port.peers.is_congested(stream.to) {
                 stream.start_read(catalog.settings.chunk_bytes.get(), catalog, port.storage);
             }
         }
@@ -128,18 +167,19 @@ impl SnapshotSender {
         core: &mut RaftCore,
         port: &mut SnapshotPort<'_, D>,
     ) -> bool {
-        let reads = |stream: &&mut Sending| stream.stage == SendStage::Reading(done.ticket);
+        let reads = |stream: &&mut Sending| stream.reading == Some(done.ticket);
         let Some(stream) = self.streams.iter_mut().find(reads) else { return false };
         let Sending { to, mark, offset, .. } = *stream;
         let bytes: Option<&[u8]> = if let Ok(Done::Read(buffer)) = &done.result { Some(buffer.as_ref()) } else { None };
         match bytes.map(|bytes| (bytes, chunk_length(bytes))) {
             Some((bytes, Ok(length))) if length <= bytes.len() => {
-                stream.stage = SendStage::Sent;
+                (stream.offset, stream.reading) = (offset + length as u64, None);
                 let (group, term, file_bytes) = (catalog.group.0, core.term(), mark.file_bytes);
                 let piece =
                     SnapshotPiece { group, term, last_term: mark.term, last_index: mark.index, offset, file_bytes };
                 port.budget.send_bytes = port.budget.send_bytes.saturating_sub(length as u64);
                 port.peers.send_snapshot_piece(to, &piece, &bytes[..length]);
+                self.start_reads(catalog, port);
             }
             // A file that came from another node may have longer chunks than this node writes.
             Some((_, Ok(length))) if length <= ChunkBytes::MAX.get() => {
@@ -167,17 +207,18 @@ impl SnapshotSender {
     ) -> bool {
         let fits = |stream: &&mut Sending| stream.to == from && stream.mark.index == answer.last_index;
         let Some(stream) = self.streams.iter_mut().find(fits) else { return false };
-        if core.role() != Role::Leader || matches!(stream.stage, SendStage::Reading(_)) {
+        if core.role() != Role::Leader {
             return false;
         }
         if answer.next_offset < stream.mark.file_bytes {
-            (stream.offset, stream.stage, stream.silent_ticks) = (answer.next_offset, SendStage::Idle, 0);
+            stream.on_answer(answer.next_offset);
             self.start_reads(catalog, port);
             return false;
         }
         if answer.next_offset == stream.mark.file_bytes {
             self.stop(|node| node == from, port.budget);
             port.counters.snapshots_sent += 1;
+            *self.recovering.entry(from).or_default() += 1;
             port.warnings.end(TOPIC);
             core.snapshot_sent(from, answer.last_index);
         } else {
@@ -208,8 +249,15 @@ impl SnapshotSender {
     /// Counts one tick, and gives up the transfers that get no answer in time.
     pub(super) fn tick<D: Disk>(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         if core.role() != Role::Leader {
+            self.recovering.clear();
             return self.stop(|_| true, port.budget);
         }
+        self.recovering.retain(|node, _| {
+            let newest = port.storage.wal.snapshot_marks(catalog.group.0).last().map_or(0, |mark| mark.index);
+            let is_past_it = core.progress().any(|(member, match_index, ..)| member == *node && match_index >= newest);
+            let is_member = core.membership().contains(*node) && port.peers.is_connected(*node);
+            is_member && !(is_past_it && core.has_caught_up(*node, core.config().inflight_bytes_max))
+        });
         self.streams.iter_mut().for_each(|stream| stream.silent_ticks += 1);
         for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > catalog.settings.patience_ticks) {
             port.budget.streams -= 1;
@@ -217,6 +265,11 @@ impl SnapshotSender {
             core.snapshot_failed(silent.to);
         }
     }
+}
+
+/// The window, less the chunk that may begin at its end.
+fn window_bytes(core: &RaftCore, catalog: &Catalog) -> u64 {
+    rules::chunk_window_bytes(core).saturating_sub(catalog.settings.chunk_bytes.get() as u64)
 }
 
 fn not_sent(catalog: &Catalog, to: NodeId, why: &str) -> String {
@@ -229,8 +282,26 @@ mod tests {
 
     fn choice(suspect: &[Index], first_index: Index, applied: Index) -> Option<Index> {
         let mark = |index| SnapshotMark { term: 1, index, file_bytes: 4096, state_hash: 0, replaces_log: false };
-        let mut sender = SnapshotSender { streams: Vec::new(), suspect: suspect.to_vec() };
+        let mut sender = SnapshotSender { suspect: suspect.to_vec(), ..SnapshotSender::default() };
         sender.choose(&[mark(10), mark(20)], first_index, applied).map(|mark| mark.index)
+    }
+
+    #[test]
+    fn the_window_opens_with_the_first_answer_and_follows_the_follower() {
+        let mark = SnapshotMark { term: 1, index: 9, file_bytes: 100, state_hash: 0, replaces_log: false };
+        let mut stream =
+            Sending { to: NodeId(2), mark, answered: 0, offset: 0, window_bytes: 20, reading: None, silent_ticks: 0 };
+        // The answer, and the offsets of the chunks of 10 bytes that leave after it.
+        for (answer, expected) in
+            [(0, &[0][..]), (10, &[10, 20, 30]), (10, &[]), (20, &[40]), (0, &[0]), (80, &[80, 90])]
+        {
+            stream.on_answer(answer);
+            let sent = std::iter::from_fn(|| {
+                let next = stream.offset + 10;
+                stream.may_read().then(|| std::mem::replace(&mut stream.offset, next))
+            });
+            assert_eq!(sent.collect::<Vec<_>>(), expected, "after the answer {answer}");
+        }
     }
 
     #[test]

@@ -31,7 +31,7 @@ use crate::shard::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
-use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan};
+use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around};
 
 /// Limits on concurrent group moves, and on leadership transfers per plan.
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
@@ -243,7 +243,12 @@ impl Lead {
     fn plan_step<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_, D>) {
         let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
-        let planned = plan(&shard.settings.topology, &reports, &gossip.alive(shard.ticks, shard.settings), BOUNDS);
+        let peers = &shard.io.peers;
+        let is_unfit = !shard.io.room.own.is_fit || peers.standings.is_own_on_probation();
+        let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.may_get_groups(*node)).collect();
+        unfit.extend(is_unfit.then_some(shard.settings.node));
+        let planned =
+            plan_around(&shard.settings.topology, &reports, &gossip.alive(shard.ticks, shard.settings), &unfit, BOUNDS);
         for transfer in planned.transfers {
             if transfer.from == shard.settings.node {
                 board.request_transfer(transfer.group, transfer.to);

@@ -68,6 +68,10 @@ pub(super) struct Control {
     pub(super) contacts: Arc<Vec<Contact>>,
     /// Nodes that refused this node's latest link because it was removed.
     pub(super) refused_by: BTreeSet<NodeId>,
+    /// An operator has just drained this node, or has undone that.
+    pub(super) drain_request: Option<bool>,
+    /// Whether the data directory says that the node is drained.
+    pub(super) is_drain_saved: bool,
 }
 
 impl Control {
@@ -76,6 +80,7 @@ impl Control {
         self.leaders.known = Arc::clone(board.known());
         self.services = Arc::clone(board.services());
         self.protection = board.protection();
+        self.is_drain_saved = board.is_drain_saved;
     }
 
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.

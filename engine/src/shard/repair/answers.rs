@@ -5,8 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::internal::CONDITIONS_SINCE;
-use ringraft_net::wire::{GroupWitness, RepairAnswer, RepairQuestion};
+use ringraft_net::wire::{GroupWitness, PROTOCOL_VERSION_BEFORE, RepairAnswer, RepairQuestion};
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
@@ -44,7 +43,7 @@ impl Answers {
     pub(super) fn send<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         let durable = shard.io.storage.wal.durable_sequence();
         for (to, (_, answer)) in self.0.extract_if(.., |_, (sequence, _)| *sequence <= durable) {
-            shard.io.peers.send_since(CONDITIONS_SINCE, to, |out| answer.append_frame(out));
+            shard.io.peers.send_since(PROTOCOL_VERSION_BEFORE, to, |out| answer.append_frame(out));
         }
     }
 }

@@ -14,7 +14,6 @@
 mod answers;
 mod inquiry;
 
-use ringraft_net::internal::CONDITIONS_SINCE;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Beginning, Disk, WalError};
@@ -131,10 +130,9 @@ impl Repair {
                     None if shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks) > 0 => {}
                     None => {
                         for node in missing {
-                            shard
-                                .io
-                                .peers
-                                .send_since(CONDITIONS_SINCE, *node, |out| inquiry.question.append_frame(out));
+                            shard.io.peers.send_since(wire::PROTOCOL_VERSION_BEFORE, *node, |out| {
+                                inquiry.question.append_frame(out)
+                            });
                         }
                     }
                 }
@@ -199,12 +197,10 @@ impl Repair {
                 if let Some(nodes) = those(&|node| !peers.is_connected(node)) {
                     (
                         "repair: links",
-                        format!("{nodes}. Every node must answer: start one that is down. {TROUBLESHOOT}"),
+                        format!(
+                            "{nodes}. Every node must answer: start one that is down, or remove it if it is lost. {TROUBLESHOOT}"
+                        ),
                     )
-                } else if let Some(nodes) =
-                    those(&|node| peers.protocol(node).is_some_and(|spoken| spoken < CONDITIONS_SINCE))
-                {
-                    ("repair: release", format!("{nodes}, whose release cannot help with a repair: upgrade it"))
                 } else if let Some(nodes) = those(&|node| inquiry.repairing.contains(&node)) {
                     ("repair: other damage", format!("{nodes}, whose log is damaged too. {TROUBLESHOOT}"))
                 } else if let Some(GroupId(group)) = uncovered {
@@ -224,6 +220,9 @@ impl Repair {
         };
         shard.io.warnings.end(std::mem::replace(&mut self.topic, topic));
         shard.io.warnings.state(topic, format!("shard {at} repairs its damaged log, and waits for {cause}"));
+        if ["repair: links", "repair: other damage", "repair: entries", "repair: space"].contains(&topic) {
+            shard.io.warnings.call_operator(topic);
+        }
     }
 }
 

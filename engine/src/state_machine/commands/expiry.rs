@@ -1,7 +1,7 @@
 //! Commands that set, query and clear a key's expiry time.
 //!
 //! A TTL counts from the time of the log, which the leader advances right before a command.
-//! The absolute times of clients are those of the clocks, which the time of the log may be ahead of.
+//! The absolute times of clients are those of the clocks, which the time of the log may differ from.
 
 use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::{Command, Verb};
@@ -48,7 +48,7 @@ impl Expiry {
             Self::Never => return Ok(None),
             Self::AsBefore => return Ok(keys.store.item(key).and_then(|item| item.expires_ms())),
             Self::After(wait_ms) => now_ms.checked_add(wait_ms).ok_or_else(|| invalid(name))?,
-            Self::At(time) => time.saturating_add_unsigned(keys.store.ahead_ms()),
+            Self::At(time) => time.saturating_add(keys.store.offsets().absolute_ms),
         };
         Ok(Some(time.max(0).cast_unsigned()))
     }
@@ -66,8 +66,8 @@ pub(super) fn tell(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
     let shown = match verb {
         Verb::Ttl => (left_ms + 500) / 1_000,
         Verb::PTtl => left_ms,
-        Verb::ExpireTime => expires_ms.saturating_sub(view.store.ahead_ms()) / 1_000,
-        _ => expires_ms.saturating_sub(view.store.ahead_ms()),
+        Verb::ExpireTime => view.store.offsets().to_clocks(expires_ms) / 1_000,
+        _ => view.store.offsets().to_clocks(expires_ms),
     };
     shown.cast_signed()
 }
@@ -87,7 +87,7 @@ pub(super) fn expire(
         _ => (1, true),
     };
     let number = numbers::integer(words.get(2).unwrap_or_default())?;
-    let start_ms = if is_time { keys.store.ahead_ms() } else { keys.store.now_ms() }.cast_signed();
+    let start_ms = if is_time { keys.store.offsets().absolute_ms } else { keys.store.now_ms().cast_signed() };
     let time = number.checked_mul(unit_ms).and_then(|wait_ms| wait_ms.checked_add(start_ms));
     let expires_ms = time.ok_or_else(|| invalid(command.name))?.max(0).cast_unsigned();
     let options = ExpireOptions::read(words)?;

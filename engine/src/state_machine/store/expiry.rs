@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 
 use super::Store;
 use crate::state_machine::AHEAD_KEY;
+use crate::state_machine::offsets::Offsets;
 
 /// Maximum number of items that one time update removes.
 pub(in super::super) const REMOVED_MAX: usize = 1_024;
@@ -47,11 +48,10 @@ impl Store {
         self.now_ms
     }
 
-    /// How far the time of the log is known to be ahead of the clocks. No stored value can make a sum overflow.
+    /// How the time of the log is known to differ from the clocks.
     #[inline]
-    pub(in super::super) fn ahead_ms(&self) -> u64 {
-        let stored = self.get(AHEAD_KEY).and_then(<[u8]>::first_chunk);
-        stored.map_or(0, |bytes| u64::from_le_bytes(*bytes).min(1 << 60))
+    pub(in super::super) fn offsets(&self) -> Offsets {
+        Offsets::decode(self.get(AHEAD_KEY).unwrap_or_default())
     }
 
     /// Advances the time of the log. An earlier time is ignored.

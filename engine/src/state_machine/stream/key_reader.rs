@@ -12,6 +12,7 @@ use super::records::{self, Record, RecordBounds, RecordError, Splitter};
 use crate::limits::Limits;
 use crate::state_machine::AHEAD_KEY;
 use crate::state_machine::digest::combine;
+use crate::state_machine::offsets::Offsets;
 use crate::state_machine::store::{Content, record_hash};
 
 /// Reads keys out of a stream, whatever the limits of its cluster were.
@@ -70,25 +71,25 @@ pub struct KeyRecord<'a> {
     pub version: u64,
 }
 
-/// How far the time of each group's log is ahead of the clocks, as far as its keys have shown that.
+/// How the time of each group's log differs from the clocks, as far as its keys have shown that.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogOffsets {
-    ahead_ms: BTreeMap<u32, u64>,
+    groups: BTreeMap<u32, Offsets>,
     record: Vec<u8>,
 }
 
 impl LogOffsets {
     pub(crate) fn is_empty(&self) -> bool {
-        self.ahead_ms.is_empty()
+        self.groups.is_empty()
     }
 
     /// Returns a key of `group` that expires by the clocks instead of the time of its log.
     pub(crate) fn translate<'a>(&'a mut self, group: u32, key: KeyRecord<'a>) -> KeyRecord<'a> {
-        if let Some(bytes) = key.value.first_chunk().filter(|_| key.key == AHEAD_KEY) {
-            self.ahead_ms.insert(group, u64::from_le_bytes(*bytes));
+        if key.key == AHEAD_KEY {
+            self.groups.insert(group, Offsets::decode(key.value));
         }
-        let Some((due_ms, ahead_ms)) = key.expires_ms.zip(self.ahead_ms.get(&group)) else { return key };
-        let expires_ms = Some(due_ms.saturating_sub(*ahead_ms).max(1));
+        let Some((due_ms, offsets)) = key.expires_ms.zip(self.groups.get(&group)) else { return key };
+        let expires_ms = Some(offsets.to_clocks(due_ms).max(1));
         self.record.clear();
         records::append_key(&mut self.record, key.key, key.value, expires_ms, key.version);
         KeyRecord { record: &self.record, expires_ms, ..key }

@@ -1,0 +1,181 @@
+//! How well each peer could lead: its round trips, what it says of itself, and its probation.
+//!
+//! ```text
+//!   trouble      ██         ██                 ██                      silent, unlinked, slow, or it lost a group
+//!   probation      ─ 4 s ─    ───── 8 s ─────    ────────── 16 s ──    the balance of leaders gives it no group
+//! ```
+//! The other nodes keep the probation, so it outlasts a restart of the node that has had the trouble.
+//! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must give up.
+
+use std::collections::BTreeMap;
+
+use ringraft_net::internal::Standing;
+use ringraft_raft::NodeId;
+
+use super::rules;
+
+/// The round trips to a peer that are kept. The third longest counts: a lossy link shows in it, one late answer does not.
+const TRIPS_KEPT: usize = 8;
+const TRIPS_IGNORED: usize = 2;
+/// What a peer has said of itself, and its round trips, count for this long.
+const FRESH_US: u64 = 3_000_000;
+/// The first probation after an absence or a lost group, the first after slowness, and the longest.
+const ABSENT_PROBATION_US: u64 = 4_000_000;
+const SLOW_PROBATION_US: u64 = 30_000_000;
+const PROBATION_MAX_US: u64 = 960_000_000;
+/// Troubles that are less far apart than this are one.
+const EPISODE_US: u64 = 1_000_000;
+/// The next probation is half as long for each such time without trouble.
+const FORGIVEN_US: u64 = 600_000_000;
+
+/// The time for which a node gets no groups after its latest trouble.
+#[derive(Clone, Copy, Debug, Default)]
+struct Probation {
+    troubled_us: u64,
+    length_us: u64,
+}
+
+impl Probation {
+    fn note_trouble(&mut self, least_us: u64, now_us: u64) {
+        let quiet_us = now_us - std::mem::replace(&mut self.troubled_us, now_us);
+        let last_us =
+            if quiet_us < EPISODE_US { self.length_us / 2 } else { self.length_us >> (quiet_us / FORGIVEN_US).min(63) };
+        self.length_us = rules::next_probation_us(last_us, least_us).min(PROBATION_MAX_US);
+    }
+
+    fn note(&mut self, standing: &Standing, now_us: u64) {
+        if standing.is_slow || standing.has_lost_group {
+            self.note_trouble(if standing.is_slow { SLOW_PROBATION_US } else { ABSENT_PROBATION_US }, now_us);
+        }
+    }
+
+    fn lasts(&self, now_us: u64) -> bool {
+        now_us < self.troubled_us + self.length_us
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct PeerStanding {
+    told: Standing,
+    heard_us: u64,
+    /// The latest first.
+    trips_us: [u64; TRIPS_KEPT],
+    probation: Probation,
+}
+
+/// The standings of a shard and of the same shard of the other nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Standings {
+    peers: BTreeMap<NodeId, PeerStanding>,
+    /// This shard's probation, as the others keep it.
+    own_probation: Probation,
+    /// Until when this shard tells the others that it has lost a group.
+    lost_group_until_us: u64,
+    now_us: u64,
+}
+
+impl Standings {
+    /// Forgets all nodes but these.
+    pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
+        self.peers.retain(|node, _| nodes.contains(node));
+    }
+
+    pub(crate) fn record(&mut self, from: NodeId, standing: Standing, now_us: u64) {
+        self.now_us = now_us;
+        let peer = self.peers.entry(from).or_default();
+        (peer.told, peer.heard_us) = (standing, now_us);
+        peer.probation.note(&standing, now_us);
+        if standing.is_answer {
+            peer.trips_us.rotate_right(1);
+            peer.trips_us[0] = now_us.saturating_sub(standing.asked_us);
+        }
+    }
+
+    /// A replica of this shard has lost its leadership, other than to the balance or to a change of members.
+    pub(crate) fn note_lost_group(&mut self, now_us: u64) {
+        self.lost_group_until_us = now_us + EPISODE_US / 2;
+    }
+
+    pub(crate) fn has_lost_group(&self, now_us: u64) -> bool {
+        now_us < self.lost_group_until_us
+    }
+
+    /// Notes the troubles of this shard, and the peers that have been silent for `silence_us` or are not linked.
+    pub(crate) fn look(&mut self, own: &Standing, is_linked: impl Fn(NodeId) -> bool, silence_us: u64, now_us: u64) {
+        self.now_us = now_us;
+        self.own_probation.note(own, now_us);
+        let is_absent = |node: NodeId, peer: &PeerStanding| !is_linked(node) || peer.heard_us + silence_us < now_us;
+        let present = self.peers.iter().filter(|(node, peer)| !is_absent(**node, peer)).count();
+        // A shard that hears nobody is probably the one that is absent.
+        if present == 0 && self.peers.len() > 1 {
+            return self.own_probation.note_trouble(ABSENT_PROBATION_US, now_us);
+        }
+        for (_, peer) in self.peers.iter_mut().filter(|(node, peer)| is_absent(**node, peer)) {
+            peer.probation.note_trouble(ABSENT_PROBATION_US, now_us);
+        }
+    }
+
+    /// What `node` has lately said of itself.
+    pub(crate) fn of(&self, node: NodeId) -> Option<&Standing> {
+        self.fresh(node).map(|peer| &peer.told)
+    }
+
+    fn fresh(&self, node: NodeId) -> Option<&PeerStanding> {
+        self.peers.get(&node).filter(|peer| self.now_us < peer.heard_us + FRESH_US)
+    }
+
+    /// How long a round trip to `node` takes. It is long for a silent node.
+    pub(crate) fn trip_us(&self, node: NodeId) -> u64 {
+        self.fresh(node).map_or(FRESH_US, |peer| {
+            let mut trips_us = peer.trips_us;
+            trips_us.sort_unstable();
+            trips_us[TRIPS_KEPT - 1 - TRIPS_IGNORED].min(FRESH_US)
+        })
+    }
+
+    pub(crate) fn is_on_probation(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.probation.lasts(self.now_us))
+    }
+
+    pub(crate) fn is_own_on_probation(&self) -> bool {
+        self.own_probation.lasts(self.now_us)
+    }
+
+    /// Whether `node` has given up its log, and can take no replica before the other nodes have answered it.
+    pub(crate) fn lacks_log(&self, node: NodeId) -> bool {
+        self.of(node).is_some_and(|standing| standing.lacks_log)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND_US: u64 = 1_000_000;
+
+    #[test]
+    fn each_trouble_doubles_the_probation_and_quiet_times_halve_it() {
+        let mut probation = Probation::default();
+        let mut after = |at_ms: u64| {
+            probation.note_trouble(ABSENT_PROBATION_US, at_ms * 1_000);
+            probation.length_us / SECOND_US
+        };
+        assert_eq!([after(5_000), after(5_500), after(6_200)], [4, 4, 4], "one long trouble");
+        assert_eq!([after(10_000), after(15_000), after(75_000)], [8, 16, 32]);
+        assert_eq!([after(1_300_000), after(90_000_000)], [16, 4]);
+    }
+
+    #[test]
+    fn two_late_answers_are_no_slow_link_but_three_are() {
+        let (mut standings, node) = (Standings::default(), NodeId(2));
+        let trips_us = [100, 300_000, 100, 300_000, 100, 200_000].map(|trip_us| {
+            standings.record(
+                node,
+                Standing { asked_us: SECOND_US - trip_us, is_answer: true, ..Standing::default() },
+                SECOND_US,
+            );
+            standings.trip_us(node)
+        });
+        assert_eq!(trips_us, [0, 0, 100, 100, 100, 200_000]);
+    }
+}

@@ -9,17 +9,17 @@
 //! |---|---|
 //! | process | killed or without power at any event, even during a write or a segment creation; paused; stopped |
 //! | disk | slow, stalled briefly or forever, failing, small, full; unfinished blocks partly survive a crash; damage, wipe |
-//! | network | streams that break and lose a suffix, late, blocked one or both ways, flipped bits; loose frames |
-//! | clock | ticks up to 10% too long or too short; none while paused; wall clocks that jump or are a day off |
+//! | network | streams that break and lose a suffix, late, blocked one or both ways, flipped bits; loose frames; far or lossy nodes |
+//! | clock | ticks up to 10% too long or too short; none while paused; any wall clocks set wrongly and back, by up to a day |
 //! | memory | budgets that the clients exceed, smaller followers, other parts of the process that take it |
 //! | clients | reads, writes, compare-and-set, several at once, retries, overload, restarts |
-//! | operator | adds, removes and replaces running or destroyed nodes in a third of the seeds; transfers leadership |
+//! | operator | adds, removes and replaces running or destroyed nodes in a third of the seeds; transfers and drains |
 //!
 //! Not simulated:
 //! - the kernel's scheduling within one executor (a turn is one event);
 //! - glommio and io_uring (`engine/tests` and `tools/tests` run those);
 //! - the allocator: memory is what the sizes of the parts add up to;
-//! - damage to a log's last batch, which no later batch declares durable (`wal/FORMAT.md`, row 27) and which cannot be
+//! - damage to a log's last batch, which neither a later batch nor `wal.reach` declares durable (`wal/FORMAT.md`, row 27) and which cannot be
 //!   detected from a single disk.
 //!
 //! `checkers/mod.rs` lists the checkers and their properties.

@@ -5,7 +5,7 @@
 //! draw the same faults.
 
 use crate::disk::{BlockDamage, ProcessEnding};
-use crate::plan::{BEGIN_US, Fault, RunPlan, Shortage};
+use crate::plan::{Fault, RunPlan, Shortage};
 use crate::random::Random;
 
 /// An event in a node that triggers a crash.
@@ -54,7 +54,7 @@ pub(crate) enum OperatorTask {
     Add,
     Remove,
     Replace,
-    /// A machine is destroyed and replaced.
+    /// A machine is destroyed, and the operator replaces or removes it.
     ReplaceBurnt,
 }
 
@@ -235,8 +235,34 @@ pub(crate) enum FaultAction {
         node: usize,
         down_us: u64,
     },
+    /// The handicap of the plan begins, or goes on with its next period.
+    Handicap,
     /// The operator is to add, remove or replace a node.
     Change(OperatorTask),
+}
+
+impl FaultAction {
+    /// For how long it may keep running nodes from hearing each other in time. `None` if it only ends processes.
+    pub(crate) fn hinders_for_us(&self) -> Option<u64> {
+        match *self {
+            Self::Pause { for_us, .. }
+            | Self::Cut { for_us, .. }
+            | Self::CorruptBytes { for_us, .. }
+            | Self::Stall { for_us, .. }
+            | Self::SlowDisk { for_us, .. }
+            | Self::Full { for_us, .. }
+            | Self::FullEverywhere { for_us }
+            | Self::Overload { for_us }
+            | Self::Mislead { for_us } => Some(for_us),
+            Self::Slow { slow_us, for_us, .. } | Self::SlowEverything { slow_us, for_us } => Some(for_us + slow_us),
+            Self::Datagrams { hazard, for_us } => Some(for_us + hazard.late_us),
+            Self::LateAnswers { for_us, .. } => Some(2 * for_us),
+            Self::Flap { period_us, times, .. } => Some(2 * period_us * u64::from(times)),
+            Self::Sever { .. } | Self::StallForEver { .. } => Some(0),
+            Self::Handicap => Some(5_000_000),
+            _ => None,
+        }
+    }
 }
 
 /// Faults for peer frames that are sent as separate datagrams.
@@ -269,18 +295,12 @@ pub(crate) enum Undo {
 /// The faults that go with the shortage of a plan, and their times.
 pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     let (for_us, ending) = (60_000_000, ProcessEnding::Killed);
-    let slow = |node| (BEGIN_US, FaultAction::SlowDisk { target: FaultTarget::Node(node), slow_us: 200_000, for_us });
     let kill = |target, at_us, down_us| (at_us, FaultAction::Crash { target, ending, down_us });
     match plan.resources.shortage {
         Some(Shortage::Memory) if plan.nodes > plan.founders => {
             vec![(8_000_000, FaultAction::Change(OperatorTask::Add))]
         }
         Some(Shortage::FilledDisks) => vec![(2_000_000, FaultAction::FullEverywhere { for_us })],
-        Some(Shortage::SlowDisk(node)) => vec![slow(node)],
-        Some(Shortage::SlowDisks) => (0..plan.nodes).map(slow).collect(),
-        Some(Shortage::WrongClock(..) | Shortage::WrongClocks) => {
-            vec![kill(FaultTarget::Leader(0), 13_000_000, 1_000_000)]
-        }
         _ => Vec::from_iter(
             plan.resources.away.map(|(node, at_us, down_us)| kill(FaultTarget::Node(node), at_us, down_us)),
         ),
@@ -381,6 +401,8 @@ fn draw_disk_fault(fault: Fault, target: FaultTarget, for_us: u64, random: &mut 
                 BlockDamage::BitFlip,
                 BlockDamage::BitFlip,
                 BlockDamage::Zeroed,
+                BlockDamage::EndZeroed,
+                BlockDamage::EndZeroed,
                 BlockDamage::Misdirected,
                 BlockDamage::MetaLost,
                 BlockDamage::MetaOld,

@@ -120,6 +120,16 @@ struct NetworkPath {
     congested_us: (u64, u64),
 }
 
+/// What lastingly delays the messages between one node and the others.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Uplink {
+    pub(crate) one_way_us: u64,
+    pub(crate) lost_per_million: u32,
+}
+
+/// The least time after which TCP sends a lost packet again.
+const RESEND_US: u64 = 200_000;
+
 /// The result of trying to deliver the front of a stream.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
@@ -139,7 +149,7 @@ pub(crate) type Due = (LinkId, Side, u64);
 /// How long sent bytes may stay unacknowledged (`TCP_USER_TIMEOUT` of the production sockets).
 const USER_TIMEOUT_US: u64 = 10_000_000;
 /// How long an idle connection to a powered-off host survives, given the keepalive probes of the production sockets.
-const KEEPALIVE_US: u64 = 15_000_000;
+pub(crate) const KEEPALIVE_US: u64 = 15_000_000;
 /// Bytes a socket takes before a write has to wait.
 pub(crate) const SOCKET_BYTES: usize = 128 << 10;
 
@@ -149,6 +159,8 @@ pub(crate) struct Network {
     links: BTreeMap<LinkId, SimLink>,
     next_link: u64,
     ways: Vec<NetworkPath>,
+    /// By node. Of two uplinks the worse one counts.
+    pub(crate) uplinks: Vec<Uplink>,
     hosts: usize,
     latency: NetworkLatency,
     random: Random,
@@ -163,6 +175,7 @@ impl Network {
             links: BTreeMap::new(),
             next_link: 1,
             ways: vec![NetworkPath::default(); hosts * hosts],
+            uplinks: Vec::new(),
             hosts,
             latency,
             random,
@@ -328,6 +341,11 @@ impl Network {
     fn delay_us(&mut self, from: usize, to: usize, now_us: u64) -> u64 {
         let way = self.ways[from * self.hosts + to];
         let mut delay_us = self.latency.min_us + self.random.waiting_us(self.latency.jitter_us);
+        if let (Some(one), Some(other)) = (self.uplinks.get(from), self.uplinks.get(to)) {
+            delay_us += one.one_way_us.max(other.one_way_us);
+            let lost_per_million = one.lost_per_million.max(other.lost_per_million);
+            delay_us += if lost_per_million > 0 && self.random.chance(lost_per_million) { RESEND_US } else { 0 };
+        }
         if now_us < way.slow_until_us {
             delay_us += self.random.below(way.slow_us.max(1));
         }
@@ -343,7 +361,7 @@ impl Network {
         let Some((from, to)) = self.hosts_of(id, receiver) else { return Arrival::Nothing };
         let blocked = unreachable || self.is_blocked(from, to);
         let is_cut = blocked || self.is_blocked(to, from);
-        let again_us = now_us + 200_000 + self.random.below(400_000); // sent again, as TCP does
+        let again_us = now_us + RESEND_US + self.random.below(400_000); // sent again, as TCP does
         let Some(link) = self.links.get_mut(&id) else { return Arrival::Nothing };
         let stream = link.stream(receiver);
         stream.scheduled = false;

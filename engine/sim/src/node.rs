@@ -58,6 +58,8 @@ pub(crate) struct DiskTrouble {
     pub(crate) stalled_until_us: u64,
     /// The maximum extra delay per operation.
     pub(crate) slow_us: u64,
+    /// The same for a handicap, which other faults neither begin nor end.
+    pub(crate) handicap_us: u64,
     /// How many of the next writes, reads, segment creations and snapshot writes fail.
     pub(crate) failing_writes: u32,
     pub(crate) failing_reads: u32,
@@ -228,6 +230,11 @@ impl SimNode {
     /// Whether its machine is gone for good, with the disk as it was at the end of its process.
     pub(crate) fn is_burnt(&self) -> bool {
         self.lost == Some(Lost::Burnt)
+    }
+
+    /// Whether its disk is damaged, and it is still one of the cluster.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.lost == Some(Lost::Damaged) && !self.removed
     }
 
     /// Whether it may be started: it has a folder, and the cluster has not removed it.

@@ -18,13 +18,17 @@ use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 use crate::network::NetworkLatency;
 use crate::random::Random;
 
+mod calendar;
 mod fault;
+mod handicap;
 mod members;
 mod shortage;
 
+pub(crate) use calendar::Calendar;
 pub use fault::Fault;
+pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
-pub(crate) use shortage::{BEGIN_US, CORRECTED_US, Resources, Shortage};
+pub(crate) use shortage::{Resources, Shortage};
 
 /// The address clients and peers know a shard by.
 pub(crate) fn address(node: usize, shard: usize) -> String {
@@ -58,37 +62,6 @@ pub(crate) struct ClientLoad {
     /// Weights: get, stale get, put, delete, compare-and-set, several operations, several gets.
     pub(crate) mix: [u32; 7],
     pub(crate) request_timeout_us: u64,
-}
-
-/// The wall clocks of the machines.
-#[derive(Clone, Debug)]
-pub(crate) struct Calendar {
-    seed: u64,
-    /// The maximum skew between two clocks, unless they jump.
-    pub(crate) apart_ms: u64,
-    /// Each clock jumps every few seconds.
-    pub(crate) jumps: bool,
-}
-
-impl Calendar {
-    fn calm(seed: u64) -> Self {
-        Self { seed, apart_ms: 0, jumps: false }
-    }
-
-    fn draw(seed: u64) -> Self {
-        let random = &mut Random::stream(seed, "calendars");
-        Self { seed, apart_ms: *random.pick(&[0, 20, 500]), jumps: random.chance(300_000) }
-    }
-
-    /// A node's wall-clock time, in milliseconds since 1970.
-    fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
-        const START_MS: u64 = 1_700_000_000_000;
-        const JUMP_MS: u64 = 10_000;
-        let jump = if self.jumps { now_us / (3 * SECOND_US) } else { 0 };
-        let random = &mut Random::stream(self.seed ^ (node as u64 + 1) << 32 ^ jump, "calendar");
-        let ahead_ms = if self.jumps { random.below(JUMP_MS) } else { random.below(self.apart_ms + 1) };
-        START_MS + now_us / MILLISECOND_US + ahead_ms
-    }
 }
 
 /// How the disks behave when nothing is wrong.
@@ -144,6 +117,8 @@ pub(crate) struct RunPlan {
     pub(crate) load: ClientLoad,
     pub(crate) calendar: Calendar,
     pub(crate) resources: Resources,
+    pub(crate) handicapped: Option<Handicapped>,
+    pub(crate) far: Option<FarNode>,
     /// How many requests per million are followed by a command.
     pub(crate) commands_per_million: u32,
     /// Clients have certificates, and one of them has rights that change.
@@ -214,7 +189,7 @@ impl RunPlan {
         plan.fault_pause_us = random.magnitude(200 * MILLISECOND_US, 4 * SECOND_US);
         plan.faults_until_us = plan.faults_from_us + random.between(5 * SECOND_US, 25 * SECOND_US);
         plan.users = Random::stream(seed, "users").chance(250_000);
-        plan.calendar = Calendar::draw(seed);
+
         plan.commands_per_million = *Random::stream(seed, "commands").pick(&[0, 0, 300_000]);
         members::draw(&mut plan);
         if plan.members.is_none() && plan.nodes >= 3 && Random::stream(seed, "lies").chance(400_000) {
@@ -226,7 +201,12 @@ impl RunPlan {
         if plan.founders >= 3 && Random::stream(seed, "repairs").chance(300_000) {
             plan.let_nodes_repair();
         }
+        handicap::draw(&mut plan);
         shortage::draw(&mut plan);
+        plan.calendar = Calendar::draw(seed, plan.nodes, plan.faults_until_us);
+        if plan.calendar.jumps() && plan.resources.shortage.is_none() && Random::stream(seed, "locks").chance(600_000) {
+            plan.commands_per_million = 300_000;
+        }
         plan
     }
 
@@ -286,7 +266,9 @@ impl RunPlan {
                 mix: [4, 1, 5, 1, 2, 1, 1],
                 request_timeout_us: 3 * SECOND_US,
             },
-            calendar: Calendar::calm(seed),
+            calendar: Calendar::default(),
+            handicapped: None,
+            far: None,
             resources: Resources::default(),
             commands_per_million: 0,
             users: false,

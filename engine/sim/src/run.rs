@@ -1,8 +1,8 @@
 //! One run: the phases, from an empty cluster to the last comparison.
 //!
 //! ```text
-//!   start --> faults and load --> heal --> load without faults --> calls end --> members settle (settle.rs)
-//!         --> converge --> read everything --> compare
+//!   start --> faults and load --> heal --> load with the handicap alone --> load until all have caught up
+//!         --> calls end --> members settle (settle.rs) --> converge --> read everything --> compare
 //! ```
 //!
 //! Invariant: each phase ends within a bounded simulated time, or the run has found a violation of liveness.
@@ -14,13 +14,13 @@ use ringraft_net::wire::{Operation, OperationResult};
 
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
-use crate::checkers::{Checked, Violation, commands, disk_logs};
+use crate::checkers::{Checked, Violation, catch_up, commands, disk_logs, leaders, locks};
 use crate::events::Event;
 use crate::history::CallOutcome;
 use crate::linearizability;
 use crate::nemesis::{self, FaultAction};
 use crate::node::{Lost, Process};
-use crate::plan::{CORRECTED_US, RunPlan, Shortage};
+use crate::plan::RunPlan;
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::World;
@@ -39,8 +39,12 @@ pub struct RunOutcome {
     pub statistics: Statistics,
 }
 
-/// How long the load continues after the faults end.
-const CALM_US: u64 = 3_000_000;
+/// The load continues for this long after the faults, and then until every replica has caught up, which it must within this.
+const CALM_US: u64 = 2_000_000;
+const CATCH_UP_US: u64 = 60_000_000;
+/// After the other faults, a node with a handicap has this long to lose its groups, and is then watched for this long.
+const HAND_OVER_US: u64 = 12_000_000;
+const WATCH_US: u64 = 8_000_000;
 /// Replicas must agree within this time after faults and load end.
 const CONVERGE_US: u64 = 30_000_000;
 /// New writes and reads must succeed within this.
@@ -77,7 +81,9 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     let faults_until_us = world.plan.faults_until_us;
     world.run_until(faults_until_us)?;
     world.heal()?;
-    world.run_until(faults_until_us + CALM_US)?;
+    judge_leaders(world)?;
+    world.run_until(world.now_us() + CALM_US)?;
+    catch_up(world)?;
     world.clients_active = false;
     end_of_calls(world)?;
     world.settle()?;
@@ -98,6 +104,13 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
         world.events.after(delay_us, Event::ClientAsk { client, generation: 0 });
     }
     world.events.at(1_000_000, Event::Check);
+    world.clear_handicap();
+    if let Some(handicapped) = world.plan.handicapped {
+        world.events.at(handicapped.from_us, Event::Act(FaultAction::Handicap));
+    }
+    if world.plan.resources.volume_bytes.is_some() || !world.plan.resources.budget_bytes.is_empty() {
+        world.checkers.chronicle.hinder(0, world.plan.faults_until_us);
+    }
     if world.plan.members.is_some() {
         world.events.at(world.plan.faults_from_us, Event::Operator);
     }
@@ -110,6 +123,37 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     }
     for (at_us, action) in script.iter().chain(&nemesis::script_of_shortage(&world.plan)) {
         world.events.at(*at_us, Event::Act(*action));
+    }
+}
+
+/// Lets the handicap outlast the other faults, and checks who leads then.
+fn judge_leaders(world: &mut World) -> Checked {
+    let Some(handicapped) = world.plan.handicapped else { return Ok(()) };
+    world.run_until(world.now_us() + HAND_OVER_US / 2)?; // a rolling restart may go on
+    let deaf_until_us = (0..world.plan.nodes).map(|node| world.checkers.chronicle.deaf_until_us(node));
+    world.run_until(deaf_until_us.fold(world.now_us(), u64::max) + HAND_OVER_US / 2)?;
+    let (mut leaders, until_us) = (leaders::Leaders::default(), world.now_us() + WATCH_US);
+    while world.now_us() < until_us {
+        world.run_until(world.now_us() + STEP_US)?;
+        leaders.look(handicapped, &world.nodes);
+    }
+    leaders.check(handicapped).inspect_err(|_| world.describe_leaders())?;
+    world.end_handicap();
+    Ok(())
+}
+
+/// Goes on with the load until every replica has caught up.
+fn catch_up(world: &mut World) -> Checked {
+    let until_us = world.now_us() + CATCH_UP_US;
+    loop {
+        world.switch_strangers_off()?;
+        let committed = catch_up::commits(&world.nodes);
+        world.run_until(world.now_us() + 1_000_000)?;
+        let Some(reason) = catch_up::who_lags(&world.plan, &world.nodes, &committed) else { return Ok(()) };
+        if world.now_us() >= until_us {
+            world.describe_leaders();
+            return Err(Violation::new("a replica gets back under load", reason));
+        }
     }
 }
 
@@ -145,15 +189,12 @@ impl World {
     /// Why the replicas do not agree yet, if they do not.
     fn why_not_converged(&self, written: bool) -> Option<String> {
         for (place, node) in self.nodes.iter().enumerate() {
-            if self.plan.repairs && node.lost == Some(Lost::Damaged) && node.may_start() {
-                let shards = node.process.iter().flat_map(Process::shards).map(Shard::status);
-                let states: Vec<_> =
-                    shards.map(|status| (status.repair, status.damaged_files, status.warnings)).collect();
-                return Some(format!("node {} is not healed: {states:?}", place + 1));
-            }
             let excused = node.lost.is_some() || !node.may_start();
             if !node.is_well() && !excused {
                 return Some(format!("node {} does not run: {:?}", place + 1, node.state));
+            }
+            if !excused && node.process.iter().flat_map(Process::shards).any(Shard::needs_operator) {
+                return Some(format!("node {} calls for an operator, and nothing is left to do", place + 1));
             }
         }
         let may_wait = |group: &u32| written || !self.is_led_by_a_lost_node(*group);
@@ -283,12 +324,8 @@ fn compare(world: &mut World) -> Checked {
         logs.insert(group, replayed);
     }
     log_replay::compare(&world.history, &logs)?;
-    let calendar = &world.plan.calendar;
-    let apart_ms = calendar.apart_ms + world.plan.tick_us / 1_000;
-    // Nobody can tell that all clocks are wrong.
-    let are_wrong = world.plan.resources.shortage == Some(Shortage::WrongClocks);
-    let since_us = if are_wrong { CORRECTED_US } else { 0 };
-    commands::check(&world.commands.calls, &logs, Some(apart_ms).filter(|_| !calendar.jumps), since_us)?;
+    commands::check(&world.commands.calls, &logs)?;
+    locks::check(&world.commands.calls, &logs, &world.plan, &world.checkers.chronicle)?;
     compare_reads(world, &logs)?;
     staleness::check(&world.history, &world.bounded, world.plan.slowest_clock_percent())?;
     check_linearizability(world, &logs)

@@ -7,7 +7,7 @@
 use crate::checkers::Violation;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap};
-use crate::plan::RunPlan;
+use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan};
 use crate::run::{self, RunOutcome};
 use crate::trace::TraceMode;
 
@@ -111,6 +111,37 @@ fn snapshots_under_load(seed: u64) -> RunPlan {
     plan.load.value_bytes_max = 1_000;
     plan.load.mix = [1, 0, 10, 0, 0, 0, 0];
     plan
+}
+
+/// Locks are taken all the time. The clocks are an hour ahead, are corrected, and jump ahead again.
+fn wrong_clocks(seed: u64) -> RunPlan {
+    let mut plan = three(seed);
+    let hour_ms = 3_600_000;
+    plan.calendar = Calendar::set_together(&[(2 * SECOND_US, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
+    (plan.commands_per_million, plan.faults_until_us) = (900_000, 50 * SECOND_US);
+    plan
+}
+
+fn far_follower(seed: u64) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 1);
+    plan.place_far(FarNode { node: 2, one_way_us: 50 * MILLISECOND_US });
+    plan
+}
+
+fn with_handicap(seed: u64, handicap: Handicap, node: Option<usize>) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, 3, 1, 6);
+    plan.handicap(Handicapped { handicap, node, from_us: 4 * SECOND_US });
+    plan.faults_until_us = 5 * SECOND_US;
+    plan
+}
+
+/// All nodes are killed long after the correction of the clocks, and one by one around their next jump.
+fn restarts_under_wrong_clocks() -> Vec<(u64, FaultAction)> {
+    let ending = ProcessEnding::Killed;
+    vec![
+        at(32, FaultAction::CrashAll { ending, down_us: SECOND_US }),
+        at(39, FaultAction::Rolling { ending, gap_us: SECOND_US }),
+    ]
 }
 
 /// Repeats an action `count` times, `gap_us` apart, starting at `from_us`.
@@ -434,6 +465,45 @@ pub const SCENARIOS: &[Scenario] = &[
             "a follower is away for long and needs a snapshot; the log is compacted faster than that is sent",
         )
     },
+    Scenario {
+        installed_max: 1,
+        ..scenario("far-follower", 90, far_follower, Vec::new, "a follower 100 ms away needs a snapshot under load")
+    },
+    scenario(
+        "locks-under-wrong-clocks",
+        80,
+        wrong_clocks,
+        restarts_under_wrong_clocks,
+        "all clocks jump by an hour, back and forth; nodes restart together and one by one",
+    ),
+    scenario(
+        "distant-leader",
+        90,
+        |seed| with_handicap(seed, Handicap::Distant, Some(0)),
+        Vec::new,
+        "a leader's messages are late",
+    ),
+    scenario(
+        "lossy-leader",
+        90,
+        |seed| with_handicap(seed, Handicap::Lossy, Some(0)),
+        Vec::new,
+        "a leader loses a fifth of its packets",
+    ),
+    scenario(
+        "flapping-leader",
+        60,
+        |seed| with_handicap(seed, Handicap::Flapping, Some(0)),
+        Vec::new,
+        "a leader is away for 2 s of every 5",
+    ),
+    scenario(
+        "evenly-distant",
+        90,
+        |seed| with_handicap(seed, Handicap::Distant, None),
+        Vec::new,
+        "the messages of all nodes are late",
+    ),
     scenario("damaged-bytes", 60, three, damaged_bytes, "bits flip on the wire"),
 ];
 

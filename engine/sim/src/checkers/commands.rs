@@ -4,28 +4,23 @@
 //! - The state machine gives the same results as a simple model of the log.
 //! - An acknowledged command is in the log once, at the position in its reply. A refused one is not in the log.
 //! - No reply reflects an older state than an earlier reply.
-//! - A lock expires on time, give or take the clock skew between the nodes.
+//!
+//! `locks.rs` checks the length of the locks.
 
 use std::collections::BTreeMap;
 
 use ringraft_net::redis::Value;
-use ringraft_net::slots;
+
 use ringraft_net::wire::{Operation, OperationResult, Position, items};
 use ringraft_raft::Index;
 
-use super::command_model::{is_read, number, reply, shown, words};
+use super::command_model::{is_read, reply, shown, words};
 use super::log_replay::Replayed;
 use super::{Checked, Violation};
 use crate::history::{CallOutcome, ClientCall, Ended};
 
-/// Compares the clients' replies with the logs. `apart_ms` is the maximum clock skew between two nodes, if the clocks
-/// do not jump. The length of locks is checked for those that were asked for at `since_us` or later.
-pub(crate) fn check(
-    calls: &[ClientCall],
-    logs: &BTreeMap<u32, Replayed>,
-    apart_ms: Option<u64>,
-    since_us: u64,
-) -> Checked {
+/// Compares the clients' replies with the logs.
+pub(crate) fn check(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked {
     let mut places: BTreeMap<&[u8], Vec<(u32, Index, u32)>> = BTreeMap::new();
     for (group, log) in logs {
         for ((index, position), (operations, _)) in log.effects() {
@@ -56,8 +51,7 @@ pub(crate) fn check(
         }
     }
     check_order(calls)?;
-    check_reads(calls, logs)?;
-    apart_ms.map_or(Ok(()), |apart_ms| check_expiry(calls, logs, apart_ms, since_us))
+    check_reads(calls, logs)
 }
 
 /// A named write takes effect once, however often it is sent, and every sender gets the same result.
@@ -99,7 +93,7 @@ fn twice(call: &ClientCall, places: &[(u64, &OperationResult)]) -> Violation {
 }
 
 /// The answered calls, each with its return time, log position and reply.
-fn answered(calls: &[ClientCall]) -> impl Iterator<Item = (&ClientCall, u64, &Position, Option<Value>)> {
+pub(super) fn answered(calls: &[ClientCall]) -> impl Iterator<Item = (&ClientCall, u64, &Position, Option<Value>)> {
     calls.iter().filter_map(|call| match &call.ended {
         Some(Ended { returned, outcome: CallOutcome::Done { position, results } }) => {
             Some((call, *returned, position, results.first().and_then(reply)))
@@ -140,45 +134,6 @@ fn check_reads(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>) -> Checked 
         let expected = shown(&words, write.map(|write| &write.value[..]));
         if found != Some(expected.clone()) {
             return Err(Violation::new("commands are linearizable", format!("{call:?}: the log says {expected:?}")));
-        }
-    }
-    Ok(())
-}
-
-/// A granted lock: time of the request, time of the reply, and duration, all in milliseconds.
-type LockGrant = (u64, u64, u64);
-
-/// A lock neither expires early nor stays visible long after its deadline.
-fn check_expiry(calls: &[ClientCall], logs: &BTreeMap<u32, Replayed>, apart_ms: u64, since_us: u64) -> Checked {
-    let mut taken = BTreeMap::<_, LockGrant>::new(); // by key and value
-    for (call, returned, _, found) in answered(calls) {
-        if let [b"SET", key, value, .., wait_ms] = words(&call.operations[0])[..]
-            && found == Some(Value::Text(String::from("OK")))
-            && call.invoked >= since_us
-        {
-            taken.insert((key, value), (call.invoked / 1_000, returned / 1_000, number(wait_ms).unsigned_abs()));
-        }
-    }
-    for (call, returned, position, found) in answered(calls) {
-        let words = words(&call.operations[0]);
-        let Some(log) = logs.get(&slots::group_of_key(words[1], logs.len() as u32)) else { continue };
-        let before = log.command_model.writes.get(words[1]).into_iter().flatten();
-        let before = before
-            .rev()
-            .find(|write| write.index < position.index + u64::from(words[0] == b"GET"))
-            .and_then(|write| taken.get(&(words[1], &write.value[..])));
-        let is_free = match (words[0], &found) {
-            (b"SET", Some(Value::Text(_))) | (b"GET", Some(Value::Null)) => true,
-            (b"GET", Some(Value::Bytes(_))) => false,
-            _ => continue,
-        };
-        let Some((asked_ms, answered_ms, wait_ms)) = before else { continue };
-        let is_early = is_free && returned / 1_000 + 2 * apart_ms < asked_ms + wait_ms;
-        let is_late = !is_free && call.invoked / 1_000 > answered_ms + wait_ms + 2 * apart_ms;
-        if is_early || is_late {
-            let text =
-                format!("{call:?}; the lock before it was taken from {asked_ms} to {answered_ms} ms for {wait_ms} ms");
-            return Err(Violation::new("a lock is free when its time has passed", text));
         }
     }
     Ok(())

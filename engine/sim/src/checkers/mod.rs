@@ -22,7 +22,12 @@
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
-//! | a cluster without room refuses and stays up; a slow node does not lead | `shortage` | every tick, every refusal |
+//! | a cluster without room refuses and stays up | `shortage` | every tick, every refusal |
+//! | a majority serves; stale reads go on without one | `service` | every second |
+//! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
+//! | every replica catches up while the load goes on | `catch_up` | after the faults |
+//! | commands take effect as they are answered | `commands` | end |
+//! | a lock lasts its length in true time | `locks` | end |
 //! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
 //! | a stale read respects its age bound | `staleness` | end |
@@ -35,6 +40,8 @@
 
 pub(crate) mod archive;
 mod bounds;
+pub(crate) mod catch_up;
+mod chronicle;
 mod command_model;
 pub(crate) mod commands;
 mod commit_rule;
@@ -44,7 +51,9 @@ pub(crate) mod disk_logs;
 mod durability;
 mod election_safety;
 mod leader_completeness;
+pub(crate) mod leaders;
 mod leases;
+pub(crate) mod locks;
 mod log_matching;
 pub(crate) mod log_replay;
 pub(crate) mod losses;
@@ -52,6 +61,7 @@ mod membership;
 mod promises;
 mod readiness;
 mod repairs;
+mod service;
 pub(crate) mod shortage;
 pub(crate) mod staleness;
 mod stalled_leader;
@@ -147,6 +157,8 @@ pub(crate) struct Checkers {
     members: membership::MembershipChecker,
     pub(crate) losses: losses::Losses,
     repairs: repairs::Repairs,
+    pub(crate) chronicle: chronicle::Chronicle,
+    service: service::Service,
     groups: u32,
     shards: u16,
 }
@@ -168,6 +180,8 @@ impl Checkers {
             members: membership::MembershipChecker::new(topology),
             losses: losses::Losses::default(),
             repairs: repairs::Repairs::default(),
+            chronicle: chronicle::Chronicle::default(),
+            service: service::Service::default(),
             groups: plan.groups,
             shards: plan.shards,
         }
@@ -208,6 +222,8 @@ impl Checkers {
             seen.changing |= found.is_some_and(|found| self.members.proposes(replica, &view, found));
             if elected {
                 leases::check(replica, view.hard_state.current_term, shard, nodes, now_us)?;
+                let members = machine.membership(view.group).into_iter().flat_map(|view| view.members.members());
+                self.chronicle.elected(view.group, members.map(|member| member.0 as usize - 1), now_us);
                 seen.elected = true;
                 seen.text = format!("group {} in term {}", view.group, view.hard_state.current_term);
             }
@@ -409,6 +425,12 @@ impl Checkers {
     /// A node's disk was emptied on purpose.
     pub(crate) fn wiped(&mut self, node: usize) {
         self.durability.forget(node);
+    }
+
+    /// Notes which replicas run, and checks that their groups serve.
+    pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) -> Checked {
+        self.chronicle.look(nodes, now_us);
+        self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)
     }
 
     /// Compares the logs of all replicas.

@@ -5,9 +5,6 @@
 //! | memory | no node's data passes the limit at which its process would be killed; no group moves to a node too small for it |
 //! | any room | no read and no delete is refused for want of room |
 //! | a small volume | no write is refused; the node itself never fills the volume |
-//! | a slow disk | it leads nothing after a few seconds; disks that are evenly slow do not count as slow |
-//!
-//! `commands.rs` checks that locks keep their length while clocks are wrong.
 
 use ringraft_engine::shard::Shard;
 use ringraft_net::wire::Operation;
@@ -15,42 +12,28 @@ use ringraft_raft::{NodeId, Role};
 
 use super::{Checked, Violation};
 use crate::disk::SimDisk;
-use crate::plan::{BEGIN_US, RunPlan, Shortage};
-
-/// A slow leader has this long to notice that, and to hand over.
-const HAND_OVER_US: u64 = 8_000_000;
+use crate::plan::{RunPlan, Shortage};
 
 /// Checks a shard after a tick, while the shortage lasts.
-pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>, now_us: u64) -> Checked {
+pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>) -> Checked {
     let mut led = shard.group_views().filter(|view| view.role == Role::Leader).map(|view| view.group);
     let broken = |property, seen: String| Err(Violation::new(property, format!("node {} {seen}", node + 1)));
-    match plan.resources.shortage {
-        Some(Shortage::Memory) => {
-            // With all voters present, the smallest one bounds the data.
-            let (bytes, budgets) = (shard.room_status().data_bytes, &plan.resources.budget_bytes);
-            let bounding = budgets[..plan.founders].iter().filter(|_| plan.resources.away.is_none());
-            let budget_bytes = bounding.copied().fold(budgets[node], u64::min);
-            if bytes > budget_bytes / 4 * 5 {
-                return broken(
-                    "no node runs out of memory",
-                    format!("has {bytes} bytes, and a budget of {budget_bytes}"),
-                );
-            }
-            let spare = NodeId(plan.founders as u64 + 1);
-            let has_spare =
-                |group: &u32| *group > 0 && shard.membership(*group).is_some_and(|view| view.members.contains(spare));
-            led.find(has_spare).map_or(Ok(()), |group| {
-                broken("no group moves to a node without room", format!("has added node {spare} to group {group}"))
-            })
-        }
-        Some(Shortage::SlowDisk(slow)) if slow == node && now_us > BEGIN_US + HAND_OVER_US => {
-            led.next().map_or(Ok(()), |group| broken("a slow node does not lead", format!("leads group {group}")))
-        }
-        Some(Shortage::SlowDisks) if shard.is_disk_slow() => {
-            broken("an evenly slow cluster keeps its leaders", String::from("takes its disk for slow"))
-        }
-        _ => Ok(()),
+    if plan.resources.shortage != Some(Shortage::Memory) {
+        return Ok(());
     }
+    // With all voters present, the smallest one bounds the data.
+    let (bytes, budgets) = (shard.room_status().data_bytes, &plan.resources.budget_bytes);
+    let bounding = budgets[..plan.founders].iter().filter(|_| plan.resources.away.is_none());
+    let budget_bytes = bounding.copied().fold(budgets[node], u64::min);
+    if bytes > budget_bytes / 4 * 5 {
+        return broken("no node runs out of memory", format!("has {bytes} bytes, and a budget of {budget_bytes}"));
+    }
+    let spare = NodeId(plan.founders as u64 + 1);
+    let has_spare =
+        |group: &u32| *group > 0 && shard.membership(*group).is_some_and(|view| view.members.contains(spare));
+    led.find(has_spare).map_or(Ok(()), |group| {
+        broken("no group moves to a node without room", format!("has added node {spare} to group {group}"))
+    })
 }
 
 /// Checks a call that was refused for want of room, with this message.

@@ -1,10 +1,12 @@
 //! Silent corruption: flipped bits, zeroed and misdirected blocks, lost metadata, truncated files.
 //!
-//! Invariant: a batch is damaged only if a later batch declares it durable. Recovery promises to detect such damage
-//! (`wal/FORMAT.md`, rows 09 to 29). Row 27, damage to a last batch that nothing declares durable, is left out because
+//! Invariant: a batch is damaged only if a later batch or `wal.reach` declares it durable. Recovery promises to detect
+//! such damage (`wal/FORMAT.md`, rows 09 to 29 and 41).
+//! Row 27, damage to a last batch that nothing declares durable, is left out because
 //! it cannot be distinguished from a torn write.
 
 use ringraft_wal::batch::BatchHeader;
+use ringraft_wal::internal::Reach;
 
 use super::{Block, BlockDamage, Medium, MetaFile, Random};
 
@@ -30,6 +32,7 @@ impl Medium {
                 file.length /= 2;
                 Some(format!("{number:04}.segment is cut to {} bytes", file.length))
             }
+            BlockDamage::EndZeroed => self.zero_end(random),
             BlockDamage::SnapshotBitFlip => self.damage_snapshot(random),
             BlockDamage::BitFlip | BlockDamage::Zeroed | BlockDamage::Misdirected => self.damage_block(damage, random),
         }
@@ -44,6 +47,23 @@ impl Medium {
     pub(crate) fn is_whole(&mut self) -> bool {
         let has_damaged = self.damaged_snapshots.iter().any(|name| self.snapshots.contains_key(name));
         !self.needs_start && !has_damaged && self.recover().is_ok()
+    }
+
+    /// Zeroes every batch from one on that the note outside the segments calls durable, even the older note.
+    fn zero_end(&mut self, random: &mut Random) -> Option<String> {
+        let reached = Reach::decode(&self.reach[1], &self.config).sequence;
+        let first = reached.checked_sub(random.magnitude(1, 1_000) - 1).filter(|first| *first > 0)?;
+        for file in &mut self.files {
+            let is_lost = |block: &Block| {
+                block
+                    .as_ref()
+                    .is_some_and(|block| BatchHeader::decode(block).is_ok_and(|header| header.sequence >= first))
+            };
+            if let Some(start) = file.blocks.iter().position(is_lost) {
+                file.blocks[start..].fill(None);
+            }
+        }
+        Some(format!("the log is zeroed from batch {first} on"))
     }
 
     fn damage_block(&mut self, damage: BlockDamage, random: &mut Random) -> Option<String> {

@@ -102,6 +102,9 @@ impl Medium {
 
     fn lose_unflushed(&mut self, random: &mut Random) {
         let Unflushed { blocks, meta } = std::mem::take(&mut self.unflushed);
+        if random.chance(500_000) {
+            self.reach[0] = self.reach[1].clone();
+        }
         for (file, place, before) in blocks.into_iter().rev() {
             if random.chance(500_000)
                 && let Some(file) = self.files.get_mut(file as usize)

@@ -23,6 +23,7 @@ impl Medium {
         let count = lost.len().min(wanted);
         if let Some(first) = lost[..count].last() {
             self.files[file].blocks[*first..].fill(None); // including the remains of an unfinished write
+            self.reach = Default::default(); // with a newer note the loss is damage, like any other
         }
         count
     }

@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ringraft_engine::snapshot::NoBeginning;
 use ringraft_wal::{
     Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, RecordPlace, Recovered, Recovery,
-    RecoveryError, SnapshotFile, SnapshotName, ValidConfig,
+    RecoveryError, SnapshotFile, SnapshotName, Ticket, ValidConfig,
 };
 
 use crate::random::Random;
@@ -43,6 +43,8 @@ impl AsRef<[u8]> for Buffer {
 #[derive(Debug, Default)]
 pub(crate) struct SimDisk {
     submitted: Vec<DiskOperation<Buffer>>,
+    /// The newest content for `wal.reach`.
+    pub(crate) reach: Option<Vec<u8>>,
 }
 
 impl SimDisk {
@@ -69,6 +71,11 @@ impl Disk for SimDisk {
 
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
         self.submitted.push(operation);
+    }
+
+    fn write_reach(&mut self, _: Ticket, note: Vec<u8>) -> bool {
+        self.reach = Some(note);
+        false
     }
 }
 
@@ -99,6 +106,8 @@ pub(crate) enum BlockDamage {
     Zeroed,
     /// The block holds the bytes of another block.
     Misdirected,
+    /// The log reads as zeros from some batch to its end, so no header is left to call that batch durable.
+    EndZeroed,
     /// Both copies of `wal.meta` are damaged.
     MetaLost,
     /// An old `wal.meta` is back: it counts fewer files.
@@ -141,6 +150,8 @@ pub(crate) struct Medium {
     config: ValidConfig,
     files: Vec<SegmentFile>,
     meta: MetaFile,
+    /// `wal.reach`, and what it held before. It is never flushed.
+    reach: [Vec<u8>; 2],
     snapshots: BTreeMap<SnapshotName, Vec<u8>>,
     /// Snapshot files being written. Their state after a crash is irrelevant, because the next start removes them.
     parts: BTreeMap<SnapshotName, Vec<u8>>,
@@ -165,6 +176,7 @@ impl Medium {
             config,
             files: Vec::new(),
             meta: MetaFile::Missing,
+            reach: Default::default(),
             snapshots: BTreeMap::new(),
             parts: BTreeMap::new(),
             pending: Vec::new(),
@@ -181,6 +193,12 @@ impl Medium {
     /// The configuration of the log in it.
     pub(crate) fn config(&self) -> &ValidConfig {
         &self.config
+    }
+
+    /// Overwrites `wal.reach`.
+    pub(crate) fn write_reach(&mut self, note: Vec<u8>) {
+        self.reach.swap(0, 1);
+        self.reach[0] = note;
     }
 
     /// Starts an operation and returns its id.
@@ -435,6 +453,7 @@ impl Medium {
     pub(crate) fn recover(&mut self) -> Result<Recovered, RecoveryError> {
         let count = self.file_count();
         let mut recovery = Recovery::new(&self.config, count);
+        recovery.reach(&self.reach[0]);
         for number in 0..count {
             self.fill_image(number);
             recovery.segment(FileNumber(number), &self.image)?;
@@ -473,6 +492,7 @@ impl Medium {
     pub(crate) fn wipe(&mut self) {
         self.files.clear();
         self.meta = MetaFile::Missing;
+        self.reach = Default::default();
         self.snapshots.clear();
         self.parts.clear();
         self.pending.clear();

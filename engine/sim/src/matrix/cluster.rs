@@ -295,14 +295,18 @@ impl MatrixCluster {
         states.all(|state| Some(&state) == first.as_ref())
     }
 
-    /// Kills all processes at once. Each block of an unfinished write is kept, torn or lost.
-    pub(super) fn kill(mut self) -> Vec<Image> {
+    /// Kills all processes at once. Each block of an unfinished write is kept, torn or lost. Returns the images, each with
+    /// its `wal.reach`.
+    pub(super) fn kill(mut self) -> Vec<(Image, Vec<u8>)> {
         (0..NODES)
             .map(|node| {
                 let survivals = [Survival::Kept, Survival::Torn(200), Survival::Lost];
                 let disk = self.node(node).shard.disk().crash(&mut |_, block| survivals[(block as usize + node) % 3]);
                 let count = disk.files().keys().next_back().map_or(0, |last| last.0 + 1);
-                Image { files: disk.files().clone(), meta: Some(Meta::new(&config(node), count).encode()) }
+                (
+                    Image { files: disk.files().clone(), meta: Some(Meta::new(&config(node), count).encode()) },
+                    disk.reach,
+                )
             })
             .collect()
     }

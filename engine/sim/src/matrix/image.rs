@@ -165,6 +165,11 @@ impl Image {
     /// # Errors
     /// The error with which a node would refuse the folder.
     pub fn open(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
+        self.open_with(&[], config)
+    }
+
+    /// Opens the image in a folder that also has this `wal.reach`.
+    pub(super) fn open_with(&self, reach: &[u8], config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         let Some(meta) = &self.meta else { return Err(RecoveryError::MetaMissing) };
         let meta = Meta::decode(meta)?;
         meta.check(config)?;
@@ -181,6 +186,7 @@ impl Image {
             }
         }
         let mut recovery = Recovery::new(&config.with_salt(meta.salt), meta.file_count);
+        recovery.reach(reach);
         for number in 0..meta.file_count {
             let file = FileNumber(number);
             recovery.segment(file, &self.files[&file])?;

@@ -1,4 +1,5 @@
-//! The matrix of storage faults: every fault in a log and every pair of faults, on one, two and all replicas.
+//! The matrix of storage faults: every fault in a log, every pair of faults, and every erased end of it, on
+//! one, two and all replicas.
 //!
 //! The method follows protocol-aware recovery (Alagappan et al., FAST 2018). A cluster of production shards writes
 //! known entries over several segments, some in recycled files, and is killed. For each case, the disks are damaged,
@@ -110,11 +111,15 @@ fn label(damage: &[ImageDamage]) -> String {
 
 impl ReplicaFindings {
     fn note(&mut self, replica: &KilledReplica, damage: &[ImageDamage]) {
+        self.note_as(label(damage), replica, damage);
+    }
+
+    fn note_as(&mut self, label: String, replica: &KilledReplica, damage: &[ImageDamage]) {
         match judge::start(replica, damage) {
             Ok((start, _)) => {
                 self.examples.entry(start.clone()).or_insert_with(|| damage.to_vec());
-                let starts = if damage.len() == 1 { &mut self.singles } else { &mut self.pairs };
-                *starts.entry((label(damage), start)).or_default() += 1;
+                let starts = if label.starts_with("pair") { &mut self.pairs } else { &mut self.singles };
+                *starts.entry((label, start)).or_default() += 1;
             }
             Err(reason) => {
                 self.violation_count += 1;
@@ -140,7 +145,7 @@ impl ReplicaFindings {
     }
 }
 
-/// Every damage and every pair of damages of one replica.
+/// Every damage, narrow or wide, and every pair of narrow damages of one replica.
 fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindings {
     let damages = replica.damages();
     let threads = options.threads.max(1);
@@ -162,6 +167,7 @@ fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindi
         found
     };
     let mut all = ReplicaFindings::default();
+    replica.wide_damages().into_iter().for_each(|(label, damage)| all.note_as(label, replica, &damage));
     std::thread::scope(|scope| {
         let work = &work;
         let workers: Vec<_> = (0..threads).map(|worker| scope.spawn(move || work(worker))).collect();

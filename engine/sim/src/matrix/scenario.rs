@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use ringraft_wal::batch::BatchHeader;
+use ringraft_wal::internal::Reach;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::meta::Meta;
 use ringraft_wal::record::RecordView;
@@ -62,6 +63,8 @@ pub(super) struct IntactBatch {
 pub(super) struct KilledReplica {
     pub(super) config: ValidConfig,
     pub(super) image: Image,
+    /// Its `wal.reach`.
+    pub(super) reach: Vec<u8>,
     /// The disk contents before the cluster wrote.
     pub(super) before: Image,
     pub(super) batches: Vec<IntactBatch>,
@@ -86,7 +89,7 @@ impl CrashScenario {
         });
         let opened: Vec<(&Image, Option<Recovered>)> = opened.collect::<Result<_, _>>()?;
         let mut cluster = MatrixCluster::start(&opened);
-        let acknowledged = write_keys(|key, value| cluster.put(key, value))?;
+        let acknowledged = write_keys(|key, value| cluster.tick().and_then(|()| cluster.put(key, value)))?;
         match ending {
             ClusterEnding::Idle => (0..IDLE_TICKS).try_for_each(|_| cluster.tick())?,
             ClusterEnding::AtOnce => {}
@@ -136,8 +139,9 @@ fn used_before(node: usize) -> Result<Image, String> {
 }
 
 impl KilledReplica {
-    fn new(config: ValidConfig, image: Image, before: Image) -> Result<Self, String> {
-        let recovered = image.open(&config).map_err(|error| format!("an undamaged log is refused: {error}"))?;
+    fn new(config: ValidConfig, (image, reach): (Image, Vec<u8>), before: Image) -> Result<Self, String> {
+        let recovered =
+            image.open_with(&reach, &config).map_err(|error| format!("an undamaged log is refused: {error}"))?;
         let mut entries = BTreeMap::new();
         each_entry(&recovered, &image, &mut |view| {
             entries.insert((view.group, view.index), (view.term, view.payload.to_vec()));
@@ -147,7 +151,7 @@ impl KilledReplica {
             return Err(String::from("the log was read differently than it was recovered"));
         }
         let hard_states = hard_states_of(&recovered);
-        Ok(Self { config, image, before, batches, entries, hard_states })
+        Ok(Self { config, image, reach, before, batches, entries, hard_states })
     }
 
     /// All single faults: in each block of the log and the block after it, in each segment file, and in `wal.meta`.
@@ -172,7 +176,29 @@ impl KilledReplica {
         damages
     }
 
-    /// The highest batch declared durable by a header that `damage` leaves intact.
+    /// Damage of many blocks at once, with its name: from each batch to the end of the log or of its file, and whole files.
+    /// The blocks read as zeros, or as they did before.
+    pub(super) fn wide_damages(&self) -> Vec<(String, Vec<ImageDamage>)> {
+        let mut damages = Vec::new();
+        for kind in [ImageDamageKind::Zeroed, ImageDamageKind::Stale] {
+            let rest_of = |file, first| {
+                (first..self.config.segment_blocks() as usize).map(move |block| ImageDamage { kind, file, block })
+            };
+            for (at, batch) in self.batches.iter().enumerate() {
+                let of_file: Vec<ImageDamage> = rest_of(batch.file, batch.blocks.0).collect();
+                let later = self.batches[at + 1..].iter().filter(|later| later.blocks.0 == 0);
+                let of_log = of_file.iter().copied().chain(later.flat_map(|later| rest_of(later.file, 0))).collect();
+                let part = if batch.blocks.0 == 0 { "whole file" } else { "end of a file" };
+                damages.extend([
+                    (format!("{part} {}", kind.name()), of_file),
+                    (format!("end of the log {}", kind.name()), of_log),
+                ]);
+            }
+        }
+        damages
+    }
+
+    /// The highest batch declared durable by `wal.reach`, or by a header that `damage` leaves intact.
     pub(super) fn durable_beside(&self, damage: &[ImageDamage]) -> u64 {
         let touched = |batch: &IntactBatch| {
             damage.iter().any(|damage| {
@@ -182,7 +208,8 @@ impl KilledReplica {
                     && !ImageDamageKind::OF_META.contains(&damage.kind)
             })
         };
-        self.batches.iter().filter(|batch| !touched(batch)).map(|batch| batch.durable_sequence).max().unwrap_or(0)
+        let by_headers = self.batches.iter().filter(|batch| !touched(batch)).map(|batch| batch.durable_sequence);
+        by_headers.fold(Reach::decode(&self.reach, &self.config).sequence, u64::max)
     }
 }
 

@@ -88,15 +88,16 @@ impl RunPlan {
         self.fault_pause_us = self.fault_pause_us.max(SECOND_US);
     }
 
-    /// Damages nodes often, and expects them to heal. That replaces all other ways to lose data, because a repair needs
-    /// every other node. Members may still join and leave.
+    /// Damages nodes often, and expects them to heal. That replaces the other permanent faults of the nemesis.
+    /// Members still come and go, and the operator still loses machines.
     pub(crate) fn let_nodes_repair(&mut self) {
         for fault in LOSING.into_iter().chain([Fault::LyingDisk]) {
             self.set_weight(fault, 0);
         }
         self.set_weight(Fault::Damage, 8 + self.faults.iter().sum::<u32>() / 3);
         if let Some(members) = &mut self.members {
-            (members.floor, members.jobs[2], members.jobs[3]) = (3, 0, 0);
+            members.floor = 3;
+            members.jobs[3] += 2;
         }
         self.repairs = true;
     }

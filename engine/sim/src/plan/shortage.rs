@@ -1,19 +1,14 @@
-//! The part of a plan in which a resource runs out or goes wrong: memory, the volume, the speed of a disk, a clock.
+//! The part of a plan in which a resource runs out: memory or the volume.
 //!
 //! Some seeds are about one shortage alone, so that `checkers/shortage.rs` can demand more than safety. Some others get
 //! tight memory or small volumes on top of their faults. Every shortage ends with the faults.
 //! This part draws last and from its own stream, so it does not affect the other seeds.
 
-use super::{Calendar, MILLISECOND_US, RunPlan, SECOND_US};
+use super::{MILLISECOND_US, RunPlan, SECOND_US};
 use crate::random::Random;
 
-const DAY_MS: i64 = 86_400_000;
 /// The budget of a node that is squeezed. Its resident memory is drawn around the limits that follow from it.
 const SQUEEZED_BYTES: u64 = 64 << 20;
-/// When the shortage of a disk or a clock begins.
-pub(crate) const BEGIN_US: u64 = 5 * SECOND_US;
-/// When wrong clocks are set right.
-pub(crate) const CORRECTED_US: u64 = 8 * SECOND_US;
 
 /// The shortage that a seed is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,13 +21,6 @@ pub(crate) enum Shortage {
     FullVolume,
     /// Other files take all free space.
     FilledDisks,
-    /// The disk of this node is far slower than the others.
-    SlowDisk(usize),
-    SlowDisks,
-    /// The clock of this node is a day off, by the sign.
-    WrongClock(usize, i64),
-    /// All clocks are a day ahead for a while.
-    WrongClocks,
 }
 
 /// The resources of the nodes.
@@ -68,16 +56,6 @@ impl RunPlan {
         ])
     }
 
-    /// A node's wall clock, in milliseconds since 1970.
-    pub(crate) fn unix_ms(&self, node: usize, now_us: u64) -> u64 {
-        let off_ms = match self.resources.shortage {
-            Some(Shortage::WrongClock(wrong, sign)) if wrong == node && now_us >= BEGIN_US => sign * DAY_MS,
-            Some(Shortage::WrongClocks) if (BEGIN_US..CORRECTED_US).contains(&now_us) => DAY_MS,
-            _ => 0,
-        };
-        self.calendar.unix_ms(node, now_us).strict_add_signed(off_ms)
-    }
-
     /// A calm plan whose clients write values of 2 to 3 KB to `tags` times three keys, and delete some.
     fn hoarding(seed: u64, nodes: usize, groups: u32, tags: u64) -> Self {
         let mut plan = Self::calm(seed, nodes, 1, groups);
@@ -94,16 +72,12 @@ impl RunPlan {
 /// Gives the plan of a seed its resources, or replaces it by one about a shortage.
 pub(super) fn draw(plan: &mut RunPlan) {
     let (seed, random) = (plan.seed, &mut Random::stream(plan.seed, "shortage"));
-    let (nodes, node) = (*random.pick(&[1, 3, 3]), random.below(3) as usize);
+    let nodes = *random.pick(&[1, 3, 3]);
     let (shortage, made) = match random.below(100) {
         0..=3 => (Shortage::Memory, short_of_memory(seed, random)),
         4 => (Shortage::SmallVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 4)),
         5 => (Shortage::FullVolume, RunPlan::hoarding(seed, nodes, random.between(1, 4) as u32, 600)),
         6 => (Shortage::FilledDisks, RunPlan::hoarding(seed, nodes, 1, 40)),
-        7 => (Shortage::SlowDisk(node), RunPlan::calm(seed, 3, 1, 6)),
-        8 => (Shortage::SlowDisks, RunPlan::calm(seed, 3, 1, 1)),
-        9 => (Shortage::WrongClock(node, *random.pick(&[1, 1, -1])), RunPlan::calm(seed, 3, 1, 3)),
-        10 => (Shortage::WrongClocks, RunPlan::calm(seed, nodes, 1, 2)),
         _ => {
             if random.chance(200_000) {
                 (plan.resources.is_squeezed, plan.resources.budget_bytes) = (true, vec![SQUEEZED_BYTES; plan.nodes]);
@@ -123,11 +97,6 @@ pub(super) fn draw(plan: &mut RunPlan) {
         }
         Shortage::FilledDisks => {
             (plan.wal.segment_bytes, plan.load.mix) = (512 << 10, [0, 0, 200, 1, 0, 0, 0]);
-        }
-        Shortage::SlowDisk(_) | Shortage::SlowDisks => plan.faults_until_us = 20 * SECOND_US,
-        Shortage::WrongClock(..) | Shortage::WrongClocks => {
-            (plan.commands_per_million, plan.faults_until_us) = (900_000, 20 * SECOND_US);
-            plan.calendar = Calendar { apart_ms: 20, ..plan.calendar.clone() };
         }
     }
 }

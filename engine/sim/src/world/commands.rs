@@ -20,8 +20,8 @@ pub(crate) const COMMAND: u64 = 1 << 62;
 const AGAIN_PER_MILLION: u32 = 100_000;
 /// The chance that an increment has a name.
 const NAMED_PER_MILLION: u32 = 500_000;
-/// How long their answers are kept: longer than a run, also if its clocks are a day ahead.
-const KEPT_MS: &str = "360000000";
+/// How long their answers are kept: longer than a run, also if its clocks gain days.
+const KEPT_MS: &str = "3600000000";
 
 /// The generator and the record of all command calls.
 pub(crate) struct Commands {
@@ -43,7 +43,7 @@ impl Commands {
         let tag = self.random.below(3);
         let [counter, lock, list] = ["n", "l", "q"].map(|name| format!("{{t{tag}}}{name}"));
         let number = (self.calls.len() + 1).to_string();
-        let wait_ms = self.random.magnitude(50, 4_000).to_string();
+        let wait_ms = self.random.magnitude(50, 12_000).to_string();
         let line = match self.random.below(7) {
             0 | 1 => vec!["INCRBY", &counter, &number],
             2 => vec!["SET", &lock, &number, "NX", "PX", &wait_ms],

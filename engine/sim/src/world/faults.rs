@@ -13,7 +13,7 @@ use ringraft_raft::Role;
 
 use super::World;
 use crate::checkers::Checked;
-use crate::disk::ProcessEnding;
+use crate::disk::{BlockDamage, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{self, Cut, FaultAction, FaultTarget, Undo};
 use crate::network::{Party, Side};
@@ -96,6 +96,9 @@ impl World {
     pub(crate) fn act(&mut self, action: FaultAction) -> Checked {
         self.note(format_args!("fault: {action:?}"));
         self.trace.event(self.events.now_us(), 8, 0, 0);
+        if let Some(for_us) = action.hinders_for_us() {
+            self.checkers.chronicle.hinder(self.events.now_us(), for_us);
+        }
         match action {
             FaultAction::Crash { target, ending, down_us } => {
                 let node = self.aim(target);
@@ -137,6 +140,7 @@ impl World {
                 (1..self.plan.groups).for_each(|group| self.ask_for_transfer(group, node as u64 + 1));
             }
             FaultAction::Change(task) => self.operator.task(task),
+            FaultAction::Handicap => self.apply_handicap()?,
             FaultAction::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us)?,
             FaultAction::LoseTail { node, down_us } => self.lose_tail(node, down_us)?,
             _ => self.act_on_network(action)?,
@@ -148,8 +152,13 @@ impl World {
     fn ask_for_transfer(&mut self, group: u32, to: u64) {
         let node = self.aim(FaultTarget::Leader(group));
         let shard = slots::shard_of_group(group, self.plan.shards).into();
+        self.ask_as_operator(node, shard, &AdminRequest::Transfer { group, to });
+    }
+
+    /// Sends a request to a shard, if it runs, and does not wait for the answer.
+    pub(super) fn ask_as_operator(&mut self, node: usize, shard: usize, request: &AdminRequest) {
         let (mut bytes, mut received) = (Vec::new(), ReceiveBuffer::new());
-        AdminRequest::Transfer { group, to }.append_frame(&mut bytes, 1);
+        request.append_frame(&mut bytes, 1);
         received.extend(&bytes);
         let place = &mut self.nodes[node];
         let incarnation = place.incarnation;
@@ -387,7 +396,8 @@ impl World {
             _ => return Ok(()),
         };
         let node = self.aim(target);
-        let others = self.losers_beside(node);
+        let is_repaired = self.plan.repairs && lost == Lost::Damaged; // `may_damage` keeps the majorities then
+        let others = if is_repaired { 0 } else { self.losers_beside(node) };
         let was = self.nodes[node].lost.clone();
         if !self.has_begun() || others + 1 > (self.plan.nodes - 1) / 2 || was.as_ref().is_some_and(|was| *was != lost) {
             return Ok(());
@@ -412,6 +422,10 @@ impl World {
                 }
                 self.statistics.damages += 1;
                 self.note(format_args!("n{} shard {shard}: {where_}", node + 1));
+                // Later batches would reveal it.
+                if damage == BlockDamage::EndZeroed {
+                    self.crash(node, ProcessEnding::Killed, 100_000)?;
+                }
             }
             _ => {
                 place.lost = Some(lost);

@@ -45,7 +45,7 @@ impl World {
     /// Reads the clocks of a machine.
     pub(crate) fn clocks(&self, node: usize) -> Now {
         let now_us = self.now_us();
-        Now { clock_us: self.nodes[node].clock_us(now_us), unix_ms: self.plan.unix_ms(node, now_us) }
+        Now { clock_us: self.nodes[node].clock_us(now_us), unix_ms: self.plan.calendar.unix_ms(node, now_us) }
     }
 
     pub(crate) fn tick(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
@@ -63,7 +63,7 @@ impl World {
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
         self.checkers.tick(node, shard, host.server.shard())?;
         if !self.active_faults.over {
-            shortage::tick(&self.plan, node, host.server.shard(), self.events.now_us())?;
+            shortage::tick(&self.plan, node, host.server.shard())?;
         }
         self.events.after(tick_us, Event::Tick { node, incarnation, shard });
         self.hand_to_disk(node, shard);
@@ -143,7 +143,10 @@ impl World {
     pub(crate) fn hand_to_disk(&mut self, node: usize, shard: usize) {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return };
-        for operation in host.server.shard_mut().disk().take() {
+        let disk = host.server.shard_mut().disk();
+        let (operations, reach) = (disk.take(), disk.reach.take());
+        reach.into_iter().for_each(|note| self.nodes[node].media[shard].write_reach(note));
+        for operation in operations {
             let kind = OperationKind::of(&operation);
             let name = self.nodes[node].media[shard].begin(operation);
             let pace = self.plan.disk;
@@ -158,7 +161,7 @@ impl World {
             };
             let mean_us = mean_us * self.plan.disk_percent[node] / 100;
             let random = &mut self.streams.disk;
-            let extra_us = random.below(self.nodes[node].trouble.slow_us + 1);
+            let extra_us = random.below(self.nodes[node].trouble.slow_us + self.nodes[node].trouble.handicap_us + 1);
             let delay_us = mean_us / 4 + random.waiting_us(mean_us) + extra_us;
             self.statistics.disk_operations += 1;
             self.events.after(delay_us, Event::DiskDone { node, shard, operation: name });
@@ -293,6 +296,7 @@ impl World {
             self.checkers.shard_ends(node, host.server.shard());
             self.statistics.count(&host.server.shard().status().counters);
         }
+        self.checkers.chronicle.process_ends(node, now_us);
         let is_last = process.hosts.iter().all(Option::is_none);
         let (end, restart_us) = (process.board.life().end(), process.restart_us);
         let mine = |party| matches!(party, Party::Shard { node: of, shard: at, .. } if (of, at) == (node, shard));
@@ -318,6 +322,7 @@ impl World {
     /// Ends the process: its disks crash, and its connections close or go silent. It restarts after `down_us`, if set.
     pub(crate) fn end_process(&mut self, node: usize, ending: ProcessEnding, down_us: Option<u64>) -> Checked {
         self.count_reads(node);
+        self.checkers.chronicle.process_ends(node, self.events.now_us());
         let place = &mut self.nodes[node];
         for shard in place.process.iter().flat_map(Process::shards) {
             self.checkers.shard_ends(node, shard);
@@ -337,6 +342,7 @@ impl World {
         let now_us = self.now_us();
         if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;
+            self.checkers.chronicle.power_is_lost(node, now_us);
         }
         let mine = self.network.links_of(|party| matches!(party, Party::Shard { node: of, .. } if of == node));
         for (link, side) in mine {

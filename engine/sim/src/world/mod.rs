@@ -13,6 +13,7 @@
 mod client;
 mod commands;
 mod faults;
+mod handicap;
 mod host;
 mod keeper;
 mod lies;
@@ -209,6 +210,7 @@ impl World {
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => {
                 self.events.after(CHECK_US, Event::Check);
+                self.checkers.each_second(&self.plan, &self.nodes, now_us)?;
                 self.checkers.compare(&self.nodes)
             }
         }

@@ -6,7 +6,7 @@
 //! ```text
 //!   add, replace:  data folder with some node's topology -> retry until granted -> the new node is started
 //!   remove:        retry until granted -> the node drains, learns that it was removed, and stops
-//!   burnt:         the machine and its disk are gone -> replace
+//!   burnt:         the machine and its disk are gone -> replace or remove
 //! ```
 //!
 //! Invariants: one change is requested at a time. A removed or destroyed node never returns under its id. No machine is
@@ -158,6 +158,9 @@ impl World {
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
         let job = match (task, new) {
             (OperatorTask::Remove, _) => (members.len() > floor).then_some(Job::Remove { old }),
+            (OperatorTask::ReplaceBurnt, _) if members.len() > 3 && self.operator.random.chance(500_000) => {
+                one_burns.then_some(Job::Remove { old })
+            }
             (OperatorTask::Add, Some(new)) => Some(Job::Add { new }),
             (OperatorTask::Replace | OperatorTask::ReplaceBurnt, Some(new)) => {
                 one_burns.then_some(Job::Replace { old, new })
@@ -318,6 +321,10 @@ impl World {
         }
         if let Some(old) = old {
             self.operator.members.retain(|member| *member != old);
+            if self.nodes[old].is_burnt() {
+                let victim = new.unwrap_or_else(|| *self.operator.random.pick(&self.operator.members));
+                self.damage_during_removal(victim);
+            }
             self.statistics.nodes_removed += 1;
         }
         if let Some(new) = new {

@@ -4,24 +4,65 @@
 //! medium at once. Invariant: a start empties that medium again unless the log was replaced.
 
 use ringraft_engine::shard::RepairStep;
+use ringraft_engine::topology::Topology;
+use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::World;
 use crate::checkers::{Checked, Violation};
-use crate::disk::ProcessEnding;
+use crate::disk::{BlockDamage, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, FaultTarget};
-use crate::node::{Lost, RepairFolders, SimNodeState};
+use crate::node::{Lost, Process, RepairFolders, SimNodeState};
 
 /// The chance of a crash right before and right after a step of the host, and at any other tick of a repair.
 const AT_STEP_PER_MILLION: u32 = 120_000;
 const AT_TICK_PER_MILLION: u32 = 15_000;
 
 impl World {
-    /// Whether the nemesis may damage a shard in a plan with repairs. Two damaged nodes would wait for each other.
+    /// Whether the nemesis may damage a shard in a plan with repairs. Two damaged nodes would wait for each other, and
+    /// every group must keep a majority without this node and a destroyed one.
     pub(super) fn may_damage(&self, node: usize, shard: usize) -> bool {
         let place = &self.nodes[node];
         let is_made = place.may_start() && !place.being_made && !place.newcomer;
-        is_made && place.repairs[shard] != RepairFolders::GivenUp && self.losers_beside(node) == 0
+        let Some(newest) = self.newest_topology() else { return false };
+        let is_there = |other: &usize| *other != node && newest.node(NodeId(*other as u64 + 1)).is_some();
+        let is_other_damaged = (0..self.plan.nodes).any(|other| other != node && self.nodes[other].is_damaged());
+        let burnt = (0..self.plan.nodes).filter(is_there).find(|other| self.nodes[*other].is_burnt());
+        is_made
+            && place.repairs[shard] != RepairFolders::GivenUp
+            && !is_other_damaged
+            && burnt.is_none_or(|burnt| self.has_majorities_without([node, burnt], newest))
+    }
+
+    /// Whether all groups have a majority without two nodes, and keep it: the second is leaving, and no group acts on
+    /// a topology that could still bring the two together.
+    fn has_majorities_without(&self, nodes: [usize; 2], newest: &Topology) -> bool {
+        let gone = nodes.map(|node| NodeId(node as u64 + 1));
+        let shards = || self.nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
+        let stays = |node: NodeId| !gone.contains(&node);
+        let keeps_majority = |group: u32| {
+            let mut views = shards().filter_map(|shard| shard.membership(group)).filter(|view| view.leads).peekable();
+            views.peek().is_some()
+                && views.all(|view| view.is_committed() && view.members.has_quorum(stays))
+                && Membership::new(newest.replicas(GroupId(group)).to_vec()).has_quorum(stays)
+        };
+        let are_all_up = self.nodes.iter().all(|node| node.is_well() || node.is_burnt() || !node.may_start());
+        are_all_up
+            && newest.node(gone[1]).is_some_and(|node| !node.is_placeable())
+            && shards().all(|shard| shard.topology().epoch() == newest.epoch())
+            && (0..self.plan.groups).all(keeps_majority)
+    }
+
+    /// Aims damage at a node while a destroyed machine leaves the cluster. The repair then waits for that machine.
+    pub(super) fn damage_during_removal(&mut self, node: usize) {
+        if !self.plan.repairs || self.active_faults.over {
+            return;
+        }
+        let target = FaultTarget::Node(node);
+        for _ in 0..3 {
+            let delay_us = self.streams.crash.magnitude(50_000, 2_000_000);
+            self.events.after(delay_us, Event::Act(FaultAction::Damage { target, damage: BlockDamage::MetaLost }));
+        }
     }
 
     /// Most damage is found by a start. The scrub must heal the rest.

@@ -12,7 +12,7 @@ fn storage_faults_are_survived_or_stop_the_node() {
     for (row, counts) in report.rows.iter().filter(|(row, _)| row.replicas == 1) {
         assert_eq!(counts.stopped + counts.lost, 0, "{row:?}");
     }
-    for part in ["block", "file", "wal.meta", "snapshot", "pair"] {
+    for part in ["block", "file", "whole file", "end of the log", "wal.meta", "snapshot", "pair"] {
         assert!(full.repaired.keys().any(|row| row.replicas == 1 && row.damage.starts_with(part)), "{part}");
     }
     assert_eq!(report.violation_count, 0, "{report}");

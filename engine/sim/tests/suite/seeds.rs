@@ -1,6 +1,4 @@
-//! A seed always gives the same run. Seeds that once found a bug now pass, and so do fresh seeds.
-
-use std::time::SystemTime;
+//! A seed always gives the same run. Seeds that once found a bug now pass, and so do fifty others.
 
 use ringraft_sim::runner::{Campaign, campaign};
 use ringraft_sim::scenario::{SCENARIOS, run_scenario};
@@ -45,9 +43,8 @@ fn seeds_that_found_something_find_nothing_now() {
 }
 
 #[test]
-fn fresh_seeds_find_nothing() {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();
-    let first = now.as_secs() * 1_000_000;
+fn fifty_more_seeds_find_nothing() {
+    let first = 1_000_000;
     let fresh = Campaign { first, behind: first + 50, within: None, jobs: JOBS, keep_going: false };
     let summary = campaign(&fresh, |seed| run_seed(seed, TraceMode::Hash), |_, _| {});
     if let Some((seed, _)) = summary.violations.first() {

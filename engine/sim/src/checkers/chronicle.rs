@@ -1,0 +1,87 @@
+//! What really happened to the nodes, in true time. The checkers of locks and of service judge by it.
+//!
+//! No node knows any of this.
+
+use std::collections::BTreeMap;
+
+use ringraft_engine::shard::Shard;
+
+use crate::network::KEEPALIVE_US;
+use crate::node::{Process, SimNode};
+
+/// After a fault of the network, broken links need this long to come back.
+const RECOVERY_US: u64 = 3_000_000;
+
+/// A replica became the leader of its group.
+#[derive(Debug)]
+pub(super) struct Election {
+    pub(super) group: u32,
+    pub(super) at_us: u64,
+    /// The members that were running, each with the time since when it has run and has been a member.
+    pub(super) members: Vec<(usize, u64)>,
+}
+
+/// The record of one run.
+#[derive(Debug, Default)]
+pub(crate) struct Chronicle {
+    /// The periods in which running nodes may not have heard each other in time.
+    hindrances: Vec<(u64, u64)>,
+    /// By node and group: since when the replica has been seen to run, and to know that it is a member.
+    held_since_us: BTreeMap<(usize, u32), u64>,
+    /// The node and the time of each end of a process.
+    ends: Vec<(usize, u64)>,
+    /// By node: until when the others may send into connections that ended with its power.
+    deaf_until_us: BTreeMap<usize, u64>,
+    pub(super) elections: Vec<Election>,
+}
+
+impl Chronicle {
+    pub(crate) fn hinder(&mut self, now_us: u64, for_us: u64) {
+        self.hindrances.push((now_us, now_us + for_us + RECOVERY_US));
+    }
+
+    /// When the hindrances end that touch a period; `None` if there are none.
+    pub(super) fn hindered_until_us(&self, from_us: u64, until_us: u64) -> Option<u64> {
+        self.hindrances.iter().filter(|(begin, end)| *begin <= until_us && from_us <= *end).map(|(_, end)| *end).max()
+    }
+
+    pub(crate) fn process_ends(&mut self, node: usize, now_us: u64) {
+        self.held_since_us.retain(|(holder, _), _| *holder != node);
+        self.ends.push((node, now_us));
+    }
+
+    pub(crate) fn power_is_lost(&mut self, node: usize, now_us: u64) {
+        self.deaf_until_us.insert(node, now_us + KEEPALIVE_US + RECOVERY_US);
+    }
+
+    /// Until when a node may hear nothing, because it has lost its power.
+    pub(crate) fn deaf_until_us(&self, node: usize) -> u64 {
+        self.deaf_until_us.get(&node).copied().unwrap_or(0)
+    }
+
+    /// Whether a process of the node ended within a period.
+    pub(super) fn has_ended(&self, node: usize, from_us: u64, until_us: u64) -> bool {
+        self.ends.iter().any(|(ended, at_us)| *ended == node && (from_us..=until_us).contains(at_us))
+    }
+
+    /// Since when a replica has run.
+    pub(super) fn held_since_us(&self, node: usize, group: u32) -> Option<u64> {
+        self.held_since_us.get(&(node, group)).copied()
+    }
+
+    /// Notes which replicas run.
+    pub(super) fn look(&mut self, nodes: &[SimNode], now_us: u64) {
+        let before = std::mem::take(&mut self.held_since_us);
+        for (place, node) in nodes.iter().enumerate().filter(|(_, node)| node.lost.is_none()) {
+            let views = node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views);
+            for key in views.filter(|view| view.last.index > 0).map(|view| (place, view.group)) {
+                self.held_since_us.insert(key, before.get(&key).copied().unwrap_or(now_us));
+            }
+        }
+    }
+
+    pub(super) fn elected(&mut self, group: u32, members: impl Iterator<Item = usize>, at_us: u64) {
+        let members = members.filter_map(|node| Some((node, self.held_since_us(node, group)?))).collect();
+        self.elections.push(Election { group, at_us, members });
+    }
+}

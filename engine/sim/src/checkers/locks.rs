@@ -1,0 +1,145 @@
+//! A lock lasts its length in true time, whatever the wall clocks do, and ends soon afterwards.
+//!
+//! | between its request and its end | it may end early by | it may end late by |
+//! |---|---|---|
+//! | always | the drift of the fastest monotonic clock | that of the slowest |
+//! | an election | nothing more | [`ELECTION_MS`] |
+//! | an election, and the new leader reaches no replica that has run all the time | what a majority of the wall clocks has gained | what the clocks differ by |
+//! | an election while nodes are hindered from hearing each other | the same | its length, counted from the end of that |
+
+use std::collections::BTreeMap;
+
+use ringraft_net::redis::Value;
+use ringraft_net::slots;
+
+use super::chronicle::{Chronicle, Election};
+use super::command_model::{number, words};
+use super::commands::answered;
+use super::log_replay::Replayed;
+use super::{Checked, Violation};
+use crate::history::ClientCall;
+use crate::plan::RunPlan;
+
+/// A new leader may lose this much time without noticing.
+const ELECTION_MS: u64 = 600;
+/// Wall clocks count as equal within 250 ms, on both sides of a restart, and a reading of one is a second old.
+const CLOCKS_MS: u64 = 800;
+/// Replicas have told each other the time of their log within this.
+const TELL_US: u64 = 3_000_000;
+/// A node uses the reading of another node's wall clock for this long at most.
+const READING_US: u64 = 25_000_000;
+
+/// A lock that was granted.
+#[derive(Clone, Copy, Debug)]
+struct Grant {
+    group: u32,
+    asked_us: u64,
+    answered_us: u64,
+    length_ms: u64,
+}
+
+/// Checks every answer that shows whether a lock was free.
+pub(crate) fn check(
+    calls: &[ClientCall],
+    logs: &BTreeMap<u32, Replayed>,
+    plan: &RunPlan,
+    chronicle: &Chronicle,
+) -> Checked {
+    let mut grants = BTreeMap::new(); // by key and value
+    for (call, answered_us, position, found) in answered(calls) {
+        if let [b"SET", key, value, .., length_ms] = words(&call.operations[0])[..]
+            && found == Some(Value::Text(String::from("OK")))
+        {
+            let length_ms = number(length_ms).unsigned_abs();
+            grants
+                .insert((key, value), Grant { group: position.group, asked_us: call.invoked, answered_us, length_ms });
+        }
+    }
+    let judge = Judge { plan, chronicle };
+    for (call, returned_us, position, found) in answered(calls) {
+        let words = words(&call.operations[0]);
+        let Some(log) = logs.get(&slots::group_of_key(words[1], plan.groups)) else { continue };
+        let mut writes = log.command_model.writes.get(words[1]).into_iter().flatten();
+        let before = writes.rfind(|write| write.index < position.index + u64::from(words[0] == b"GET"));
+        let Some(grant) = before.and_then(|write| grants.get(&(words[1], &write.value[..]))) else { continue };
+        let property = match (words[0], &found) {
+            (b"SET", Some(Value::Text(_))) | (b"GET", Some(Value::Null)) if judge.is_early(grant, returned_us) => {
+                "a lock never ends early"
+            }
+            (b"GET", Some(Value::Bytes(_))) if judge.is_late(grant, call.invoked, returned_us) => {
+                "a lock is free when its time has passed"
+            }
+            _ => continue,
+        };
+        return Err(Violation::new(property, format!("{call:?}; the lock before it was {grant:?}")));
+    }
+    Ok(())
+}
+
+struct Judge<'a> {
+    plan: &'a RunPlan,
+    chronicle: &'a Chronicle,
+}
+
+impl Judge<'_> {
+    fn is_early(&self, grant: &Grant, free_us: u64) -> bool {
+        let fastest_tick_us = self.plan.node_tick_us.iter().copied().fold(self.plan.tick_us, u64::min);
+        let counted_ms = (free_us - grant.asked_us) * self.plan.tick_us / fastest_tick_us / 1_000 + 2;
+        let by_clocks = self.elections(grant, free_us).filter(|election| !self.is_witnessed(grant, election));
+        let gained_ms = by_clocks.map(|_| self.majority_gains_ms(grant, free_us) + CLOCKS_MS).sum::<u64>();
+        counted_ms + gained_ms < grant.length_ms
+    }
+
+    fn is_late(&self, grant: &Grant, held_us: u64, returned_us: u64) -> bool {
+        let (mut from_us, mut lost_ms) = (grant.answered_us, 2);
+        for election in self.elections(grant, returned_us) {
+            lost_ms += ELECTION_MS;
+            if let Some(until_us) = self.hindered_until_us(grant, election) {
+                from_us = from_us.max(until_us).max(election.at_us + TELL_US);
+            } else if !self.is_witnessed(grant, election) {
+                let (least, most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(grant, returned_us).unzip();
+                let apart_ms =
+                    most.iter().max().zip(least.iter().min()).map_or(0, |(most, least)| most.abs_diff(*least));
+                lost_ms += (CLOCKS_MS + apart_ms).min((election.at_us + TELL_US - grant.asked_us) / 1_000);
+            }
+        }
+        let counted_ms = held_us.saturating_sub(from_us) / 10 / self.plan.slowest_clock_percent();
+        counted_ms > grant.length_ms + lost_ms
+    }
+
+    fn elections(&self, grant: &Grant, until_us: u64) -> impl Iterator<Item = &Election> {
+        let (group, life) = (grant.group, grant.asked_us..=until_us);
+        self.chronicle
+            .elections
+            .iter()
+            .filter(move |election| election.group == group && life.contains(&election.at_us))
+    }
+
+    fn hindered_until_us(&self, grant: &Grant, election: &Election) -> Option<u64> {
+        self.chronicle.hindered_until_us(grant.asked_us.saturating_sub(TELL_US), election.at_us + TELL_US)
+    }
+
+    /// Whether the new leader reaches a replica that has run since before the lock.
+    fn is_witnessed(&self, grant: &Grant, election: &Election) -> bool {
+        let is_witness = |&(node, since_us): &(usize, u64)| {
+            since_us + TELL_US / 2 < grant.asked_us
+                && !self.chronicle.has_ended(node, election.at_us, election.at_us + TELL_US)
+        };
+        election.members.iter().any(is_witness) && self.hindered_until_us(grant, election).is_none()
+    }
+
+    fn off_ranges_ms(&self, grant: &Grant, until_us: u64) -> impl Iterator<Item = (i64, i64)> {
+        let from_us = grant.asked_us.saturating_sub(READING_US);
+        (0..self.plan.nodes).map(move |node| self.plan.calendar.off_range_ms(node, from_us, until_us))
+    }
+
+    /// The most that the clocks of a majority of any group can have gained.
+    fn majority_gains_ms(&self, grant: &Grant, until_us: u64) -> u64 {
+        let floor = self.plan.members.as_ref().map_or(usize::MAX, |members| members.floor);
+        let voters = self.plan.founders.min(floor).min(self.plan.replication_factor as usize);
+        let (mut least, mut most): (Vec<i64>, Vec<i64>) = self.off_ranges_ms(grant, until_us).unzip();
+        least.sort_unstable();
+        most.sort_unstable();
+        (most[most.len() - 1 - voters / 2] - least[voters / 2]).max(0).unsigned_abs()
+    }
+}

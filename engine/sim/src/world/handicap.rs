@@ -1,0 +1,57 @@
+//! Applies the handicap of a plan, and the distance of a far node.
+
+use ringraft_net::internal::ALL_GROUPS;
+use ringraft_net::wire::AdminRequest;
+
+use super::World;
+use crate::checkers::Checked;
+use crate::events::Event;
+use crate::nemesis::{Cut, FaultAction, FaultTarget};
+use crate::network::Uplink;
+use crate::plan::{Handicap, Handicapped};
+
+/// A handicap is applied anew this often.
+const PERIOD_US: u64 = 5_000_000;
+const AWAY_US: u64 = 2_000_000;
+/// The most that a slow disk adds to an operation.
+const SLOW_DISK_US: u64 = 200_000;
+
+impl World {
+    /// Gives all nodes the disks and uplinks that they have without a handicap.
+    pub(crate) fn clear_handicap(&mut self) {
+        self.network.uplinks = vec![Uplink::default(); self.plan.nodes];
+        if let Some(far) = self.plan.far {
+            self.network.uplinks[far.node].one_way_us = far.one_way_us;
+        }
+        self.nodes.iter_mut().for_each(|node| node.trouble.handicap_us = 0);
+    }
+
+    /// Ends the handicap.
+    pub(crate) fn end_handicap(&mut self) {
+        self.clear_handicap();
+        if let Some(Handicapped { handicap: Handicap::Drained, node: Some(node), .. }) = self.plan.handicapped.take() {
+            self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: node as u64 + 1 });
+        }
+    }
+
+    /// Begins a period of the handicap.
+    pub(super) fn apply_handicap(&mut self) -> Checked {
+        let Some(Handicapped { handicap, node, .. }) = self.plan.handicapped else { return Ok(()) };
+        self.events.after(PERIOD_US, Event::Act(FaultAction::Handicap));
+        for node in node.map_or(0..self.plan.nodes, |node| node..node + 1) {
+            match handicap {
+                Handicap::SlowDisk => self.nodes[node].trouble.handicap_us = SLOW_DISK_US,
+                Handicap::Distant => self.network.uplinks[node].one_way_us = 60_000,
+                Handicap::Lossy => self.network.uplinks[node].lost_per_million = 200_000,
+                Handicap::Flapping => {
+                    self.act(FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Node(node)), for_us: AWAY_US })?;
+                }
+                // The simulated node has no file that would keep it drained over a restart.
+                Handicap::Drained => {
+                    self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 })
+                }
+            }
+        }
+        Ok(())
+    }
+}

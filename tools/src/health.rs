@@ -36,6 +36,9 @@ pub fn problems(
 ) -> Vec<String> {
     let mut problems = of_nodes(topology, status, without);
     let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+    for (group, (voters, wanted)) in status.groups_short_of_voters() {
+        groups.entry(format!("it has {voters} of {wanted} voters")).or_default().push(group);
+    }
     for group in 0..topology.groups {
         for problem in of_group(group, before.get(&group).copied(), status, without) {
             groups.entry(problem).or_default().push(group);
@@ -63,11 +66,11 @@ fn of_nodes(topology: &Topology, status: &ClusterStatus, without: Option<u64>) -
     let listed = |nodes: Vec<u64>, what: &str| -> Vec<String> {
         nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")).collect()
     };
-    let stalled = status.shards.iter().filter(|shard| shard.rest.get("disk_stalled") == Some(&Value::Bool(true)));
     problems.extend(listed(status.doubled_nodes().into_iter().collect(), "runs twice"));
     problems.extend(listed(status.newcomers().into_keys().collect(), "is new and waits for other nodes"));
+    problems.extend(listed(status.joining_nodes().into_iter().collect(), "is still joining"));
     problems.extend(listed(status.full_nodes().into_iter().collect(), "has a full disk"));
-    problems.extend(listed(stalled.map(|shard| shard.node).collect(), "has a disk that does not answer"));
+    problems.extend(listed(status.nodes_with("disk_stalled").into_iter().collect(), "has a disk that does not answer"));
     let with = |key: &str, holds: fn(&Value) -> bool| {
         status.shards.iter().filter(|shard| shard.rest.get(key).is_some_and(holds)).map(|shard| shard.node).collect()
     };
@@ -137,6 +140,14 @@ mod tests {
         let silent: Vec<Value> = silent.map(|node| json!({ "address": address(*node), "error": "refused" })).collect();
         let status = serde_json::from_value(json!({ "shards": shards, "unreachable": silent })).expect("a status");
         (Topology { epoch: 1, groups: 1, shards: 1, nodes, leaders: vec![None] }, status)
+    }
+
+    #[test]
+    fn a_node_that_is_joining_and_a_missing_copy_are_not_healthy() {
+        let (topology, mut status) = look(&[1], &[(1, 5)]);
+        status.shards[0].rest.extend([("joining_nodes".into(), json!([2])), ("voters_wanted".into(), json!(2))]);
+        let found = problems(&topology, &commits(&status), &status, None);
+        assert_eq!(found, ["node 2 is still joining", "group 0: it has 1 of 2 voters"]);
     }
 
     #[test]

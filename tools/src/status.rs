@@ -150,6 +150,31 @@ impl ClusterStatus {
         self.shards.iter().filter(is_full).map(|shard| shard.node).collect()
     }
 
+    /// The nodes of which a shard reports `true` under this key, such as `drained` or `needs_operator`.
+    #[must_use]
+    pub fn nodes_with(&self, key: &str) -> BTreeSet<u64> {
+        let says_so = |shard: &&ShardStatus| shard.rest.get(key) == Some(&Value::Bool(true));
+        self.shards.iter().filter(says_so).map(|shard| shard.node).collect()
+    }
+
+    /// The nodes that are still getting their first data.
+    #[must_use]
+    pub fn joining_nodes(&self) -> BTreeSet<u64> {
+        let reported = self.shards.iter().filter_map(|shard| shard.rest.get("joining_nodes")?.as_array());
+        reported.flatten().filter_map(Value::as_u64).collect()
+    }
+
+    /// The groups that have fewer voters than they should, each with both numbers.
+    #[must_use]
+    pub fn groups_short_of_voters(&self) -> BTreeMap<u32, (u64, u64)> {
+        let led = self.shards.iter().flat_map(|shard| shard.groups.iter().map(move |group| (shard, group)));
+        let counted = led.filter(|(_, group)| group.is_serving_leader()).filter_map(|(shard, group)| {
+            let voters = group.rest.get("voters")?.as_array()?.len() as u64;
+            Some((group.group, (voters, shard.rest.get("voters_wanted")?.as_u64()?)))
+        });
+        counted.filter(|(_, (voters, wanted))| voters < wanted).collect()
+    }
+
     /// What the nodes warn of, each text once per node.
     #[must_use]
     pub fn warnings(&self) -> BTreeSet<(u64, &str)> {

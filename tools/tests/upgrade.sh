@@ -2,7 +2,7 @@
 # Rolls a cluster under load from one release to the next, node by node, and one node back again if the log allows it.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
-# No operation may fail. tools/tests/releases/build.sh builds a release.
+# No operation may fail, and locks keep their length. tools/tests/releases/build.sh builds a release.
 set -euo pipefail
 before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
@@ -48,6 +48,10 @@ load() { # load BINARY REPORT
 endpoints=$(python3 -c 'import json, sys
 print(",".join(node["addresses"][0] for node in json.load(open(sys.argv[1]))["nodes"]))' "$cluster/cluster.json")
 
+# Some of the locks end during the upgrade, and some outlast it.
+locks() { python3 "$(dirname "${BASH_SOURCE[0]}")/upgrade_locks.py" "$endpoints" "$folder/locks.json" "$1"; }
+locks take
+
 # Clients of both releases run during all steps.
 loads=()
 for binary in "$before" "$after"; do
@@ -56,6 +60,7 @@ for binary in "$before" "$after"; do
 done
 for id in 1 2 3; do
     roll "$id" "$after"
+    locks check
     echo "node $id runs the new release"
 done
 log_version() { "$1" --version | grep -o 'write-ahead log [0-9]*'; }
@@ -75,6 +80,7 @@ for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$folder/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
 done
 
+locks check
 [ "$("$after" get kept --dir "$cluster")" = 'from BEFORE' ] || { echo 'a value is lost' >&2; exit 1; }
 "$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
 for id in 1 2 3; do
@@ -82,4 +88,4 @@ for id in 1 2 3; do
     [ "$(grep -c '^    "' "$cluster/node-$id/data/instances.json")" -eq 3 ] ||
         { echo "node $id has not been introduced to both others" >&2; exit 1; }
 done
-echo 'rolled three nodes under load: no operation failed'
+echo 'rolled three nodes under load: no operation failed, and the locks kept their length'

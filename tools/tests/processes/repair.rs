@@ -1,8 +1,12 @@
-//! `ringraft repair` changes only what it should, and a shard without another copy keeps its log.
+//! `ringraft repair` changes only what it should, a shard without another copy keeps its log, and no loss is silent.
 //!
 //! The chaos scenarios `damaged-log` and `damaged-files` run whole repairs.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use rustix::process::Signal;
 
 use crate::harness::{START_PATIENCE, TestCluster, eventually, ringraft, ringraft_within, shape, text};
 
@@ -41,4 +45,91 @@ fn a_lone_node_that_was_given_up_stops_once_and_has_lost_nothing() {
     cluster.start_node(1).unwrap();
     cluster.serve();
     assert_eq!(text(&ringraft(&["get", "key", "--endpoints", &address])).trim(), "kept");
+}
+
+/// Runs a command against these nodes.
+fn run(cluster: &TestCluster, nodes: &[u64], words: &[&str]) -> (Option<i32>, String) {
+    let endpoints: Vec<String> = nodes.iter().map(|node| cluster.address(*node)).collect();
+    ringraft_within(4 * START_PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat())
+}
+
+fn stop(cluster: &mut TestCluster, node: u64) {
+    cluster.signal(node, Signal::TERM).unwrap();
+    assert!(cluster.wait_gone(node, START_PATIENCE));
+}
+
+/// Overwrites the start of every segment of a node's log with zeros.
+fn erase(data: &Path) {
+    let files = fs::read_dir(data.join("wal/shard-0")).unwrap().map(|entry| entry.unwrap().path());
+    for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "segment")) {
+        fs::OpenOptions::new().write(true).open(path).unwrap().write_all_at(&vec![0; 4 << 20], 0).unwrap();
+    }
+}
+
+/// Three nodes that are all down. Only the first two of those returned have the key `new`, and the log of the second is erased.
+fn with_an_erased_log() -> (TestCluster, [u64; 3]) {
+    let mut shape = shape(3);
+    shape.node_arguments.push(String::from("--repair=auto"));
+    let mut cluster = TestCluster::start(&shape);
+    let whole = cluster.leader(0);
+    let [erased, lagging] = [whole % 3 + 1, (whole + 1) % 3 + 1];
+    cluster.wait_for_equal_replicas(START_PATIENCE);
+    stop(&mut cluster, lagging);
+    assert_eq!(run(&cluster, &[whole], &["put", "new", "kept", "--timeout-ms=30000"]).0, Some(0));
+    stop(&mut cluster, erased);
+    stop(&mut cluster, whole);
+    erase(&cluster.data_directory(erased));
+    (cluster, [whole, erased, lagging])
+}
+
+#[test]
+fn an_erased_log_is_repaired_and_helps_no_lagging_node_to_lead() {
+    let (mut cluster, [whole, erased, lagging]) = with_an_erased_log();
+    [erased, lagging].into_iter().for_each(|node| cluster.start_node(node).unwrap());
+    let waits =
+        |(code, said): &(Option<i32>, String)| *code == Some(1) && said.contains(&format!("waits for node {whole}"));
+    assert!(eventually(START_PATIENCE, || Some(run(&cluster, &[lagging], &["status"])).filter(waits)).is_some());
+    cluster.start_node(whole).unwrap();
+    assert_eq!(run(&cluster, &[lagging], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));
+    assert_eq!(run(&cluster, &[lagging], &["get", "new"]).1.trim(), "kept");
+}
+
+#[test]
+fn a_node_stops_and_keeps_its_log_when_the_others_have_lost_committed_entries() {
+    let (mut cluster, [whole, erased, lagging]) = with_an_erased_log();
+    fs::remove_file(cluster.data_directory(erased).join("wal/shard-0/wal.reach")).unwrap();
+    [erased, lagging].into_iter().for_each(|node| cluster.start_node(node).unwrap());
+    let written = || (run(&cluster, &[lagging], &["put", "other", "history"]).0 == Some(0)).then_some(());
+    assert!(eventually(START_PATIENCE, written).is_some(), "nothing tells these two of the loss");
+    for _ in 0..2 {
+        cluster.start_node(whole).unwrap();
+        let ended = eventually(START_PATIENCE, || cluster.exit_status(whole)).expect("it stops");
+        let said = cluster.log_tail(whole);
+        assert!(!ended.success() && said.contains("the others have lost acknowledged writes"), "{said}");
+    }
+    // The remedy of the manual.
+    let data = cluster.data_directory(whole);
+    expect(0, &[&data.to_string_lossy(), "--shard", "0"], "");
+    cluster.start_node(whole).unwrap();
+    assert_eq!(run(&cluster, &[lagging], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));
+}
+
+#[test]
+fn a_dead_node_is_removed_while_a_repair_waits_for_it() {
+    let mut shape = shape(5);
+    shape.groups = 6;
+    shape.node_arguments.push(String::from("--repair=auto"));
+    let mut cluster = TestCluster::start_alone(&shape);
+    assert_eq!(run(&cluster, &[1], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));
+    [4, 5].into_iter().for_each(|node| stop(&mut cluster, node));
+    erase(&cluster.data_directory(4));
+    cluster.start_node(4).unwrap();
+    let calls = || ringraft_tools::status::cluster(&[cluster.address(4)]).nodes_with("needs_operator").pop_first();
+    assert_eq!(eventually(START_PATIENCE, calls), Some(4));
+    let (code, said) = run(&cluster, &[1], &["status"]);
+    assert!(code == Some(1) && said.contains("remove it if it is lost"), "{said}");
+    let (code, said) = run(&cluster, &[1, 2, 3], &["node", "remove", "5", "--wait=90", "--timeout-ms=30000"]);
+    assert_eq!(code, Some(0), "{said}");
+    let (code, said) = run(&cluster, &[1], &["wait", "--healthy", "--timeout-ms=60000"]);
+    assert_eq!(code, Some(0), "{said}");
 }

@@ -1,11 +1,11 @@
-//! Leadership is handed over between real processes, by command and by a node that stops, while writers go on.
+//! Leadership is handed over between real processes, by command, by a drain and by a node that stops, while writers go on.
 
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::harness::{TestCluster, eventually, ringraft, shape, text};
+use crate::harness::{TestCluster, eventually, ringraft, ringraft_within, shape, text};
 use crate::load::{self, Load};
 
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -97,4 +97,45 @@ fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
     load::assert_all_went_on(&promises);
     cluster.wait_for_equal_replicas(PATIENCE);
     load::check(&endpoints, &promises);
+}
+
+#[test]
+fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
+    let mut shape = shape(3);
+    (shape.groups, shape.shards) = (6, 2);
+    let mut cluster = TestCluster::start_alone(&shape);
+    let endpoints = cluster.file().endpoints();
+    let run = |words: &[&str]| {
+        let (code, said) = ringraft_within(3 * PATIENCE, &[words, &["--endpoints", &endpoints.join(",")]].concat());
+        assert_eq!(code, Some(0), "{words:?}: {said}");
+        said
+    };
+    let node = cluster.leader(0);
+    let id = node.to_string();
+    let leads = |cluster: &mut TestCluster| cluster.serve().leaders().values().any(|(leader, _)| *leader == node);
+    let load = Load::start(&endpoints, 4, PATIENCE);
+    assert!(run(&["node", "drain", &id, "--timeout-ms=60000"]).contains("it leads no group"));
+    load.wait_for_more(100, PATIENCE);
+    assert!(!leads(&mut cluster));
+    load::assert_all_went_on(&load.stop());
+
+    cluster.kill(node).expect("a node is killed");
+    cluster.start_node(node).expect("it starts again");
+    cluster.serve();
+    assert!(run(&["status"]).contains(&format!("node {node} is drained")));
+    assert!(run(&["node", "drain", &id, "--undo"]).contains("may lead again"));
+    assert!(!cluster.data_directory(node).join("DRAINED").exists());
+    assert!(eventually(3 * PATIENCE, || leads(&mut cluster).then_some(())).is_some(), "it gets its share back");
+}
+
+#[test]
+fn a_drain_that_nobody_can_relieve_says_so() {
+    let cluster = TestCluster::start(&shape(1));
+    let address = cluster.address(1);
+    for (node, code, expected) in [("1", 1, "still leads the groups [0]"), ("2", 2, "no node 2")] {
+        let (found, said) =
+            ringraft_within(PATIENCE, &["node", "drain", node, "--timeout-ms=5000", "--endpoints", &address]);
+        assert!(found == Some(code) && said.contains(expected), "{found:?} {said}");
+    }
+    assert!(ringraft(&["put", "key", "value", "--endpoints", &address]).status.success());
 }

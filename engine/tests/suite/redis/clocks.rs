@@ -1,4 +1,4 @@
-//! A clock that is a day ahead for one command spoils neither absolute times nor the length of locks.
+//! Wrong clocks spoil neither absolute times nor the length of locks, also across restarts.
 
 use super::*;
 
@@ -51,10 +51,44 @@ fn the_clock_of_one_node_does_not_move_the_time_of_the_log() {
     times_are_right(&mut cluster, leader);
 }
 
+/// Sets the clocks of all nodes, and lets them notice that.
+fn set_clocks(cluster: &mut Cluster, ahead_ms: u64) {
+    cluster.nodes.iter_mut().for_each(|node| node.ahead_ms = ahead_ms);
+    cluster.tick(45);
+}
+
+#[test]
+fn a_log_stays_behind_clocks_that_jump_ahead_and_says_so() {
+    for nodes in [1, 3] {
+        let (mut cluster, leader) = after_a_jump(nodes, true);
+        set_clocks(&mut cluster, DAY_MS);
+        set_clocks(&mut cluster, DAY_MS);
+        let warnings = cluster.nodes[leader as usize - 1].shard.status().warnings.concat();
+        assert!(warnings.contains("s behind the clocks"), "{warnings}");
+        let mut client = Client::new(&mut cluster, leader);
+        assert_eq!(client.ask(&mut cluster, &format!("EXISTS {}", key(0, 1))), ":1\r\n", "it has not expired early");
+        set_clocks(&mut cluster, 0);
+        times_are_right(&mut cluster, leader);
+    }
+}
+
+/// A cluster whose log took its time from clocks that were a day ahead. They are corrected.
+fn with_a_log_ahead(nodes: u64) -> Cluster {
+    let mut cluster = Cluster::new(nodes);
+    let leader = cluster.leader(0);
+    for ahead_ms in [DAY_MS, 0] {
+        set_clocks(&mut cluster, ahead_ms);
+        assert!(Client::new(&mut cluster, leader).ask(&mut cluster, &format!("INCR {}", key(0, 2))).starts_with(':'));
+    }
+    cluster.tick(45);
+    cluster
+}
+
 #[test]
 fn a_log_that_got_ahead_says_so_and_translates_also_after_a_restart() {
     for nodes in [1, 3] {
-        let (mut cluster, leader) = after_a_jump(nodes, true);
+        let mut cluster = with_a_log_ahead(nodes);
+        let leader = cluster.leader(0);
         let status = cluster.nodes[leader as usize - 1].shard.status();
         assert!(status.room.log_time_ahead_ms.abs_diff(DAY_MS) < 1_000, "{:?}", status.room);
         assert!(status.warnings.concat().contains("the time of the log is 86"), "{:?}", status.warnings);
@@ -65,4 +99,21 @@ fn a_log_that_got_ahead_says_so_and_translates_also_after_a_restart() {
         cluster.tick(25);
         times_are_right(&mut cluster, leader);
     }
+}
+
+#[test]
+fn a_lock_that_is_asked_for_while_the_log_is_replayed_lasts_its_length() {
+    let mut cluster = with_a_log_ahead(1);
+    cluster.crash(1);
+    cluster.nodes[0].clock_us += 6_000_000;
+    cluster.restart(1);
+    let (mut client, lock) = (Client::new(&mut cluster, 1), key(0, 0));
+    let length = (40 * TICK_US / 1_000).to_string();
+    cluster.nodes[0].show_clock();
+    assert_eq!(client.answer(&mut cluster, &["SET", &lock, "first", "NX", "PX", &length]), "+OK");
+    let held = (0..100).take_while(|_| {
+        cluster.tick(1);
+        client.answer(&mut cluster, &["SET", &lock, "second", "NX"]) != "+OK"
+    });
+    assert!((38..=41).contains(&held.count()));
 }

@@ -2,6 +2,7 @@
 
 use super::{Client, command, key};
 use crate::cluster::{Cluster, settings, with};
+use ringraft_engine::ports::settings::SnapshotSettings;
 
 /// The entries that the transactions of 100 clients need, if they all arrive in one turn.
 fn entries(prepare: &str, read: &str) -> u64 {
@@ -29,4 +30,23 @@ fn transactions_that_return_much_get_entries_of_their_own() {
     let short = entries("SET # short", "GET #");
     let (long, repeated) = (entries("SETRANGE # 140000 long", "GET #"), entries("SADD # a", "SRANDMEMBER # -3000"));
     assert!(short > 1 && long > 4 * short && repeated > 4 * short, "{short} {long} {repeated}");
+}
+
+#[test]
+fn a_snapshot_is_due_by_the_work_of_a_replay_too() {
+    let snapshots = SnapshotSettings { log_bytes: 4 << 20, ..SnapshotSettings::default() };
+    for (verb, is_due) in [("SET {board}small", false), ("ZINCRBY {board} 1", true)] {
+        let mut cluster = Cluster::with(1, snapshots);
+        let group = slots::group_of_key(b"board", GROUPS);
+        let leader = cluster.leader(group);
+        let mut client = Client::new(&mut cluster, leader);
+        let members: Vec<String> = (0..2_000).map(|number| format!("{number} player{number}")).collect();
+        assert_eq!(client.ask(&mut cluster, &format!("ZADD {{board}} {}", members.join(" "))), ":2000\r\n");
+        for number in 0..100 {
+            let line = format!("{verb} player{number}");
+            assert!(!client.answer(&mut cluster, &line.split(' ').collect::<Vec<_>>()).starts_with('-'));
+        }
+        cluster.tick(40);
+        assert_eq!(cluster.status(leader, group).snapshot_index > 0, is_due, "{verb}");
+    }
 }

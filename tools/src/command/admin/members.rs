@@ -1,4 +1,4 @@
-//! `ringraft node list|add|remove|replace|move`: lists and changes the nodes of a cluster.
+//! `ringraft node list|add|remove|replace|move|drain`: lists and changes the nodes of a cluster.
 //!
 //! Invariants: exit code 0 means that a change is complete or, with `--no-wait`, accepted. Changes are idempotent, so a
 //! retry is safe.
@@ -14,6 +14,7 @@ use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use serde_json::{Value, json};
 
 use super::change::{WaitArgs, refused, shard_addresses};
+use super::drain::{self, Drain};
 use super::relocate::{self, Move};
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS};
@@ -65,10 +66,11 @@ pub(crate) enum MembersCommand {
     Remove(Remove),
     Replace(Replace),
     Move(Move),
+    Drain(Drain),
 }
 
 impl MembersCommand {
-    /// Whether the subcommand changes the cluster's nodes.
+    /// Whether the subcommand changes the cluster.
     pub(crate) fn makes_a_change(&self) -> bool {
         !matches!(self, Self::List(_))
     }
@@ -155,6 +157,7 @@ pub(crate) fn run(arguments: &MembersCommand) -> Result<CommandOutcome> {
             change(target, waiting, &AdminRequest::ReplaceNode { old: *old, node: *with, addresses, instance })
         }
         MembersCommand::Move(arguments) => relocate::run(arguments),
+        MembersCommand::Drain(arguments) => drain::run(arguments),
     }
 }
 

@@ -5,6 +5,7 @@ pub(super) mod backup;
 pub(super) mod change;
 pub(super) mod config;
 pub(super) mod dashboard;
+mod drain;
 pub(super) mod members;
 mod relocate;
 pub(super) mod snapshot;

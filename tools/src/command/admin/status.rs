@@ -17,7 +17,7 @@ Examples:
   ringraft status --dir ./cluster
   ringraft status --endpoints 10.0.0.1:7100,10.0.0.2:7100 --json | jq '.shards[].groups[]'
 
-Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, or the nodes belong to different clusters.";
+Exit code 1: a group has no leader that serves requests, a shard does not answer, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.";
 
 /// Shows every replica: role, term, progress, state hash. Then the room of each node, and its warnings.
 #[derive(Debug, Args)]
@@ -91,6 +91,20 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
                 "node {node}: its disk is full. Free some space: it soon takes no more writes, and cannot become a leader"
             );
         }
+        for node in status.nodes_with("drained") {
+            println!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again");
+        }
+        for node in status.joining_nodes() {
+            println!("node {node} is joining, and does not have its data yet");
+        }
+        let short = status.groups_short_of_voters();
+        if let Some((voters, wanted)) = short.values().min() {
+            println!(
+                "{} group(s) have too few copies, as few as {voters} of {wanted}: let the new nodes run until \
+                 `ringraft wait --healthy` succeeds, and remove those that never will",
+                short.len()
+            );
+        }
         status.losses().iter().for_each(|loss| println!("{loss}"));
         if let Some(step) = tls::next_step(status).filter(|step| step.is_pressing) {
             println!("next step for the security of this cluster: {}", step.text);
@@ -139,6 +153,8 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.doubled_nodes().is_empty()
         && status.newcomers().is_empty()
         && status.full_nodes().is_empty()
+        && status.nodes_with("needs_operator").is_empty()
+        && status.groups_short_of_voters().is_empty()
         && groups.count() > 0
         && led
 }

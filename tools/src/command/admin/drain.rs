@@ -1,0 +1,90 @@
+//! `ringraft node drain`: tells a running node to lead no group, or lets it lead again.
+//!
+//! Invariants: exit code 0 means that the node has stored the order and, if drained, leads nothing. A retry is safe.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use clap::Args;
+use ringraft_net::internal::ALL_GROUPS;
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_tools::admin;
+use ringraft_tools::status::{self, ClusterStatus};
+use serde_json::json;
+
+use super::change::refused;
+use crate::command::shared::client::ClusterArgs;
+use crate::command::shared::outcome::{CommandOutcome, Usage};
+
+const EXAMPLES: &str = "\
+Examples:
+  ringraft node drain 2 --endpoints 10.0.0.1:7100
+  ringraft node drain 2 --undo --dir ./cluster
+
+The node keeps its replicas and its votes, and stays drained over restarts. It still leads a group if no other node can.
+
+Exit code 1: the node has refused or does not answer, or it is drained but still leads a group after --timeout-ms.";
+
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Makes a node hand over the groups that it leads, and get no others; no request is lost.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Drain {
+    /// Id of the node.
+    #[arg(value_parser = clap::value_parser!(u64).range(1..))]
+    node: u64,
+    /// Let the node lead again.
+    #[arg(long)]
+    undo: bool,
+    #[command(flatten)]
+    target: ClusterArgs,
+}
+
+pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOutcome> {
+    let deadline = Instant::now() + target.timeout();
+    let known = target.topology()?.nodes.into_iter().find(|known| known.node == node);
+    let addresses = known.ok_or_else(|| Usage::of(format!("the cluster has no node {node}")))?.addresses;
+    let request = AdminRequest::Transfer { group: ALL_GROUPS, to: if undo { node } else { 0 } };
+    let first = addresses.first().with_context(|| format!("node {node} has no address"))?;
+    match admin::ask_node(first, &request, target.timeout()).with_context(|| format!("node {node} does not answer"))? {
+        AdminReply::Transferred { .. } => {}
+        AdminReply::Refused { code: AdminRefusal::UnknownGroup, .. } => {
+            bail!("node {node} runs a release that cannot be drained: upgrade it")
+        }
+        reply @ AdminReply::Refused { .. } => return Ok(refused(&reply, target.json)),
+        other => bail!("node {node} answered with {other:?}"),
+    }
+    let (is_stored, led) = loop {
+        let status = status::cluster(&addresses);
+        let is_stored = status.unreachable.is_empty() && status.nodes_with("drained").contains(&node) != undo;
+        let led = led_groups(&status);
+        if (is_stored && (undo || led.is_empty())) || Instant::now() >= deadline {
+            break (is_stored, led);
+        }
+        thread::sleep(PAUSE);
+    };
+    if !is_stored {
+        bail!("node {node} has not stored the order, and may forget it at a restart: see its log, and try again");
+    }
+    let is_done = undo || led.is_empty();
+    if target.json {
+        println!("{}", json!({ "node": node, "drained": !undo, "leads": led }));
+    } else if undo {
+        println!("node {node} may lead again");
+    } else if is_done {
+        println!("node {node} is drained: it leads no group");
+    } else {
+        eprintln!(
+            "ringraft: node {node} is drained, but still leads the groups {led:?}. It hands them over when another voter is up, \
+             has caught up, and is neither drained nor slow"
+        );
+    }
+    Ok(CommandOutcome::of(is_done))
+}
+
+fn led_groups(status: &ClusterStatus) -> Vec<u32> {
+    let replicas = status.shards.iter().flat_map(|shard| &shard.groups);
+    replicas.filter(|replica| replica.role == "leader").map(|replica| replica.group).collect()
+}

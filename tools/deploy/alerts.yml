@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes, because a node has used up its memory budget. `ringraft status` names it."
       - alert: RingraftClockWrong
-        expr: ringraft_clock_off_seconds > 1 or delta(ringraft_log_time_ahead_seconds[10m]) > 1
+        expr: ringraft_clock_off_seconds > 1 or delta(ringraft_log_time_ahead_seconds[10m]) > 1 or delta(ringraft_log_time_behind_seconds[10m]) > 1
         labels: { severity: warning }
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} s from those of the other nodes, or from the time of the log."
@@ -59,6 +59,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is far slower than those of the other nodes."
+      - alert: RingraftNeedsOperator
+        expr: ringraft_needs_operator == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A replica cannot get back until you act, says {{ $labels.instance }}. `ringraft status` names the remedy."
       - alert: RingraftDiskFull
         expr: ringraft_wal_disk_full == 1
         labels: { severity: critical }

@@ -9,6 +9,7 @@
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
 use crate::open_batch::{BatchBytes, Durable};
+use crate::reach::ReachNotes;
 use crate::reader::ReadDone;
 use crate::rules;
 use crate::snapshots::files::SnapshotDone;
@@ -131,7 +132,8 @@ impl<D: Disk> Wal<D> {
         }
         if self.reach.writing.take_if(|writing| *writing == ticket).is_some() {
             match result {
-                Ok(_) | Err(DiskError::NoSpace | DiskError::NoDescriptors) => {} // the next note tries again
+                Ok(_) => {}
+                Err(DiskError::NoSpace | DiskError::NoDescriptors) => self.reach = ReachNotes::default(), // try again
                 Err(error) => self.poison(error),
             }
             return self.check_poison().map(|()| None);

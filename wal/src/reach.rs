@@ -97,7 +97,9 @@ impl<D: Disk> Wal<D> {
         let earlier = self.reach.next.take_if(is_durable);
         if self.reach.next.is_none() {
             let locations = uncommitted.filter_map(|(group, index)| self.groups.get(&group)?.get(index));
-            let committed_sequence = locations.map(|location| location.sequence(end) - 1).fold(end, u64::min);
+            // The open batch may still get entries that are not committed.
+            let closed = end.min(self.submitted_sequence);
+            let committed_sequence = locations.map(|location| location.sequence(end) - 1).fold(closed, u64::min);
             self.reach.next = Some(Reach { sequence: end, committed_sequence });
         }
         let proven = self.reach.next.take_if(is_durable).or(earlier).unwrap_or_default();
@@ -172,6 +174,18 @@ mod tests {
         disk.run(&mut wal, &mut Vec::new()).unwrap();
         wal.note_reach(true, [(0, 3)].into_iter(), &mut disk);
         assert_eq!(committed(&disk), 2);
+    }
+
+    #[test]
+    fn an_entry_that_joins_an_open_batch_is_not_committed_with_it() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.begin_entry(0, 1, 4, 0, &mut disk).unwrap();
+        wal.finish_entry(0);
+        wal.note_reach(true, [(0, 5)].into_iter(), &mut disk);
+        append(&mut wal, &mut disk, 1, 5);
+        disk.run(&mut wal, &mut Vec::new()).unwrap();
+        wal.note_reach(true, [(0, 5)].into_iter(), &mut disk);
+        assert_eq!(disk.recover(&config()).unwrap().groups[&0].committed_index(), 3);
     }
 
     #[test]

@@ -43,6 +43,8 @@ pub(super) struct LogTime {
     /// It had run on to `anchor_ms` when the monotonic clock showed `anchor_us`.
     anchor_ms: u64,
     anchor_us: u64,
+    /// Every entry with a time that this replica holds was made before this reading of the monotonic clock.
+    made_us: u64,
     /// See [`LogTimeReading::has_run`].
     has_run: bool,
     /// The last term in which this replica counted.
@@ -75,12 +77,20 @@ impl LogTime {
         }
     }
 
-    /// Follows the applied state, whose time is `log_ms`.
+    /// The replica gets entries or a snapshot, or makes an entry, that may set the time.
+    pub(super) fn on_entries(&mut self, clock_us: u64) {
+        self.made_us = clock_us;
+    }
+
+    /// Follows the applied state, whose time is `log_ms`. Its entry may have waited for a commit through a whole election.
     pub(super) fn follow(&mut self, log_ms: u64, core: &RaftCore, clock_us: u64) {
+        if self.made_us == 0 {
+            self.on_entries(clock_us); // those of the disk
+        }
         if log_ms > self.log_ms && clock_us > 0 {
             self.log_ms = log_ms;
             if !self.is_counting(core) {
-                self.set(log_ms, clock_us);
+                self.set(log_ms, self.made_us);
             }
         }
     }
@@ -163,16 +173,12 @@ impl LogTime {
             Box::new(Question { term: core.term(), until_us: clock_us + PATIENCE_US, again_us: 0, answered })
         });
         let has_answered = |node: NodeId| question.answered.contains(&node);
-        let can_answer = |node: NodeId| peers.is_connected(node) && peers.understands(node, STANDING_SINCE);
-        let missing: Vec<NodeId> = core
-            .membership()
-            .voters()
-            .iter()
-            .copied()
-            .filter(|node| !has_answered(*node) && can_answer(*node))
-            .collect();
+        let is_older = |node: NodeId| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
+        let voters = core.membership().voters().iter().copied();
+        let missing: Vec<NodeId> = voters.filter(|node| !has_answered(*node) && !is_older(*node)).collect();
+        // Before it believes wall clocks, it also waits for voters that have no link yet: one of them may have kept running.
         let knows_enough = match self.has_run {
-            true => missing.is_empty() || core.membership().has_quorum(has_answered),
+            true => !missing.iter().any(|node| peers.is_connected(*node)) || core.membership().has_quorum(has_answered),
             false => missing.is_empty() && has_clocks,
         };
         if knows_enough || clock_us >= question.until_us {
@@ -211,7 +217,7 @@ pub(super) fn new_offsets(
     let Some(clocks) = clocks else {
         return Some(Offsets { resume_ms: Offsets::NO_RESUME_MS, ..recorded }).filter(|wanted| *wanted != recorded);
     };
-    let offset = |clock_ms: u64| now_ms.cast_signed().saturating_sub_unsigned(clock_ms);
+    let offset = |clock_ms: u64| Offsets::between(now_ms, clock_ms);
     let near =
         |kept_ms: i64, found_ms: i64| if found_ms.abs_diff(kept_ms) <= CLOCKS_APART_MS { kept_ms } else { found_ms };
     let possible =

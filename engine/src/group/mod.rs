@@ -247,6 +247,9 @@ impl Group {
             Ok(Some(start)) => {
                 let received = Received { leader: from, bytes: records.len() - start, requests };
                 io.rounds.note(RoundEvent::Received(received), io.now_us);
+                if requests > 0 {
+                    self.state.log_time.on_entries(io.now_us);
+                }
                 self.advance(Input::Records(&records[start..]), io);
             }
             Ok(None) => self.advance(Input::Nothing, io),

@@ -143,6 +143,7 @@ impl Group {
         if !(has_deadlines || self.writes.wants_time()) || !self.state.log_time.is_counting(core) || io.unix_ms == 0 {
             return false;
         }
+        self.state.log_time.on_entries(io.now_us);
         let clocks = voter_clocks(core, &io.peers);
         if let Some(clocks) = clocks.filter(|_| !has_deadlines && self.state.last_applied() == core.last().index) {
             self.state.log_time.catch_up(clocks, io.now_us);
@@ -229,6 +230,7 @@ impl Group {
     pub(super) fn finish_install<D: Disk>(&mut self, installed: Installed, io: &mut Io<D>) {
         if let Some(mark) = &installed.mark {
             self.watches.on_snapshot_installed(mark.index, &mut io.clients);
+            self.state.log_time.on_entries(io.now_us);
         }
         self.advance(installed.mark.as_ref().map_or(Input::Nothing, Input::Installed), io);
         installed.end_transfer(self.id(), self.core().term(), &mut io.peers);

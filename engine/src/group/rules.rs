@@ -1,5 +1,6 @@
 //! The safety rules of a replica, each as one small function.
 
+use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
 use ringraft_net::wire::{ArchivedRequest, Consistency};
 use ringraft_raft::{EntryId, GroupId, Index, ProgressState, RaftCore, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
@@ -140,9 +141,9 @@ pub(crate) fn log_bytes_kept(is_any_recovering: bool, snapshot_bytes: u64) -> u6
     if is_any_recovering { u64::MAX } else { snapshot_bytes }
 }
 
-/// Chunks of a snapshot are sent without waiting for answers, as many bytes as entries are.
+/// Chunks of a snapshot are sent without waiting for answers, as many bytes as entries are and as every receiver keeps.
 pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
-    core.config().inflight_bytes_max
+    core.config().inflight_bytes_max.min(SNAPSHOT_WINDOW_BYTES)
 }
 
 /// A change does not wait for a node that waits for the change to end.

@@ -23,7 +23,7 @@ const FRESH_US: u64 = 3_000_000;
 const ABSENT_PROBATION_US: u64 = 4_000_000;
 const SLOW_PROBATION_US: u64 = 30_000_000;
 const PROBATION_MAX_US: u64 = 960_000_000;
-/// Troubles that are less far apart than this are one.
+/// Troubles that are less far apart than this are one, and so are those of two looks in a row.
 const EPISODE_US: u64 = 1_000_000;
 /// The next probation is half as long for each such time without trouble.
 const FORGIVEN_US: u64 = 600_000_000;
@@ -36,16 +36,23 @@ struct Probation {
 }
 
 impl Probation {
-    fn note_trouble(&mut self, least_us: u64, now_us: u64) {
+    fn note_trouble(&mut self, least_us: u64, episode_us: u64, now_us: u64) {
         let quiet_us = now_us - std::mem::replace(&mut self.troubled_us, now_us);
-        let last_us =
-            if quiet_us < EPISODE_US { self.length_us / 2 } else { self.length_us >> (quiet_us / FORGIVEN_US).min(63) };
+        let last_us = if quiet_us < episode_us.max(EPISODE_US) {
+            self.length_us / 2
+        } else {
+            self.length_us >> (quiet_us / FORGIVEN_US).min(63)
+        };
         self.length_us = rules::next_probation_us(last_us, least_us).min(PROBATION_MAX_US);
     }
 
-    fn note(&mut self, standing: &Standing, now_us: u64) {
+    fn note(&mut self, standing: &Standing, episode_us: u64, now_us: u64) {
         if standing.is_slow || standing.has_lost_group {
-            self.note_trouble(if standing.is_slow { SLOW_PROBATION_US } else { ABSENT_PROBATION_US }, now_us);
+            self.note_trouble(
+                if standing.is_slow { SLOW_PROBATION_US } else { ABSENT_PROBATION_US },
+                episode_us,
+                now_us,
+            );
         }
     }
 
@@ -71,6 +78,8 @@ pub(crate) struct Standings {
     own_probation: Probation,
     /// Until when this shard tells the others that it has lost a group.
     lost_group_until_us: u64,
+    /// A peer that is silent for this long is absent. It is longer than the time between two looks.
+    silence_us: u64,
     now_us: u64,
 }
 
@@ -84,7 +93,7 @@ impl Standings {
         self.now_us = now_us;
         let peer = self.peers.entry(from).or_default();
         (peer.told, peer.heard_us) = (standing, now_us);
-        peer.probation.note(&standing, now_us);
+        peer.probation.note(&standing, self.silence_us, now_us);
         if standing.is_answer {
             peer.trips_us.rotate_right(1);
             peer.trips_us[0] = now_us.saturating_sub(standing.asked_us);
@@ -102,16 +111,16 @@ impl Standings {
 
     /// Notes the troubles of this shard, and the peers that have been silent for `silence_us` or are not linked.
     pub(crate) fn look(&mut self, own: &Standing, is_linked: impl Fn(NodeId) -> bool, silence_us: u64, now_us: u64) {
-        self.now_us = now_us;
-        self.own_probation.note(own, now_us);
+        (self.silence_us, self.now_us) = (silence_us, now_us);
+        self.own_probation.note(own, silence_us, now_us);
         let is_absent = |node: NodeId, peer: &PeerStanding| !is_linked(node) || peer.heard_us + silence_us < now_us;
         let present = self.peers.iter().filter(|(node, peer)| !is_absent(**node, peer)).count();
         // A shard that hears nobody is probably the one that is absent.
         if present == 0 && self.peers.len() > 1 {
-            return self.own_probation.note_trouble(ABSENT_PROBATION_US, now_us);
+            return self.own_probation.note_trouble(ABSENT_PROBATION_US, silence_us, now_us);
         }
         for (_, peer) in self.peers.iter_mut().filter(|(node, peer)| is_absent(**node, peer)) {
-            peer.probation.note_trouble(ABSENT_PROBATION_US, now_us);
+            peer.probation.note_trouble(ABSENT_PROBATION_US, silence_us, now_us);
         }
     }
 
@@ -157,7 +166,7 @@ mod tests {
     fn each_trouble_doubles_the_probation_and_quiet_times_halve_it() {
         let mut probation = Probation::default();
         let mut after = |at_ms: u64| {
-            probation.note_trouble(ABSENT_PROBATION_US, at_ms * 1_000);
+            probation.note_trouble(ABSENT_PROBATION_US, 0, at_ms * 1_000);
             probation.length_us / SECOND_US
         };
         assert_eq!([after(5_000), after(5_500), after(6_200)], [4, 4, 4], "one long trouble");

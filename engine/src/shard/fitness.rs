@@ -131,7 +131,8 @@ impl Fitness {
         trips_us.sort_unstable();
         // With this node, so many others are a majority.
         let needed = trips_us.len().div_ceil(2);
-        let quorum_us = trips_us[..needed].last().copied().filter(|_| flushed_bytes < BUSY_BYTES).unwrap_or(0);
+        let quorum_us =
+            trips_us[..needed].last().copied().filter(|_| flushed_bytes < BUSY_BYTES).map_or(0, |us| us.max(1));
         WriteCost { quorum_us, flush_us, flushed_bytes }
     }
 
@@ -141,7 +142,9 @@ impl Fitness {
         let (io, own) = (&mut *shard.io, self.cost);
         let costs = io.peers.nodes().filter_map(|node| {
             let (condition, standing) = (io.peers.conditions.of(node)?, io.peers.standings.of(node));
-            let quorum_us = standing.map_or(own.quorum_us, |standing| standing.quorum_us);
+            // A peer that is busy or older has not measured its round trips.
+            let quorum_us =
+                standing.filter(|standing| standing.quorum_us > 0).map_or(own.quorum_us, |standing| standing.quorum_us);
             Some(WriteCost { quorum_us, flush_us: condition.flush_us, flushed_bytes: condition.flushed_bytes })
         });
         let is_slower = costs.filter(|peer| rules::is_clearly_faster(peer, &own)).nth(1).is_some();

@@ -22,6 +22,12 @@ impl Offsets {
     /// A value of `resume_ms` by which no time is taken from the clocks.
     pub(crate) const NO_RESUME_MS: i64 = -OFFSET_MAX_MS;
 
+    /// The offset of a time of the log from a time of the clocks.
+    pub(crate) fn between(log_ms: u64, clock_ms: u64) -> i64 {
+        let size_ms = log_ms.abs_diff(clock_ms).min(OFFSET_MAX_MS.cast_unsigned()).cast_signed();
+        if log_ms < clock_ms { -size_ms } else { size_ms }
+    }
+
     /// Reads a value of any length. Missing fields have their defaults.
     pub(crate) fn decode(value: &[u8]) -> Self {
         let field = |at: usize| value.get(at..).and_then(<[u8]>::first_chunk).copied();

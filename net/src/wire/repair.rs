@@ -1,6 +1,6 @@
 //! What a shard that has given up its damaged log asks the same shard of every other node, and their answers.
 //!
-//! Both are heads of `Report` frames, with the correlations [`REPAIR_QUESTION`] and [`REPAIR_ANSWER`]. 
+//! Both are heads of `Report` frames, with the correlations [`REPAIR_QUESTION`] and [`REPAIR_ANSWER`].
 
 use rkyv::{Archive, Deserialize, Serialize};
 

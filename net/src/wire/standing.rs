@@ -14,6 +14,9 @@ pub(super) const LOG_TIME: u32 = 5;
 /// the clocks.
 pub const STANDING_SINCE: u16 = 8;
 
+/// The bytes of snapshot chunks that a receiver of this version keeps while it writes an earlier one.
+pub const SNAPSHOT_WINDOW_BYTES: u64 = 4 << 20;
+
 /// The `group` of an `AdminRequest::Transfer` that drains the node which receives it (`to` is 0), or undoes that (`to`
 /// is that node).
 pub const ALL_GROUPS: u32 = u32::MAX;
@@ -23,7 +26,7 @@ pub const ALL_GROUPS: u32 = u32::MAX;
 pub struct Standing {
     /// The monotonic clock of the shard that asked.
     pub asked_us: u64,
-    /// How long the sender takes to hear from a majority of the nodes.
+    /// How long the sender takes to hear from a majority of the nodes; 0 if it cannot tell.
     pub quorum_us: u64,
     /// Whether the receiver has asked.
     pub is_answer: bool,

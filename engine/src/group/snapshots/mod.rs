@@ -351,7 +351,7 @@ impl Snapshots {
         }
         let state_bytes = state.machine().memory_bytes();
         let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
-        if selected.is_ok() && self.receiver.queue(piece.offset, chunk, core.config().inflight_bytes_max) {
+        if selected.is_ok() && self.receiver.queue(piece.offset, chunk) {
             return None;
         }
         if let Err(next_offset) =

@@ -12,6 +12,7 @@
 
 use std::collections::VecDeque;
 
+use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
 use ringraft_net::wire::SnapshotAnswer;
 use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
@@ -262,13 +263,13 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// Keeps a chunk for later if it is the next one, another is being written, and less than `bytes_max` are kept.
+    /// Keeps a chunk for later if it is the next one, another is being written, and the window is not full.
     /// Returns whether it did.
-    pub(super) fn queue(&mut self, offset: u64, chunk: &[u8], bytes_max: u64) -> bool {
+    pub(super) fn queue(&mut self, offset: u64, chunk: &[u8]) -> bool {
         let Some(receiving @ Receiving { stage: ReceiveStage::Writing(..), .. }) = &mut self.receiving else {
             return false;
         };
-        let is_kept = offset == receiving.queued_until && offset - receiving.offset <= bytes_max;
+        let is_kept = offset == receiving.queued_until && offset - receiving.offset <= SNAPSHOT_WINDOW_BYTES;
         if is_kept {
             receiving.queued_until += chunk.len() as u64;
             receiving.queued.push_back(chunk.to_vec());

@@ -1,7 +1,7 @@
-//! An entry is applied in one go, so transactions that may take long do not share one.
+//! An entry is applied in one go, so transactions that may take long do not share one. Costly commands also bring snapshots forward.
 
 use super::{Client, command, key};
-use crate::cluster::{Cluster, settings, with};
+use crate::cluster::{Cluster, group_of, settings, with};
 use ringraft_engine::ports::settings::SnapshotSettings;
 
 /// The entries that the transactions of 100 clients need, if they all arrive in one turn.
@@ -37,7 +37,7 @@ fn a_snapshot_is_due_by_the_work_of_a_replay_too() {
     let snapshots = SnapshotSettings { log_bytes: 4 << 20, ..SnapshotSettings::default() };
     for (verb, is_due) in [("SET {board}small", false), ("ZINCRBY {board} 1", true)] {
         let mut cluster = Cluster::with(1, snapshots);
-        let group = slots::group_of_key(b"board", GROUPS);
+        let group = group_of("board");
         let leader = cluster.leader(group);
         let mut client = Client::new(&mut cluster, leader);
         let members: Vec<String> = (0..2_000).map(|number| format!("{number} player{number}")).collect();

@@ -42,6 +42,7 @@ mod locations;
 mod lock;
 pub mod mem;
 pub mod meta;
+mod note_reach;
 mod open_batch;
 pub mod opening;
 mod packed;

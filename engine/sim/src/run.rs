@@ -193,7 +193,8 @@ impl World {
             if !node.is_well() && !excused {
                 return Some(format!("node {} does not run: {:?}", place + 1, node.state));
             }
-            if !excused && node.process.iter().flat_map(Process::shards).any(Shard::needs_operator) {
+            let is_all_sound = self.nodes.iter().all(|node| node.lost.is_none() || node.is_burnt());
+            if is_all_sound && node.process.iter().flat_map(Process::shards).any(Shard::needs_operator) {
                 return Some(format!("node {} calls for an operator, and nothing is left to do", place + 1));
             }
         }

@@ -120,7 +120,10 @@ impl LogTime {
             self.set(told.now_ms.max(told.log_ms), clock_us);
         }
         self.has_run |= told.has_run;
-        if let Some(question) = self.question.as_mut().filter(|question| !question.answered.contains(&from)) {
+        // A replica that has not applied the latest time yet may know more when it has, so it is asked again.
+        let is_answer =
+            |question: &&mut Box<Question>| told.log_ms == self.log_ms && !question.answered.contains(&from);
+        if let Some(question) = self.question.as_mut().filter(is_answer) {
             question.answered.push(from);
         }
     }

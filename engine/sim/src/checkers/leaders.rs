@@ -22,12 +22,11 @@ impl Leaders {
         let shards = |node: usize| nodes[node].process.iter().flat_map(Process::shards);
         let wrong = match handicapped.node {
             Some(node) => {
-                // With fewer than two others, every commit needs this node, whoever leads.
+                // Unless the others are a majority, every commit needs this node, whoever leads.
                 let is_sound = |other: usize| other != node && nodes[other].is_well() && nodes[other].lost.is_none();
                 let led = shards(node).flat_map(|shard| shard.replicas().filter_map(|group| shard.membership(group)));
-                let mut led = led.filter(|view| view.leads).filter(|view| {
-                    view.members.voters().iter().filter(|voter| is_sound(voter.0 as usize - 1)).count() >= 2
-                });
+                let mut led =
+                    led.filter(|view| view.leads && view.members.has_quorum(|voter| is_sound(voter.0 as usize - 1)));
                 led.next().map(|view| format!("node {} leads group {}", node + 1, view.group))
             }
             None => (0..nodes.len())

@@ -36,10 +36,11 @@ fn a_replica_whose_clock_is_ahead_waits_no_longer_than_the_key_is_there() {
     cluster.tick(4);
     let at = leader % 3 + 1;
     let (mut client, mut reader) = (Client::new(&mut cluster, leader), Client::new(&mut cluster, at));
-    cluster.nodes[at as usize - 1].ahead_ms = 3 * TICK_US / 1_000;
+
     assert_eq!(client.ask(&mut cluster, &format!("SET {key} me PX {}", 10 * TICK_US / 1_000)), "+OK\r\n");
     assert_eq!(reader.ask(&mut cluster, "READONLY"), "+OK\r\n");
     cluster.tick(8);
+    cluster.nodes[at as usize - 1].clock_us += 5 * TICK_US;
     assert_eq!(reader.ask(&mut cluster, &format!("GET {key}")), "", "it is due by this clock, and not by the leader's");
     (0..4).for_each(|_| reader.tick(&mut cluster));
     assert_eq!(reader.replied(), "$-1\r\n");
@@ -94,7 +95,7 @@ fn a_lock_outlives_a_restart_of_all_nodes() {
     let leader = cluster.leader(0);
     cluster.tick(4);
     let mut client = Client::new(&mut cluster, leader);
-    assert_eq!(client.ask(&mut cluster, &take), "$-1\r\n");
+    assert_eq!(client.answer(&mut cluster, &take.split(' ').collect::<Vec<_>>()), "$-1");
     cluster.tick(200);
     assert_eq!(client.ask(&mut cluster, &take), "+OK\r\n");
 }
@@ -105,11 +106,12 @@ fn a_read_of_a_due_key_waits_for_a_majority_that_confirms_the_time() {
     let (key, leader) = (key(0, 0), cluster.leader(0));
     cluster.tick(4);
     let mut client = Client::new(&mut cluster, leader);
-    for (passed_us, ahead_ms) in [(2_000, 0), (0, 2)] {
-        cluster.nodes[leader as usize - 1].clock_us += 1_000; // no tick comes
+    // No tick comes. Only the monotonic clock counts.
+    for (passed_us, ahead_ms, expected) in [(2_000, 0, "$-1\r\n"), (0, 2, "$1\r\nv\r\n")] {
+        cluster.nodes[leader as usize - 1].clock_us += 1_000;
         assert_eq!(client.ask(&mut cluster, &format!("SET {key} v PX 1")), "+OK\r\n");
         let node = &mut cluster.nodes[leader as usize - 1];
         (node.clock_us, node.ahead_ms) = (node.clock_us + passed_us, node.ahead_ms + ahead_ms);
-        assert_eq!(client.ask(&mut cluster, &format!("GET {key}")), "$-1\r\n");
+        assert_eq!(client.ask(&mut cluster, &format!("GET {key}")), expected);
     }
 }

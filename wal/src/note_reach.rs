@@ -1,0 +1,125 @@
+//! Decides when `wal.reach` is written, and what it may say. `reach.rs` has its format.
+//!
+//! Invariant: one write of it is in flight at most, and nothing waits for that.
+
+use crate::disk::Disk;
+use crate::reach::Reach;
+use crate::wal::Wal;
+
+/// Ticks between two notes of a log that grows.
+const NOTE_TICKS: u32 = 4;
+
+impl<D: Disk> Wal<D> {
+    /// The newest batch with records. A note that named a durability mark would make damage to that mark matter.
+    fn records_end(&self) -> u64 {
+        self.accepted_sequence() - u64::from(self.marks)
+    }
+
+    /// Once per tick: writes the note if the log has grown, every few ticks, in a new segment, and at once if `is_urgent`.
+    /// `uncommitted` gives for each group the first entry that is not known to be committed.
+    #[doc(hidden)]
+    pub fn note_reach(&mut self, is_urgent: bool, uncommitted: impl Iterator<Item = (u32, u64)>, disk: &mut D) {
+        let (noted, durable, end) = (self.reach.noted, self.durable_sequence, self.records_end());
+        let newest = self.segments.log().back();
+        let is_new_segment =
+            newest.is_some_and(|newest| (noted.sequence + 1..=durable.min(end)).contains(&newest.first_sequence));
+        self.reach.ticks = self.reach.ticks.saturating_add(1);
+        let is_due = is_urgent || is_new_segment || self.reach.ticks >= NOTE_TICKS;
+        if !is_due || noted.committed_sequence >= end || self.reach.writing.is_some() || self.poison.is_some() {
+            return;
+        }
+        self.reach.ticks = 0;
+        // Under load the batches of this tick are not durable yet, so their commits are in the next note.
+        let is_durable = |next: &mut Reach| next.sequence <= durable;
+        let earlier = self.reach.next.take_if(is_durable);
+        if self.reach.next.is_none() {
+            let locations = uncommitted.filter_map(|(group, index)| self.groups.get(&group)?.get(index));
+            // The open batch may still get entries that are not committed.
+            let closed = end.min(self.submitted_sequence);
+            let committed_sequence = locations.map(|location| location.sequence(end) - 1).fold(closed, u64::min);
+            self.reach.next = Some(Reach { sequence: end, committed_sequence });
+        }
+        let proven = self.reach.next.take_if(is_durable).or(earlier).unwrap_or_default();
+        let reach = Reach {
+            sequence: durable.min(end).max(noted.sequence),
+            committed_sequence: proven.committed_sequence.max(noted.committed_sequence),
+        };
+        if reach != noted {
+            let ticket = self.tickets.take();
+            self.reach.noted = reach;
+            self.reach.writing = disk.write_reach(ticket, reach.encode(self.identity)).then_some(ticket);
+        }
+    }
+
+    /// Whether the note names the end of the log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_reach_noted(&self) -> bool {
+        self.reach.noted.sequence >= self.records_end() && self.reach.writing.is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{ValidConfig, WalConfig, WalIdentity};
+    use crate::mem::MemDisk;
+    use crate::recovery::RecoveryError;
+
+    fn config() -> ValidConfig {
+        WalConfig { segment_bytes: 8 << 20, ..WalConfig::default() }.validate(WalIdentity::default()).unwrap()
+    }
+
+    fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, term: u64, index: u64) {
+        wal.begin_entry(0, term, index, 0, disk).unwrap();
+        wal.finish_entry(0);
+        wal.submit(disk).unwrap();
+    }
+
+    /// A log with the entries 1 to 3 of group 0, each in a batch of its own.
+    fn log_of_three() -> (Wal<MemDisk>, MemDisk) {
+        let mut disk = MemDisk::new(&config(), 3);
+        let mut wal = Wal::new(config(), disk.recover(&config()).unwrap(), &mut disk);
+        for index in 1..=3 {
+            append(&mut wal, &mut disk, 1, index);
+            disk.run(&mut wal, &mut Vec::new()).unwrap();
+        }
+        (wal, disk)
+    }
+
+    #[test]
+    fn row_41_a_log_that_ends_before_its_note_is_damaged() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        assert!(wal.is_reach_noted());
+        disk.files_mut().values_mut().for_each(|file| file.fill(0));
+        let Err(RecoveryError::Corruption(damage)) = disk.recover(&config()) else { panic!("it starts") };
+        assert_eq!((damage.sequence, damage.durable_sequence), (1, 3));
+    }
+
+    #[test]
+    fn a_commit_is_noted_only_when_the_entries_that_it_replaces_cannot_come_back() {
+        let (mut wal, mut disk) = log_of_three();
+        let committed = |disk: &MemDisk| disk.recover(&config()).unwrap().groups[&0].committed_index();
+        wal.note_reach(true, [(0, 2)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 1);
+        append(&mut wal, &mut disk, 2, 2);
+        wal.note_reach(true, [(0, 3)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 1, "the disk still has the entries of term 1");
+        disk.run(&mut wal, &mut Vec::new()).unwrap();
+        wal.note_reach(true, [(0, 3)].into_iter(), &mut disk);
+        assert_eq!(committed(&disk), 2);
+    }
+
+    #[test]
+    fn an_entry_that_joins_an_open_batch_is_not_committed_with_it() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.begin_entry(0, 1, 4, 0, &mut disk).unwrap();
+        wal.finish_entry(0);
+        wal.note_reach(true, [(0, 5)].into_iter(), &mut disk);
+        append(&mut wal, &mut disk, 1, 5);
+        disk.run(&mut wal, &mut Vec::new()).unwrap();
+        wal.note_reach(true, [(0, 5)].into_iter(), &mut disk);
+        assert_eq!(disk.recover(&config()).unwrap().groups[&0].committed_index(), 3);
+    }
+}

@@ -307,6 +307,22 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
     }
 }
 
+/// Kills a leader, or all nodes, at some of the moments at which clocks are set. Chance alone would seldom do that.
+pub(crate) fn script_of_clocks(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
+    let (random, ending) = (&mut Random::stream(plan.seed, "kills at settings"), ProcessEnding::Killed);
+    let has_locks = plan.commands_per_million > 0 && plan.resources.shortage.is_none();
+    let moments = plan.calendar.settings_us().filter(|at_us| has_locks && *at_us > plan.faults_from_us);
+    let kills = moments.filter_map(|at_us| {
+        let target = FaultTarget::Leader(random.below(u64::from(plan.groups)) as u32);
+        match random.below(4) {
+            0 | 1 => Some((at_us, FaultAction::Crash { target, ending, down_us: 4_000_000 })),
+            2 => Some((at_us + random.below(3_000_000), FaultAction::CrashAll { ending, down_us: 500_000 })),
+            _ => None,
+        }
+    });
+    kills.filter(|(at_us, _)| *at_us < plan.faults_until_us).collect()
+}
+
 /// Draws one action of a class.
 pub(crate) fn draw(fault: Fault, plan: &RunPlan, random: &mut Random) -> FaultAction {
     let (nodes, groups, clients) = (plan.nodes, plan.groups, plan.load.clients);

@@ -119,6 +119,9 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     }
     if script.is_empty() {
         world.interrupt_first_starts();
+        for (at_us, action) in nemesis::script_of_clocks(&world.plan) {
+            world.events.at(at_us, Event::Act(action));
+        }
         world.events.at(world.plan.faults_from_us, Event::Nemesis);
     }
     for (at_us, action) in script.iter().chain(&nemesis::script_of_shortage(&world.plan)) {

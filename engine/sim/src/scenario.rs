@@ -117,7 +117,8 @@ fn snapshots_under_load(seed: u64) -> RunPlan {
 fn wrong_clocks(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     let hour_ms = 3_600_000;
-    plan.calendar = Calendar::set_together(&[(2 * SECOND_US, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
+    plan.calendar = Calendar::set_together(&[(0, hour_ms), (4 * SECOND_US, 0), (40 * SECOND_US, hour_ms)]);
+    (plan.snapshots.log_bytes, plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 1 << 30, 1 << 10);
     (plan.commands_per_million, plan.faults_until_us) = (900_000, 50 * SECOND_US);
     plan
 }
@@ -135,12 +136,13 @@ fn with_handicap(seed: u64, handicap: Handicap, node: Option<usize>) -> RunPlan 
     plan
 }
 
-/// All nodes are killed long after the correction of the clocks, and one by one around their next jump.
+/// All nodes are killed long after the correction of the clocks, the leader at their next jump, and then one node after the other.
 fn restarts_under_wrong_clocks() -> Vec<(u64, FaultAction)> {
     let ending = ProcessEnding::Killed;
     vec![
         at(32, FaultAction::CrashAll { ending, down_us: SECOND_US }),
-        at(39, FaultAction::Rolling { ending, gap_us: SECOND_US }),
+        at(40, FaultAction::Crash { target: LEADER, ending, down_us: 5 * SECOND_US }),
+        at(46, FaultAction::Rolling { ending, gap_us: SECOND_US }),
     ]
 }
 

@@ -48,7 +48,9 @@ impl Calendar {
             let some = random.number();
             let nodes = if is_only_one { one } else { *random.pick(&[one, some, all, all]) };
             let off_ms = random.magnitude(100, DAY_MS).cast_signed() * *random.pick(&[-1, 0, 1, 1]);
-            calendar.settings.push(Setting { at_us: random.below(until_us), nodes, off_ms });
+            // A new log takes its time from clocks that are wrong from the start.
+            let at_us = if random.chance(150_000) { 0 } else { random.below(until_us) };
+            calendar.settings.push(Setting { at_us, nodes, off_ms });
         }
         calendar.settings.sort_by_key(|setting| setting.at_us);
         calendar
@@ -58,6 +60,11 @@ impl Calendar {
     pub(crate) fn set_together(settings: &[(u64, i64)]) -> Self {
         let settings = settings.iter().map(|&(at_us, off_ms)| Setting { at_us, nodes: u64::MAX, off_ms }).collect();
         Self { settings, ..Self::default() }
+    }
+
+    /// When clocks are set.
+    pub(crate) fn settings_us(&self) -> impl Iterator<Item = u64> {
+        self.settings.iter().map(|setting| setting.at_us)
     }
 
     /// Whether any clock ever jumps.

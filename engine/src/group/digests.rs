@@ -1,6 +1,7 @@
 //! Checkpoints of the rolling state hash, compared between replicas at equal index.
 //!
-//! An applied entry costs one comparison, and one store if it is a checkpoint.
+//! Replicas that are busy are compared at checkpoints, and quiet ones at their latest entry.
+//! An applied entry costs one store, and one more if it is a checkpoint.
 //! Invariant: two replicas of a group that applied the same index have the same hash; if not, one of them is wrong and
 //! the follower stops (etcd 3.5 postmortem: detection is always on).
 
@@ -18,26 +19,30 @@ const CHECKPOINTS: usize = 64;
 pub(crate) struct Digests {
     ring: [(Index, u64); CHECKPOINTS],
     newest: Index,
+    /// The last applied entry and its hash.
+    latest: (Index, u64),
 }
 
 impl Default for Digests {
     fn default() -> Self {
-        Self { ring: [(0, 0); CHECKPOINTS], newest: 0 }
+        Self { ring: [(0, 0); CHECKPOINTS], newest: 0, latest: (0, 0) }
     }
 }
 
 impl Digests {
-    /// Notes the hash after `index` was applied, if it is a checkpoint.
+    /// Notes the hash after `index` was applied.
     pub(crate) fn note(&mut self, index: Index, hash: u64) {
+        self.latest = (index, hash);
         if index.is_multiple_of(CHECKPOINT_ENTRIES) {
             self.ring[slot(index)] = (index, hash);
             self.newest = index;
         }
     }
 
-    /// The newest checkpoint.
-    pub(crate) fn newest(&self) -> Option<(Index, u64)> {
-        (self.newest > 0).then(|| self.ring[slot(self.newest)])
+    /// What a leader sends in this round: in turns the newest checkpoint and the latest entry.
+    pub(crate) fn of_round(&self, round: u64) -> Option<(Index, u64)> {
+        let digest = if round.is_multiple_of(2) { self.ring[slot(self.newest)] } else { self.latest };
+        (digest.0 > 0).then_some(digest)
     }
 
     /// Compares the leader's checkpoint with the local one. Returns `false` if there is no local one at `index`.
@@ -45,7 +50,7 @@ impl Digests {
     /// # Errors
     /// The hashes differ.
     pub(crate) fn compare(&self, group: GroupId, index: Index, there: u64) -> Result<bool, Fatal> {
-        let (own_index, here) = self.ring[slot(index)];
+        let (own_index, here) = if index == self.latest.0 { self.latest } else { self.ring[slot(index)] };
         let is_comparable = own_index == index && index > 0;
         if is_comparable && here != there {
             return Err(Fatal::Diverged { group: group.0, index, here, there });
@@ -65,18 +70,21 @@ mod tests {
     #[test]
     fn only_equal_indexes_are_compared() {
         let mut digests = Digests::default();
-        assert_eq!(digests.newest(), None);
+        assert_eq!(digests.of_round(0), None);
         assert_eq!(digests.compare(GroupId(1), 0, 0), Ok(false));
         for index in 1..=CHECKPOINT_ENTRIES * 2 {
             digests.note(index, index * 3);
         }
         let index = CHECKPOINT_ENTRIES * 2;
-        assert_eq!(digests.newest(), Some((index, index * 3)));
+        assert_eq!(digests.of_round(0), Some((index, index * 3)));
         assert_eq!(digests.compare(GroupId(1), index, index * 3), Ok(true));
         assert_eq!(
             digests.compare(GroupId(1), index, 1),
             Err(Fatal::Diverged { group: 1, index, here: index * 3, there: 1 })
         );
         assert_eq!(digests.compare(GroupId(1), index + CHECKPOINT_ENTRIES, 1), Ok(false), "not applied yet");
+        digests.note(index + 1, 7);
+        assert_eq!((digests.of_round(1), digests.compare(GroupId(1), index + 1, 7)), (Some((index + 1, 7)), Ok(true)));
+        assert!(digests.compare(GroupId(1), index + 1, 8).is_err(), "a quiet group reaches no checkpoint");
     }
 }

@@ -98,7 +98,7 @@ impl DrainKeeper {
                 );
             }
             Err(error) if !self.failed => {
-                warn!(%error, "cannot write the file {DRAINED} in the data directory; trying again")
+                warn!(%error, "cannot write the file {DRAINED} in the data directory; trying again");
             }
             Err(_) => {}
         }

@@ -264,9 +264,10 @@ impl<D: Disk> Shard<D> {
         self.io.room.is_crowded = unpin::is_crowded(&self.gauges, &port!(self)); // a snapshot may have begun
         self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
-        if self.ticks.is_multiple_of(u64::from(self.settings.live.digest_ticks.max(1))) {
+        let digest_ticks = u64::from(self.settings.live.digest_ticks.max(1));
+        if self.ticks.is_multiple_of(digest_ticks) {
             for group in self.groups.iter().filter(|group| group.is_leader()) {
-                if let Some((index, hash)) = group.state.digests().newest() {
+                if let Some((index, hash)) = group.state.digests().of_round(self.ticks / digest_ticks) {
                     self.io.peers.send_digest(group.id(), index, hash);
                 }
             }

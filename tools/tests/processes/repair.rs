@@ -2,6 +2,8 @@
 //!
 //! The chaos scenarios `damaged-log` and `damaged-files` run whole repairs.
 
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::Path;

@@ -4,7 +4,7 @@
 //! - It starts with all its entries.
 //! - It stops with an error that names a file (and the byte, if a block is damaged).
 //! - It starts with fewer entries, and neither `wal.reach` nor a header calls the missing ones durable.
-//! One disk cannot detect this
+//!   One disk cannot detect this
 //!   (row 27 of the WAL's `FORMAT.md`). The cluster run shows whether data is lost.
 
 use ringraft_wal::recovery::Note;

@@ -48,7 +48,7 @@ impl World {
                 }
                 // The simulated node has no file that would keep it drained over a restart.
                 Handicap::Drained => {
-                    self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 })
+                    self.ask_as_operator(node, 0, &AdminRequest::Transfer { group: ALL_GROUPS, to: 0 });
                 }
             }
         }

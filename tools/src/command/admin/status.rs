@@ -95,7 +95,7 @@ pub(crate) fn print(status: &ClusterStatus, as_json: bool) -> Result<CommandOutc
             println!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again");
         }
         for node in status.joining_nodes() {
-            println!("node {node} is joining, and does not have its data yet");
+            println!("node {node} is still joining");
         }
         let short = status.groups_short_of_voters();
         if let Some((voters, wanted)) = short.values().min() {

@@ -17,11 +17,13 @@ LATE_MS = 3_000
 
 
 def ask(address, line):
-    """The reply of the group's leader to an inline Redis command."""
+    """The reply of the group's leader to a Redis command."""
+    words = line.split()
+    command = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
     for _ in range(100):
         host, port = address.rsplit(":", 1)
         with socket.create_connection((host, int(port)), 30) as link:
-            link.sendall(line.encode() + b"\r\n")
+            link.sendall(command.encode())
             reply = link.makefile().readline().strip()
         if not reply.startswith("-"):
             return reply

@@ -115,7 +115,9 @@ impl LogTime {
             return;
         }
         let is_better = told.is_counting || told.now_ms > self.counted_ms(clock_us);
-        if told.log_ms > self.log_ms || (told.log_ms == self.log_ms && is_better) {
+        // The leader that asks may have counted less than this replica will find when it applies that time.
+        let is_newer = told.log_ms > self.log_ms && !told.is_question;
+        if is_newer || (told.log_ms == self.log_ms && is_better) {
             self.log_ms = told.log_ms;
             self.set(told.now_ms.max(told.log_ms), clock_us);
         }

@@ -57,7 +57,8 @@ impl Probation {
     }
 
     fn lasts(&self, now_us: u64) -> bool {
-        now_us < self.troubled_us + self.length_us
+        // It would never end for a host that gives no time.
+        (1..self.troubled_us + self.length_us).contains(&now_us)
     }
 }
 

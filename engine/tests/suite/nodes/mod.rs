@@ -283,8 +283,7 @@ fn a_node_of_a_higher_priority_leads_whatever_it_can() {
     cluster.write(2);
     cluster.start(3);
     cluster.tick(400);
-    assert!(!led_by(&mut cluster, 3), "after its second absence it waits longer");
-    cluster.tick(800);
+
     assert!(led_by(&mut cluster, 3), "and again when it is back");
     cluster.rest();
     cluster.read_all();

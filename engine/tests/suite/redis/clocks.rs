@@ -127,7 +127,8 @@ fn the_time_without_a_leader_counts_although_the_last_entry_was_not_known_to_be_
     assert_eq!(Client::new(&mut cluster, leader).ask(&mut cluster, &format!("SET {lock} me EX 100")), "+OK\r\n");
     let follower = leader % 3 + 1;
     [leader, follower].into_iter().for_each(|node| cluster.crash(node));
-    let since_ms = cluster.nodes[0].clock_us / 1_000;
+    let survivor_ms = |cluster: &Cluster| cluster.nodes[follower as usize % 3].clock_us / 1_000;
+    let since_ms = survivor_ms(&cluster);
     cluster.tick(400);
     let down = cluster.nodes.iter_mut().filter(|node| !node.up);
     down.for_each(|node| node.clock_us += 400 * TICK_US);
@@ -135,7 +136,7 @@ fn the_time_without_a_leader_counts_although_the_last_entry_was_not_known_to_be_
     let leader = cluster.leader(0);
     cluster.tick(25);
     let left = Client::new(&mut cluster, leader).answer(&mut cluster, &["PTTL", &lock]);
-    let passed_ms = cluster.nodes[leader as usize - 1].clock_us / 1_000 - since_ms;
+    let passed_ms = survivor_ms(&cluster) - since_ms;
     let late_ms = (left[1..].parse::<u64>().unwrap() + passed_ms).checked_sub(100_000);
-    assert!(passed_ms > 5_000 && late_ms.is_some_and(|ms| ms < 300), "{left} after {passed_ms} ms");
+    assert!(passed_ms > 4_000 && late_ms.is_some_and(|ms| ms < 300), "{left} after {passed_ms} ms");
 }

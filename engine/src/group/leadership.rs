@@ -6,9 +6,8 @@
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
-use ringraft_raft::{GroupId, NodeId, RaftCore, Role, TransferError};
+use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
 
-use super::rules;
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
 
@@ -137,7 +136,9 @@ impl Leadership {
                 // seems to keep up, so a pause lets writes through between two attempts.
                 let is_fit = peers.may_get_groups(to);
                 let is_able = successors.contains(&to)
-                    && core.progress().any(|(node, _, _, state)| node == to && rules::may_be_preferred(state, is_fit));
+                    && core
+                        .progress()
+                        .any(|(node, _, _, state)| node == to && state == ProgressState::Replicate && is_fit);
                 let is_possible = is_able && core.transfer_target().is_none();
                 if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;

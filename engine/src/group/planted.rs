@@ -5,7 +5,7 @@ mod sound;
 
 use ringraft_mutants::internal::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
-use ringraft_raft::{EntryId, GroupId, Index, ProgressState, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 pub(crate) use self::sound::{FileStage, WriteStage};
@@ -109,8 +109,4 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
 
 pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
     !is_active(Mutant::RemovalWaitsForRepair) && sound::drops_absent_voters_first(does_new_voter_lack_log)
-}
-
-pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {
-    sound::may_be_preferred(state, is_fit || is_active(Mutant::UnfitNodePreferred))
 }

@@ -2,7 +2,7 @@
 
 use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
 use ringraft_net::wire::{ArchivedRequest, Consistency};
-use ringraft_raft::{EntryId, GroupId, Index, ProgressState, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
 use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
 
 use crate::group::replication::Replication;
@@ -149,10 +149,4 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
 /// A change does not wait for a node that waits for the change to end.
 pub(crate) fn drops_absent_voters_first(does_new_voter_lack_log: bool) -> bool {
     does_new_voter_lack_log
-}
-
-/// The balance of leaders gives a group only to a node that keeps up with its log, and that is fit: not slow, full,
-/// drained, still applying, or on probation.
-pub(crate) fn may_be_preferred(state: ProgressState, is_fit: bool) -> bool {
-    state == ProgressState::Replicate && is_fit
 }

@@ -12,6 +12,7 @@ use ringraft_raft::{GroupId, Message, NodeId};
 use super::conditions::Conditions;
 use super::convert;
 use super::heartbeats::HeartbeatBatch;
+use super::rules;
 use super::standings::Standings;
 
 #[derive(Debug)]
@@ -130,7 +131,7 @@ impl Peers {
 
     /// Whether `node` may be given a group for the sake of balance: it is fit, and has had no trouble lately.
     pub(crate) fn may_get_groups(&self, node: NodeId) -> bool {
-        self.conditions.is_fit(node) && !self.standings.is_on_probation(node)
+        rules::may_get_groups(self.conditions.is_fit(node), self.standings.is_on_probation(node))
     }
 
     /// The link to `node` broke.

@@ -34,6 +34,11 @@ pub(crate) fn clocks_that_count(_own_ms: u64, of_majority: (u64, u64)) -> (u64, 
     of_majority
 }
 
+/// The balance of leaders gives no group to a node that is slow, full, drained, still applying, or on probation.
+pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
+    is_fit && !is_on_probation
+}
+
 /// A node waits twice as long for groups each time that it has had trouble.
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     (2 * last_us).max(least_us)

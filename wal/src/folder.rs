@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use crate::batch;
 use crate::disk::FileNumber;
+use crate::meta;
 use crate::reach;
 use crate::recovery::{Recovery, RecoveryError};
 use crate::snapshots::{PART_SUFFIX, SnapshotFile, SnapshotName};
@@ -128,8 +129,10 @@ pub fn check_direct_io(directory: &Path, block_bytes: usize) -> Result<(), OpenE
     if ["tmpfs", "ramfs", "devtmpfs"].contains(&file_system.as_str()) {
         return Err(refused());
     }
-    let path = directory.join(PROBE_NAME);
-    let opened = File::options().create(true).truncate(true).write(true).custom_flags(libc::O_DIRECT).open(&path);
+    // A full XFS cannot even create an empty file, so an existing log is checked by its own.
+    let (path, mut options) = (directory.join(PROBE_NAME), File::options());
+    let existing = options.read(true).custom_flags(libc::O_DIRECT).open(directory.join(meta::FILE_NAME));
+    let opened = existing.or_else(|_| options.create(true).truncate(true).write(true).open(&path));
     fs::remove_file(&path).ok(); // the file may not exist
     match opened {
         Ok(_) => {}

@@ -3,8 +3,8 @@
 //! Data path 6a/9.
 //! A batch holds the records that arrived while earlier flushes were in flight; up to `flushes_in_flight_max` overlap.
 //! Invariants: a header says what was durable when its batch was submitted; completions are reported in sequence order
-//! even if the disk completes out of order; the first error poisons the WAL. Only segment creation is retried, on the
-//! host's ticks.
+//! even if the disk completes out of order; the first error poisons the WAL. Only what has found no space is retried,
+//! on the host's ticks.
 
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber};
 use crate::error::WalError;
@@ -67,30 +67,55 @@ impl<D: Disk> Wal<D> {
         let Some(front) = self.batches.front() else { return false };
         let sequence = self.submitted_sequence + 1;
         let place = (sequence - front.closed.place.sequence) as usize;
-        let ticket = self.tickets.take();
         let batch = &mut self.batches[place];
         if batch.closed.place.submit_after > self.durable_sequence {
             return false;
         }
         assert!(batch.ticket.is_none() && batch.closed.place.sequence == sequence, "batch {sequence} is next");
         self.previous_crc = batch.closed.seal_header(self.durable_sequence, self.previous_crc);
-        batch.ticket = Some(ticket);
         let length = batch.closed.length;
-        let offset = batch.closed.place.block * self.config.block_bytes as u64;
-        assert!(offset + length as u64 <= self.config.segment_bytes, "batch {sequence} would extend its file");
-        disk.submit(DiskOperation::Write {
-            ticket,
-            file: batch.closed.place.file,
-            offset,
-            buffer: batch.closed.buffer(),
-            length,
-        });
+        self.write(place, disk);
         self.submitted_sequence = sequence;
         assert!(self.waiting_bytes >= length, "{length} bytes were submitted, and fewer waited");
         self.waiting_bytes -= length;
         self.stats.batches += 1;
         self.stats.bytes_written += length as u64;
         true
+    }
+
+    /// Hands a batch whose header is sealed to the disk.
+    fn write(&mut self, place: usize, disk: &mut D) {
+        let (batch, ticket) = (&mut self.batches[place], self.tickets.take());
+        batch.ticket = Some(ticket);
+        let (file, length) = (batch.closed.place.file, batch.closed.length);
+        let offset = batch.closed.place.block * self.config.block_bytes as u64;
+        assert!(offset + length as u64 <= self.config.segment_bytes, "a batch would extend {file}");
+        disk.submit(DiskOperation::Write { ticket, file, offset, buffer: batch.closed.buffer(), length });
+    }
+
+    /// Writes the batches again that have found no space.
+    fn write_refused(&mut self, disk: &mut D) {
+        let first = self.batches.front().map_or(0, |front| front.closed.place.sequence);
+        for at in 0..self.refused.len() {
+            let place = (self.refused[at] - first) as usize;
+            if self.batches[place].ticket.is_none() && self.poison.is_none() {
+                self.write(place, disk);
+            }
+        }
+    }
+
+    /// Makes a write that finds no space wait for a later tick, instead of poisoning the WAL. The disk must never report
+    /// [`DiskError::NoSpace`] for a separate flush, which may cover other writes.
+    #[doc(hidden)]
+    pub fn repeat_refused_writes(&mut self) {
+        self.repeats_refused = true;
+    }
+
+    /// Whether a batch waits for space on the disk. The disk is full then, not stalled.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn waits_for_space(&self) -> bool {
+        !self.refused.is_empty()
     }
 
     /// Handles a disk completion. Adds reports of newly durable records to `out`, in batch order. Returns the results
@@ -154,6 +179,13 @@ impl<D: Disk> Wal<D> {
         let in_flight =
             self.batches.iter_mut().rev().filter(|batch| batch.ticket == Some(ticket)).find(|batch| !batch.done);
         let Some(batch) = in_flight else { return self.check_poison().map(|()| None) };
+        let sequence = batch.closed.place.sequence;
+        self.refused.retain(|refused| *refused != sequence);
+        if self.repeats_refused && result.as_ref().is_err_and(rules::may_write_again) {
+            batch.ticket = None;
+            self.refused.push(sequence);
+            return self.check_poison().map(|()| None);
+        }
         rules::finish_flush(result, &mut batch.done, &mut self.poison);
         self.check_poison()?;
         self.advance_durable(out);
@@ -222,10 +254,11 @@ impl<D: Disk> Wal<D> {
         disk.submit(DiskOperation::CreateSegment { ticket, file, bytes: self.config.segment_bytes, room });
     }
 
-    /// Handles one tick: retries segment creation a few ticks after the disk was full, removes a file that is not
+    /// Handles one tick: retries what has found the disk full, removes a file that is not
     /// needed, leaves a damaged one, and marks an idle log.
     pub fn tick(&mut self, disk: &mut D) {
         self.segments.tick();
+        self.write_refused(disk);
         self.make_segments(disk);
         self.shrink(disk);
         self.go_on_retiring(disk);

@@ -17,6 +17,10 @@ pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut b
     }
 }
 
+pub(crate) fn may_write_again(error: &DiskError) -> bool {
+    !is_active(Mutant::FullWriteStops) && sound::may_write_again(error)
+}
+
 pub(crate) fn oldest_is_durable(mut flushed: impl Iterator<Item = bool>) -> bool {
     if is_active(Mutant::DurableOutOfOrder) { flushed.any(|done| done) } else { sound::oldest_is_durable(flushed) }
 }

@@ -50,7 +50,7 @@ impl<D: Disk> Wal<D> {
     /// Bytes that the log can take before a segment is reclaimed, also in files that it may still make.
     #[must_use]
     pub fn spare_bytes(&self) -> u64 {
-        self.segments.spare_bytes(&self.config)
+        if self.refused.is_empty() { self.segments.spare_bytes(&self.config) } else { 0 }
     }
 
     /// Removes the last file if it is not needed, or leaves it if it is the active one.

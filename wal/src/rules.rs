@@ -4,7 +4,7 @@ use crate::batch::BatchHeader;
 use crate::disk::{DiskError, Done, FileNumber, OpenStep};
 use crate::record::{RecordKind, SnapshotMark};
 
-/// A batch is flushed only if its write succeeded. No error is passed over or retried: after a failed flush nobody knows
+/// A batch is flushed only if its write succeeded. No error is passed over: after a failed flush nobody knows
 /// what the file holds (Rebello 2020).
 #[inline]
 pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
@@ -12,6 +12,13 @@ pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut b
         Ok(_) => *flushed = true,
         Err(error) => _ = poison.get_or_insert(error),
     }
+}
+
+/// A copy of a file may share its blocks, on XFS and btrfs, so overwriting them needs space. A direct write that has found
+/// none has dropped nothing from a cache, and is safe to repeat as a whole.
+#[inline]
+pub(crate) fn may_write_again(error: &DiskError) -> bool {
+    *error == DiskError::NoSpace
 }
 
 /// Batches become durable in sequence order, each by its own flush. `flushed` tells for the pending batches, oldest first,

@@ -116,6 +116,9 @@ pub struct Wal<D: Disk> {
     pub(crate) config: ValidConfig,
     pub(crate) identity: u32,
     pub(crate) groups: Groups,
+    /// The batches in flight whose writes have found no space, and have not succeeded since.
+    pub(crate) refused: Vec<u64>,
+    pub(crate) repeats_refused: bool,
     pub(crate) segments: Segments,
     pub(crate) buffers: Buffers<D>,
     pub(crate) open: Option<OpenBatch<D>>,
@@ -185,6 +188,8 @@ impl<D: Disk> Wal<D> {
             marks: 0,
             idle: (0, 0),
             poison: None,
+            refused: Vec::new(),
+            repeats_refused: false,
             reach: ReachNotes::after(recovered.reach),
             reader: EntryReader::default(),
             scrub: SegmentScrub::default(),
@@ -339,7 +344,7 @@ impl<D: Disk> Wal<D> {
             files: self.segments.file_count(),
             segments: self.segments.log().len(),
             pool_free: self.segments.free_count(),
-            disk_full: self.segments.disk_full(&self.config),
+            disk_full: self.segments.disk_full(&self.config) || !self.refused.is_empty(),
             ..self.stats
         }
     }

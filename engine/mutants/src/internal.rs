@@ -128,6 +128,13 @@ mutants! {
     RemovalWaitsForRepair, "removal-waits-for-repair", "the removal of a dead node waits for a repair that waits for the removal";
     NetworkNotJudged, "network-not-judged", "a leader whose network is far worse than that of the others goes on leading";
     FlappingNodePreferred, "flapping-node-preferred", "a node that comes and goes gets its groups back each time";
+    ReplayPeakIgnored, "replay-peak-ignored", "data moves between groups without snapshots, until a start needs more than the budget";
+    StartLoadsAnything, "start-loads-anything", "a start loads every snapshot, whatever the memory holds";
+    OldSizesCount, "old-sizes-count", "a node that catches up reports its old states, and stops the writes of a cluster whose data fits";
+    StarvedForEver, "starved-for-ever", "a replica that cannot get through its log waits there, although the present state would fit";
+    SmallLeaderOverdraws, "small-leader-overdraws", "a leader without memory for its log passes its budget, although another voter could lead";
+    FullWriteStops, "full-write-stops", "a write of the log that finds no space, as in a copied file, stops the node";
+    DamagedLogKeepsSpace, "damaged-log-keeps-space", "a repair waits for the space that the damaged log holds";
 }
 
 const NONE: u32 = u32::MAX;

@@ -49,15 +49,20 @@ pub(crate) fn glommio_error(operation: &'static str, path: &Path) -> impl FnOnce
 }
 
 pub(crate) fn disk_error(operation: &'static str, file: impl Into<FileName>, error: GlommioError<()>) -> DiskError {
-    let file = file.into();
+    match final_error(operation, file, error) {
+        DiskError::Io { errno: libc::ENOSPC | libc::EDQUOT, .. } => DiskError::NoSpace,
+        DiskError::Io { errno: libc::EMFILE | libc::ENFILE, .. } => DiskError::NoDescriptors,
+        error => error,
+    }
+}
+
+/// An error after which nothing is tried again, whatever its number.
+pub(crate) fn final_error(operation: &'static str, file: impl Into<FileName>, error: GlommioError<()>) -> DiskError {
     // Take the errno first: converting glommio's enhanced error to `io::Error` loses it.
     let errno = error.raw_os_error();
     let error: io::Error = error.into();
-    match errno.or(error.raw_os_error()) {
-        Some(libc::ENOSPC | libc::EDQUOT) => DiskError::NoSpace,
-        Some(libc::EMFILE | libc::ENFILE) => DiskError::NoDescriptors,
-        errno => DiskError::Io { operation, file, errno: errno.unwrap_or(0), message: error.to_string() },
-    }
+    let errno = errno.or(error.raw_os_error()).unwrap_or(0);
+    DiskError::Io { operation, file: file.into(), errno, message: error.to_string() }
 }
 
 pub(crate) fn short(operation: &'static str, file: impl Into<FileName>, done: u64, expected: u64) -> DiskError {

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use ::glommio::GlommioError;
 use ::glommio::io::{Directory, DmaFile, OpenOptions};
 
-use super::files::{Buffer, create_anew, disk_error, glommio_error, lock_when_written, short};
+use super::files::{Buffer, create_anew, disk_error, final_error, glommio_error, lock_when_written, short};
 use super::snapshots::SnapshotFolder;
 use super::zeros::{Zeroing, zeros_of};
 use crate::config::ValidConfig;
@@ -195,10 +195,17 @@ impl Folder {
         let done =
             handle.write_rc_at(Rc::clone(bytes), offset).await.map_err(|error| disk_error("write", file, error))?;
         if done != length {
-            return Err(short("write", file, done as u64, length as u64));
+            // Linux reports the error of a short write only with the next one.
+            let mut rest = zeros_of((length - done) as u64);
+            rest.as_bytes_mut().copy_from_slice(&bytes.as_bytes()[done..]);
+            let again = handle.write_at(rest, offset + done as u64).await;
+            let error = again.err().map(|error| disk_error("write", file, error));
+            return Err(error
+                .filter(|error| *error == DiskError::NoSpace)
+                .unwrap_or_else(|| short("write", file, done as u64, length as u64)));
         }
         if self.flush_method == FlushMethod::Fdatasync {
-            handle.fdatasync().await.map_err(|error| disk_error("flush", file, error))?;
+            handle.fdatasync().await.map_err(|error| final_error("flush", file, error))?;
         }
         Ok(Done::Written)
     }

@@ -43,6 +43,8 @@ use crate::recovery::Recovered;
 pub use self::files::{Buffer, DmaBuffer};
 pub use self::folder::FlushMethod;
 pub use self::measure::{Measured, measure};
+#[doc(hidden)]
+pub use self::opening::FirstSegments;
 pub use crate::folder::{OpenError, check_direct_io, file_system_of, is_polled};
 pub use crate::opening::OnProgress;
 
@@ -100,6 +102,22 @@ pub async fn open(
     completions: DiskCompletions,
     on_progress: OnProgress<'_>,
 ) -> Result<Opened, OpenError> {
+    open_with(FirstSegments::Required, directory, config, flush_method, completions, on_progress).await
+}
+
+/// Like [`open`], but says whether a log with too few segments must get them now.
+///
+/// # Errors
+/// The WAL cannot be used.
+#[doc(hidden)]
+pub async fn open_with(
+    first_segments: FirstSegments,
+    directory: &Path,
+    config: &ValidConfig,
+    flush_method: FlushMethod,
+    completions: DiskCompletions,
+    on_progress: OnProgress<'_>,
+) -> Result<Opened, OpenError> {
     fs::create_dir_all(directory).map_err(io_error("create the folder", directory))?;
     let directory = &directory.canonicalize().map_err(io_error("open the folder", directory))?;
     if let Some(parent) = directory.parent() {
@@ -119,7 +137,7 @@ pub async fn open(
         logged: Cell::new(0),
         _lock: lock,
     };
-    let recovered = opened.recover(on_progress).await;
+    let recovered = opened.recover(first_segments, on_progress).await;
     let disk = GlommioDisk { folder: Rc::new(opened), completions };
     match recovered {
         Ok(recovered) => Ok(Opened { disk, recovered }),

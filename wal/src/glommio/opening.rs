@@ -19,15 +19,31 @@ use crate::opening::{OnProgress, OpenProgress, OpenStep, steps};
 use crate::recovery::{Recovered, Recovery, RecoveryError};
 use crate::snapshots::SnapshotFile;
 
+/// What a full disk means for the segments that a log starts with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FirstSegments {
+    /// The log does not open.
+    Required,
+    /// The log opens as a full one, and makes them when there is space.
+    IfThereIsSpace,
+}
+
 impl Folder {
-    pub(crate) async fn recover(&mut self, on_progress: OnProgress<'_>) -> Result<Recovered, OpenError> {
+    pub(crate) async fn recover(
+        &mut self,
+        first_segments: FirstSegments,
+        on_progress: OnProgress<'_>,
+    ) -> Result<Recovered, OpenError> {
         let file_count = self.read_meta().await?;
         if let Some(error) = folder::uncounted(&self.path, file_count).map_err(io_error("look into", &self.path))? {
             return Err(self.refused(error));
         }
         self.open_segments(file_count, on_progress).await?;
         self.prepare(file_count, on_progress).await?;
-        self.make_first_segments(on_progress).await?;
+        match self.make_first_segments(on_progress).await {
+            Err(OpenError::NoSpace { .. }) if first_segments == FirstSegments::IfThereIsSpace => {}
+            made => made?,
+        }
         let snapshots = self.snapshots.clear_parts(on_progress).await?;
         let mut recovered = self.read(snapshots, on_progress).await?;
         // Convert a log of version 1 last, so that a folder that is refused stays readable in that version.

@@ -11,7 +11,8 @@
 //! glommio's streams call `recv(2)` first and wait for readiness only if there is no data. A short read already starts
 //! the wait for more. Writes work the same way.
 //!
-//! The one `unsafe` line borrows a stream's descriptor, because glommio only implements `AsRawFd`.
+//! One `unsafe` line borrows a stream's descriptor, because glommio only implements `AsRawFd`. The other asks the kernel for
+//! the unsent bytes of a socket, for which rustix has no function.
 //!
 //! This module knows nothing about frames.
 
@@ -27,6 +28,7 @@ use glommio::{
 };
 use rustix::{
     io::{Errno, FdFlags},
+    ioctl::{Getter, Opcode, ioctl},
     net::{RecvFlags, Shutdown},
 };
 use std::{
@@ -412,6 +414,24 @@ impl Connection {
     /// Ends both directions; the other task of the connection sees the end of the stream.
     pub fn close(&self) {
         self.shut(Shutdown::Both);
+    }
+
+    /// The bytes that the kernel holds of this connection: those that are not acknowledged, and those that were not read.
+    #[doc(hidden)]
+    #[must_use]
+    #[allow(unsafe_code)]
+    pub fn queued_bytes(&self) -> u64 {
+        self.with_descriptor(|socket| {
+            // SAFETY: on a socket, `TIOCOUTQ` writes one `int` (`SIOCOUTQ` in tcp(7)).
+            let unsent = unsafe { ioctl(socket, Getter::<{ libc::TIOCOUTQ as Opcode }, u32>::new()) };
+            u64::from(unsent.unwrap_or(0)) + rustix::io::ioctl_fionread(socket).unwrap_or(0)
+        })
+    }
+
+    /// Makes the end of the connection reset it. Otherwise the kernel keeps the unsent bytes, and goes on to offer them.
+    #[doc(hidden)]
+    pub fn discard_at_close(&self) {
+        let _ = self.with_descriptor(|socket| rustix::net::sockopt::set_socket_linger(socket, Some(Duration::ZERO)));
     }
 
     fn shut(&self, how: Shutdown) {

@@ -2,5 +2,6 @@
 
 pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 pub use crate::redis::added::AddedVerb;
+pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};
 pub use crate::wire::standing::{ALL_GROUPS, LogTimeReading, SNAPSHOT_WINDOW_BYTES, STANDING_SINCE, Standing};
 pub use crate::wire::tagged::Tagged;

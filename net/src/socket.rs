@@ -103,6 +103,16 @@ pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()
     Ok(())
 }
 
+/// Lets the kernel take only this many bytes that it cannot send yet (`TCP_NOTSENT_LOWAT`). Without that, it keeps
+/// megabytes for each client that does not read, and a cgroup is charged for them.
+///
+/// # Errors
+/// An I/O error from the operating system.
+#[doc(hidden)]
+pub fn bound_unsent(socket: &impl Socket, bytes: u32) -> io::Result<()> {
+    SockRef::from(&socket.descriptor()).set_tcp_notsent_lowat(bytes)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

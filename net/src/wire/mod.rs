@@ -34,6 +34,7 @@ mod admin;
 mod archive;
 mod checks;
 mod condition;
+pub(crate) mod health;
 mod heartbeat;
 pub mod items;
 #[cfg(test)]

@@ -10,8 +10,8 @@ use crate::frame::{self, FrameKind};
 pub(super) const STANDING: u32 = 4;
 pub(super) const LOG_TIME: u32 = 5;
 
-/// The peer protocol version that introduced both messages, windows of snapshot chunks, and a log whose time is behind
-/// the clocks.
+/// The peer protocol version that introduced both messages, health reports, windows of snapshot chunks, and a log whose
+/// time is behind the clocks.
 pub const STANDING_SINCE: u16 = 8;
 
 /// The bytes of snapshot chunks that a receiver of this version keeps while it writes an earlier one.

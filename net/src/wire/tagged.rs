@@ -6,6 +6,7 @@
 
 use super::archive::WireError;
 use super::condition::{CONDITION, Condition, view_condition};
+use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
 use super::repair::{
     REPAIR_ANSWER, REPAIR_QUESTION, RepairAnswer, RepairQuestion, view_repair_answer, view_repair_question,
 };
@@ -20,7 +21,7 @@ const REPORT: u32 = 0;
 pub enum Tagged {
     /// The status of a node and of the groups that it leads.
     Report(Report),
-    /// The clock, the room and the disk of a shard.
+    /// The health of a shard of an older version.
     Condition(Condition),
     /// A shard has given up its log.
     RepairQuestion(RepairQuestion),
@@ -30,6 +31,10 @@ pub enum Tagged {
     Standing(Standing),
     /// The time of the log of a group.
     LogTime(LogTimeReading),
+    /// The clock, the memory and the disk of a shard.
+    Health(HealthReport),
+    /// The states of its replicas.
+    StateSizes(StateSizes),
 }
 
 impl Tagged {
@@ -45,6 +50,8 @@ impl Tagged {
             REPAIR_ANSWER => view_repair_answer(frame.head).map(Self::RepairAnswer),
             STANDING => view_standing(frame.head).map(Self::Standing),
             LOG_TIME => view_log_time(frame.head).map(Self::LogTime),
+            HEALTH => view_health(frame.head).map(Self::Health),
+            STATE_SIZES => view_state_sizes(frame.head).map(Self::StateSizes),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

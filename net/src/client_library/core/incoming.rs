@@ -210,6 +210,10 @@ impl Core {
                 self.pause(group, retry_after_us.min(self.times.backoff_max_us), now_us);
             }
             Outcome::Unavailable { message } if is_write && wire::is_out_of_room(&message) => {
+                // A leader cannot name itself, because clients of older releases match the whole text.
+                let address = &self.connections[place as usize].address;
+                let message =
+                    if message == wire::DISK_FULL { format!("{message} (the node at {address})") } else { message };
                 self.out_of_room(index, message, now_us);
             }
             Outcome::Unavailable { message } => {

@@ -197,6 +197,12 @@ impl Acceptor {
     }
 }
 
+/// What the kernel keeps for a client beyond the bytes in flight: a 32,768th of the memory budget, of which bodies have a
+/// 32nd. All connections together then keep less than a third of the budget there.
+fn unsent_bytes_max(settings: &Settings) -> u32 {
+    u32::try_from(settings.bodies_bytes_max / 1_024).unwrap_or(u32::MAX).clamp(32 << 10, 4 << 20)
+}
+
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
 /// A connection whose protocol is known.
@@ -211,6 +217,7 @@ async fn begin(mut stream: TcpStream, tls: &Tls, settings: &Settings, ticket: &P
     let options =
         SocketOptions { keepalive: None, user_timeout: Some(settings.write_timeout), ..SocketOptions::default() };
     socket::configure(&stream.as_fd(), &options)?;
+    socket::bound_unsent(&stream.as_fd(), unsent_bytes_max(settings))?;
     let mut first = [0];
     if stream.peek(&mut first).await? == 0 {
         return Err("it ended at once".into()); // a probe that only connects

@@ -3,7 +3,7 @@
 //! Invariant: a limit of any cgroup above the process counts, of version 1 or 2.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::NodeConfig;
 
@@ -18,14 +18,14 @@ impl NodeConfig {
     #[must_use]
     pub fn memory_budget_bytes(&self) -> u64 {
         match self.memory_bytes_max {
-            0 => limit_bytes(Path::new("/")).map_or(0, |bytes| (bytes / 5 * 4).max(BUDGET_BYTES_MIN)),
+            0 => MemoryLimit::of_process().map_or(0, |limit| (limit.bytes / 5 * 4).max(BUDGET_BYTES_MIN)),
             bytes => bytes,
         }
     }
 
     /// A warning if the kernel would kill the process before it has used up its budget.
     pub(super) fn budget_warning(&self) -> Option<String> {
-        let mib = limit_bytes(Path::new("/")).filter(|bytes| self.memory_bytes_max > bytes / 8 * 7)? >> 20;
+        let mib = MemoryLimit::of_process().filter(|limit| self.memory_bytes_max > limit.bytes / 8 * 7)?.bytes >> 20;
         Some(format!(
             "memory_bytes_max does not protect this node, which may have {mib} MiB: set it to at most four fifths of that"
         ))
@@ -54,28 +54,74 @@ impl NodeConfig {
     }
 }
 
-/// The memory of the machine, or the lowest limit of the process's cgroups. `root` holds `proc` and `sys`.
-fn limit_bytes(root: &Path) -> Option<u64> {
-    let read = |path: &Path| fs::read_to_string(path).unwrap_or_default();
-    let meminfo = read(&root.join("proc/meminfo"));
-    let kib = meminfo
-        .lines()
-        .find_map(|line| line.strip_prefix("MemTotal:")?.trim_end_matches("kB").trim().parse::<u64>().ok());
-    let mut limits = Vec::from_iter(kib.map(|kib| kib << 10));
-    for line in read(&root.join("proc/self/cgroup")).lines() {
-        let (mount, names, path): (_, &[&str], _) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-            [_, "", path] => ("sys/fs/cgroup", &["memory.max", "memory.high"], path),
-            [_, names, path] if names.split(',').any(|name| name == "memory") => {
-                ("sys/fs/cgroup/memory", &["memory.limit_in_bytes"], path)
-            }
-            _ => continue,
-        };
-        // A container may see its own cgroup as the root, whatever the path says.
-        let folders = Path::new(path.trim_start_matches('/')).ancestors().map(|folder| root.join(mount).join(folder));
-        let files = folders.flat_map(|folder| names.iter().map(move |name| folder.join(name)));
-        limits.extend(files.filter_map(|file| read(&file).trim().parse::<u64>().ok()));
+/// The most memory that the kernel gives the process.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct MemoryLimit {
+    pub(crate) bytes: u64,
+    /// The folder of the cgroup of version 2 that has this limit.
+    cgroup: Option<PathBuf>,
+}
+
+impl MemoryLimit {
+    pub(crate) fn of_process() -> Option<Self> {
+        Self::under(Path::new("/"))
     }
-    limits.into_iter().min()
+
+    /// The memory of the machine, or the lowest limit of the process's cgroups. `root` holds `proc` and `sys`.
+    fn under(root: &Path) -> Option<Self> {
+        let kib = figure(&read(&root.join("proc/meminfo")), "MemTotal:");
+        let mut limits = Vec::from_iter(kib.map(|kib| Self { bytes: kib << 10, cgroup: None }));
+        for line in read(&root.join("proc/self/cgroup")).lines() {
+            let (mount, path, is_version_2) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+                [_, "", path] => ("sys/fs/cgroup", path, true),
+                [_, names, path] if names.split(',').any(|name| name == "memory") => {
+                    ("sys/fs/cgroup/memory", path, false)
+                }
+                _ => continue,
+            };
+            // A container may see its own cgroup as the root, whatever the path says.
+            for folder in
+                Path::new(path.trim_start_matches('/')).ancestors().map(|folder| root.join(mount).join(folder))
+            {
+                let number = |name| read(&folder.join(name)).trim().parse::<u64>().ok();
+                let found = if is_version_2 {
+                    [number("memory.max"), number("memory.high")]
+                } else {
+                    // Only version 1 tells the limits of the parents that a cgroup namespace hides.
+                    [
+                        number("memory.limit_in_bytes"),
+                        figure(&read(&folder.join("memory.stat")), "hierarchical_memory_limit"),
+                    ]
+                };
+                limits.extend(
+                    found
+                        .into_iter()
+                        .flatten()
+                        .map(|bytes| Self { bytes, cgroup: is_version_2.then(|| folder.clone()) }),
+                );
+            }
+        }
+        limits.into_iter().min()
+    }
+
+    /// What the kernel charges against this limit for sockets and its own tables, and cannot take back.
+    pub(crate) fn kernel_bytes(&self) -> u64 {
+        let stat = self.cgroup.as_ref().map(|folder| read(&folder.join("memory.stat"))).unwrap_or_default();
+        ["sock", "slab_unreclaimable", "pagetables", "kernel_stack"]
+            .into_iter()
+            .filter_map(|name| figure(&stat, name))
+            .sum()
+    }
+}
+
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_default()
+}
+
+/// The number in the line of `text` whose first word is `name`.
+fn figure(text: &str, name: &str) -> Option<u64> {
+    let mut lines = text.lines().map(str::split_whitespace);
+    lines.find_map(|mut words| if words.next() == Some(name) { words.next()?.parse().ok() } else { None })
 }
 
 #[cfg(test)]
@@ -83,13 +129,17 @@ mod tests {
     use super::*;
 
     fn limit(cgroup: &str, files: &[(&str, &str)]) -> Option<u64> {
+        limit_and_kernel(cgroup, files).map(|(bytes, _)| bytes)
+    }
+
+    fn limit_and_kernel(cgroup: &str, files: &[(&str, &str)]) -> Option<(u64, u64)> {
         let root = tempfile::tempdir().unwrap();
         let machine = [("proc/meminfo", "MemTotal:        1000 kB\nMemFree: 5 kB\n"), ("proc/self/cgroup", cgroup)];
         for (path, text) in machine.iter().chain(files) {
             fs::create_dir_all(root.path().join(path).parent().unwrap()).unwrap();
             fs::write(root.path().join(path), text).unwrap();
         }
-        limit_bytes(root.path())
+        MemoryLimit::under(root.path()).map(|limit| (limit.bytes, limit.kernel_bytes()))
     }
 
     #[test]
@@ -101,7 +151,22 @@ mod tests {
         let (first, root) = ("5:cpu:/x\n4:memory:/docker/1f\n0::/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes");
         assert_eq!(limit(first, &[(root, "9223372036854771712\n")]), Some(1_024_000));
         assert_eq!(limit(first, &[(root, "6000\n")]), Some(6_000), "a container sees its cgroup as the root");
-        assert_eq!(limit_bytes(Path::new("/no such folder")), None);
+        let stat = ("sys/fs/cgroup/memory/memory.stat", "rss 7\nhierarchical_memory_limit 5000\n");
+        assert_eq!(limit(first, &[(root, "6000\n"), stat]), Some(5_000), "a parent outside the namespace");
+        assert_eq!(MemoryLimit::under(Path::new("/no such folder")), None);
+    }
+
+    #[test]
+    fn the_sockets_of_the_cgroup_with_the_limit_count() {
+        let stat = (
+            "sys/fs/cgroup/a/memory.stat",
+            "anon 900\nsock 300\nsock_throttled 7\nslab_reclaimable 50\npagetables 20\n",
+        );
+        assert_eq!(
+            limit_and_kernel("0::/a/b\n", &[("sys/fs/cgroup/a/memory.max", "8000\n"), stat]),
+            Some((8_000, 320))
+        );
+        assert_eq!(limit_and_kernel("0::/a/b\n", &[stat]), Some((1_024_000, 0)));
     }
 
     #[test]

@@ -17,7 +17,7 @@ mod file;
 mod foreign;
 mod groups;
 mod load;
-mod memory;
+pub(crate) mod memory;
 mod resolved;
 mod valid;
 mod values;

@@ -9,20 +9,21 @@
 //! - The reply to a write carries the position of the request in the log and the term of that entry.
 
 use ringraft_net::wire::{self, OperationRef, OutcomeRef, Position};
-use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Term};
+use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Role, Term};
 use ringraft_wal::{Disk, EntryBytes, ReadTicket, record};
 
 use super::digests::Digests;
 use super::log_time::LogTime;
+use super::memory::{BeforeStart, MemoryGate};
 use super::rules;
 use super::writes::{Waited, Waiters};
+use crate::capacity::Capacity;
 use crate::metrics::record::Rejection;
 use crate::payload;
 use crate::ports::clients::Requester;
 use crate::ports::fatal::Fatal;
-use crate::ports::io::{Now, Replies};
-use crate::ports::storage::Storage;
-use crate::state_machine::{Growth, StateMachine};
+use crate::ports::io::{ApplyPort, Now, Replies};
+use crate::state_machine::{DefragmentCursor, Growth, StateMachine};
 
 /// The shard turns to other work after it has applied this many bytes.
 const APPLY_SLICE_BYTES: usize = 256 << 10;
@@ -43,6 +44,7 @@ pub(super) struct LogGrowth {
 pub(crate) struct AppliedState {
     group: GroupId,
     pub(super) machine: StateMachine,
+    pub(crate) memory: MemoryGate,
     digests: Digests,
     pub(super) since_snapshot: LogGrowth,
     /// The disk read that fetches the next entries, if they have left the WAL's cache.
@@ -61,10 +63,11 @@ pub(crate) struct AppliedState {
 }
 
 impl AppliedState {
-    pub(super) fn new(group: GroupId, mut machine: StateMachine, recent_bytes: usize) -> Self {
+    pub(super) fn new(group: GroupId, mut machine: StateMachine, recent_bytes: usize, before: BeforeStart) -> Self {
         machine.keep_recent(recent_bytes);
         Self {
             group,
+            memory: MemoryGate::new(machine.held_bytes(), before),
             machine,
             digests: Digests::default(),
             since_snapshot: LogGrowth::default(),
@@ -80,6 +83,9 @@ impl AppliedState {
 
     /// Replaces the state with that of a leader's snapshot.
     pub(super) fn replace(&mut self, machine: StateMachine) {
+        self.memory.open();
+        self.memory.on_snapshot(machine.last_applied(), machine.held_bytes());
+        self.memory.note_size(machine.last_applied(), self.machine.held_bytes(), machine.held_bytes());
         self.machine = machine;
         self.machine.keep_recent(self.recent_bytes);
         self.fetching = None;
@@ -90,6 +96,11 @@ impl AppliedState {
     /// The keys and sessions as of the last applied entry.
     pub(crate) fn machine(&self) -> &StateMachine {
         &self.machine
+    }
+
+    /// Moves one slice of the state to new memory. Returns where to go on; `None` at the end.
+    pub(crate) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
+        self.machine.defragment(cursor)
     }
 
     /// The latest checkpoints of the state hash.
@@ -163,20 +174,23 @@ impl AppliedState {
         values.map(|value| value.len() as u64).filter(|bytes| *bytes > SHORT_VALUE_BYTES).sum()
     }
 
-    /// Whether a request in these checked records would add bytes to the present state.
-    #[cold]
-    pub(super) fn is_grown_by(&self, mut records: &[u8]) -> bool {
-        let entries = std::iter::from_fn(|| {
-            let length = (!records.is_empty()).then(|| record::padded_record_length(records))?;
-            records.split_off(..length)
-        });
-        let requests = entries.flat_map(|bytes| payload::requests(record::requests(bytes)).map_while(Result::ok));
-        requests.flat_map(wire::view_request).any(|request| self.machine.growth(request) == Growth::Adds)
+    /// Whether a committed entry is not applied yet, and waits neither for the disk nor for memory.
+    pub(super) fn can_apply(&self, core: &RaftCore) -> bool {
+        self.last_applied() < core.commit_index()
+            && self.fetching.is_none()
+            && !self.machine.is_hollow()
+            && !self.memory.is_closed()
     }
 
-    /// Whether a committed entry is not applied yet, and no disk read for it is in flight.
-    pub(super) fn can_apply(&self, core: &RaftCore) -> bool {
-        self.last_applied() < core.commit_index() && self.fetching.is_none() && !self.machine.is_hollow()
+    /// Whether the entry in this record may be applied now. A leader has admitted its own entries within its memory.
+    #[inline]
+    fn has_memory_for(&mut self, bytes: &[u8], core: &RaftCore, capacity: &Capacity) -> bool {
+        let adds = || {
+            let requests = payload::requests(record::requests(bytes)).map_while(Result::ok);
+            requests.flat_map(wire::view_request).any(|request| self.machine.growth(request) >= Growth::Shifts)
+        };
+        (core.role() == Role::Leader && self.has_caught_up())
+            || self.memory.admits(self.machine.last_applied() + 1, bytes.len() as u64, capacity, adds)
     }
 
     /// Applies one slice of the committed entries. Returns whether more can be applied at once.
@@ -187,9 +201,9 @@ impl AppliedState {
         &mut self,
         core: &RaftCore,
         waiters: &mut Waiters,
-        storage: &mut Storage<D>,
-        replies: &mut Replies<'_>,
+        port: &mut ApplyPort<'_, D>,
     ) -> Result<bool, Fatal> {
+        let ApplyPort { storage, capacity, replies } = port;
         let mut applied_bytes = 0;
         while self.can_apply(core) {
             if applied_bytes >= APPLY_SLICE_BYTES {
@@ -197,8 +211,9 @@ impl AppliedState {
             }
             let index = self.last_applied() + 1;
             match storage.wal.entry_bytes(self.group.0, index) {
+                EntryBytes::Cached(record) if !self.has_memory_for(record, core, capacity) => {}
                 EntryBytes::Cached(record) => {
-                    applied_bytes += record.len() + self.apply_record(record, core, waiters, replies)?;
+                    applied_bytes += record.len() + self.apply_record(record, core, waiters, capacity, replies)?;
                 }
                 EntryBytes::OnDisk => rules::fetch_next(self.group, &mut self.machine, &mut self.fetching, storage)?,
                 EntryBytes::Missing => {
@@ -220,12 +235,12 @@ impl AppliedState {
     ///
     /// # Errors
     /// A committed entry is unreadable.
-    pub(super) fn apply_fetched(
+    pub(super) fn apply_fetched<D: Disk>(
         &mut self,
         mut records: &[u8],
         core: &RaftCore,
         waiters: &mut Waiters,
-        replies: &mut Replies<'_>,
+        port: &mut ApplyPort<'_, D>,
     ) -> Result<(), Fatal> {
         let mut written_bytes = 0;
         while !records.is_empty() && written_bytes < APPLY_SLICE_BYTES {
@@ -234,8 +249,11 @@ impl AppliedState {
             let header = record::header(bytes);
             // The entry may have been replaced or applied while the disk was read.
             let is_committed = header.index <= core.commit_index() && core.term_at(header.index) == Some(header.term);
-            if is_committed && header.index == self.last_applied() + 1 {
-                written_bytes += self.apply_record(bytes, core, waiters, replies)?;
+            if is_committed
+                && header.index == self.last_applied() + 1
+                && self.has_memory_for(bytes, core, port.capacity)
+            {
+                written_bytes += self.apply_record(bytes, core, waiters, port.capacity, &mut port.replies)?;
             }
         }
         Ok(())
@@ -247,8 +265,10 @@ impl AppliedState {
         bytes: &[u8],
         core: &RaftCore,
         waiters: &mut Waiters,
+        capacity: &mut Capacity,
         replies: &mut Replies<'_>,
     ) -> Result<usize, Fatal> {
+        let (held_bytes, data_bytes) = (self.machine.held_bytes(), self.machine.data_bytes());
         let (header, group) = (record::header(bytes), self.group.0);
         let id = EntryId { term: header.term, index: header.index };
         let waited = waiters.take(id, &mut self.requesters);
@@ -267,6 +287,8 @@ impl AppliedState {
             requesters.for_each(|requester| replies.reject(*requester, self.position(), Rejection::Replaced, outcome));
         }
         replies.entry_applied(if let Waited::ForThis(proposed) = waited { Some(proposed) } else { None });
+        capacity.note_claimed(self.machine.held_bytes().saturating_sub(held_bytes));
+        self.memory.note_size(id.index, data_bytes, self.machine.data_bytes());
         self.since_snapshot.entries += 1;
         self.since_snapshot.bytes += bytes.len() as u64;
         let written_bytes = self.machine.take_written_bytes();

@@ -31,6 +31,8 @@ pub(crate) enum LeaderChange {
     StepDown,
     /// Hand over to the node that the cluster prefers, if that node keeps up.
     Prefer(NodeId),
+    /// Hand over to this voter, because this node has no memory to apply the log.
+    MakeWay(NodeId),
 }
 
 /// An operator who waits for another node to lead.
@@ -119,8 +121,7 @@ impl Leadership {
             },
             LeaderChange::HandOver | LeaderChange::Relieve => {
                 let stops = matches!(change, LeaderChange::HandOver);
-                let able =
-                    |node: &NodeId| if stops { !self.asked.contains(node) } else { peers.conditions.is_fit(*node) };
+                let able = |node: &NodeId| if stops { !self.asked.contains(node) } else { peers.health.is_fit(*node) };
                 let asked_at = |node: &NodeId| self.asked.iter().position(|asked| asked == node);
                 let Some(to) = successors.into_iter().filter(able).min_by_key(asked_at) else { return false };
                 if core.transfer_leadership(to).is_err() {
@@ -129,6 +130,12 @@ impl Leadership {
                 self.asked.retain(|asked| *asked != to);
                 self.asked.push(to);
                 self.unfit_pause_ticks = UNFIT_PAUSE_ELECTIONS * core.config().election_ticks_max;
+            }
+            LeaderChange::MakeWay(to) => {
+                if self.unfit_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
+                    return false;
+                }
+                self.unfit_pause_ticks = core.config().election_ticks_max;
             }
             LeaderChange::Prefer(to) => {
                 // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
@@ -234,7 +241,7 @@ pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
     reachable.sort_unstable_by_key(|(node, match_index, ..)| {
-        (!peers.conditions.is_fit(*node), !peers.may_get_groups(*node), std::cmp::Reverse(*match_index), *node)
+        (!peers.health.is_fit(*node), !peers.may_get_groups(*node), std::cmp::Reverse(*match_index), *node)
     });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

@@ -17,7 +17,7 @@ use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
 use ringraft_raft::{GroupId, NodeId, RaftCore, Role, Term};
 
 use super::rules;
-use crate::ports::conditions::{CLOCKS_APART_MS, VoterClocks};
+use crate::ports::health::{CLOCKS_APART_MS, VoterClocks};
 use crate::ports::io::Now;
 use crate::ports::peers::Peers;
 use crate::state_machine::{Offsets, StateMachine};
@@ -208,7 +208,7 @@ impl LogTime {
 
 /// The wall clocks of a group's voters.
 pub(super) fn voter_clocks(core: &RaftCore, peers: &Peers) -> Option<VoterClocks> {
-    peers.conditions.of_voters(core.membership().voters(), core.config().id)
+    peers.health.of_voters(core.membership().voters(), core.config().id)
 }
 
 /// The offsets that the log should record at its time `now_ms`, if those that it has are wrong. `may_be_behind` says

@@ -15,6 +15,7 @@ pub(crate) mod digests;
 pub(crate) mod leadership;
 mod log_time;
 pub(crate) mod membership;
+pub(crate) mod memory;
 pub(crate) mod ordering;
 pub(crate) mod reads;
 pub(crate) mod replication;
@@ -34,6 +35,7 @@ use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
 use self::apply::AppliedState;
 use self::leadership::{LeaderChange, Leadership};
 use self::membership::driver::MembershipDriver;
+use self::memory::{BeforeStart, Footprint};
 use self::ordering::Input;
 use self::reads::serve::ReadServer;
 use self::reads::{NoReadIndex, ReadIndexId, Reads};
@@ -49,7 +51,7 @@ use crate::ports::convert::Append;
 use crate::ports::io::Io;
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
-use crate::ports::room::Room;
+
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
 use crate::rounds::{Received, RoundEvent};
@@ -65,6 +67,7 @@ pub(crate) struct GroupSettings<'a> {
     pub(crate) entry_bytes_max: usize,
     /// The bytes of recent changes that are kept for watches.
     pub(crate) recent_bytes: usize,
+    pub(crate) before: BeforeStart,
     pub(crate) live: &'a LiveSettings,
 }
 
@@ -95,13 +98,15 @@ impl Group {
         files: Vec<Index>,
         settings: &GroupSettings<'_>,
     ) -> Self {
+        let mut snapshots = Snapshots::new(id, settings.live.snapshots, settings.limits, files);
+        snapshots.load_later(&machine);
         Self {
             replication: Replication::new(id, core),
-            state: AppliedState::new(id, machine, settings.recent_bytes),
+            state: AppliedState::new(id, machine, settings.recent_bytes, settings.before),
             writes: Writes::new(settings.entry_bytes_max),
             reads: Reads::new(id, settings.incarnation),
             watches: Watches::new(id),
-            snapshots: Snapshots::new(id, settings.live.snapshots, settings.limits, files),
+            snapshots,
             members: MembershipDriver::new(settings.live.catch_up_bytes),
             leadership: Leadership::new(id),
             stats: ReplicaStats::default(),
@@ -232,14 +237,7 @@ impl Group {
             io.counters.appends_refused_full += 1;
             return Ok(()); // the leader sends them again
         }
-        if self.would_outgrow(append, records, &io.room) {
-            let text = format!(
-                "this node has no memory for the entries of group {}, and stays behind the others: delete keys, or give it more \
-                 memory (memory_bytes_max)",
-                self.id().0
-            );
-            io.warnings.state("catching up", text);
-            io.warnings.call_operator("catching up");
+        if self.stays_behind(append) {
             return Ok(());
         }
         self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
@@ -258,20 +256,24 @@ impl Group {
         Ok(())
     }
 
-    /// Whether checked records were committed without this replica, and would add more than its memory takes. Records that
-    /// tell it of earlier commits are taken, because it must apply those to know its size.
+    /// Whether entries were committed without this replica, and it cannot even apply those that it has. It could not cut
+    /// them from its log either. Entries that tell it of earlier commits are taken.
     #[inline]
-    fn would_outgrow(&self, append: &Append, records: &[u8], room: &Room) -> bool {
-        append.prev.index < append.leader_commit
+    fn stays_behind(&self, append: &Append) -> bool {
+        self.state.memory.starved_ticks() > u64::from(self.core().config().election_ticks_max)
+            && self.is_starved()
+            && append.prev.index < append.leader_commit
             && append.prev.index <= self.core().commit_index()
-            && !room.can_follow(self.core().bytes_after(self.state.last_applied()) + records.len() as u64)
-            && self.state.is_grown_by(records)
     }
 
-    /// The memory of the state, and what is on its way into it.
-    pub(crate) fn memory_bytes(&self) -> u64 {
-        let proposed = if self.has_taken_over() { self.core().uncommitted_bytes() } else { 0 };
-        self.snapshots.memory_bytes(self.state.machine().memory_bytes()) + proposed
+    /// Whether it waits for memory: to apply an entry, or to load its snapshot.
+    pub(crate) fn is_starved(&self) -> bool {
+        self.state.memory.is_closed() || self.snapshots.are_starved()
+    }
+
+    /// The memory of its states.
+    pub(crate) fn footprint(&self) -> Footprint {
+        self.snapshots.footprint(self.state.machine())
     }
 
     /// Takes another replica's reading of the log time.
@@ -368,6 +370,7 @@ impl Group {
             return;
         }
         if let Some(index) = durable.snapshot {
+            self.state.memory.on_snapshot_durable(index);
             let applied = self.state.last_applied();
             self.snapshots.on_mark_durable(index, &mut self.replication, applied, &mut io.snapshot_port());
         }
@@ -388,8 +391,8 @@ impl Group {
                 self.replication.on_read(node, ticket, records, &mut io.storage, &mut io.peers);
             }
             ReadOwner::Apply if self.state.end_fetch(ticket) => {
-                let (core, replies) = (&self.replication.core, &mut io.replies(&mut self.stats.tally));
-                if let Err(fatal) = self.state.apply_fetched(records, core, &mut self.writes.waiters, replies) {
+                let (core, port) = (&self.replication.core, &mut io.apply_port(&mut self.stats.tally));
+                if let Err(fatal) = self.state.apply_fetched(records, core, &mut self.writes.waiters, port) {
                     io.storage.fail(fatal);
                 }
                 self.advance(Input::Nothing, io);
@@ -416,7 +419,7 @@ impl Group {
                 }
             }
             FileOwner::Receiver => {
-                if snapshots.on_receiver_done(done, &replication.core, state, &mut io.snapshot_port())
+                if snapshots.on_receiver_done(done, &replication.core, &mut io.snapshot_port())
                     && let Some(installed) = snapshots.install(replication, state, &mut io.snapshot_port())
                 {
                     self.finish_install(installed, io);

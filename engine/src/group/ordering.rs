@@ -35,7 +35,7 @@ pub(super) enum Input<'a> {
     Records(&'a [u8]),
     /// The queued writes, and the number that selects a quorum if they go to only one.
     Proposals(Option<usize>),
-    /// The mark of a leader's snapshot that has just replaced the log.
+    /// The mark of a leader's snapshot that has just replaced the state.
     Installed(&'a SnapshotMark),
     /// A configuration that this leader proposes.
     Membership(&'a Membership),
@@ -77,10 +77,9 @@ impl Group {
             stats.count_commits(commit_index, state.is_serving(), &mut io.metrics);
         }
         if !matches!(input, Input::Records(_)) {
-            let (storage, mut replies) = io.storage_and_replies(&mut stats.tally);
-            match state.apply_committed(&replication.core, &mut writes.waiters, storage, &mut replies) {
+            match state.apply_committed(&replication.core, &mut writes.waiters, &mut io.apply_port(&mut stats.tally)) {
                 Ok(has_more) => io.more_work |= has_more,
-                Err(fatal) => storage.fail(fatal),
+                Err(fatal) => io.storage.fail(fatal),
             }
         }
         if ready.role.is_some() && replication.core.role() == Role::Leader {
@@ -306,7 +305,11 @@ impl Group {
         self.replication.resume_backlogs(&mut io.storage, &mut io.peers);
 
         self.tick_snapshots(io);
+        self.state.memory.reopen(self.state.last_applied() + 1, &io.capacity);
         self.advance(Input::Nothing, io);
+        if self.state.is_serving() && self.state.last_applied() == self.core().commit_index() && !self.is_starved() {
+            self.state.memory.on_caught_up();
+        }
         self.watches.tick(self.core().has_live_leader(), &mut io.clients);
         self.tick_members(io);
 
@@ -318,6 +321,7 @@ impl Group {
             && self.snapshots.are_idle(&self.state, &io.storage)
             && self.watches.are_idle()
             && self.state.is_serving()
+            && !self.is_starved()
             && !keys_will_expire
             && !self.wants_turn();
     }
@@ -330,6 +334,7 @@ impl Group {
         }
         let durable = io.storage.durable_snapshot_index(self.id());
         self.snapshots.tick_operators(durable, &mut io.replies(&mut self.stats.tally));
+        self.snapshots.tick_memory(&mut self.replication.core, &self.state, &mut io.snapshot_port());
         self.snapshots.tick_files(&mut self.replication, &mut self.state, &mut io.snapshot_port());
     }
 
@@ -343,7 +348,7 @@ impl Group {
                 if self.id() == CONTROL_GROUP || self.writes.contains(Requester::EPOCH) => {}
             Some(MembershipAction::LogEpoch(epoch)) => self.writes.push(epoch_write(epoch, &self.state, io.now_us)),
             Some(MembershipAction::AwaitRoom(node)) => {
-                let (group, node, mib) = (self.id().0, node.0, self.state.machine().memory_bytes() >> 20);
+                let (group, node, mib) = (self.id().0, node.0, self.state.machine().data_bytes() >> 20);
                 let text = format!(
                     "group {group} waits to move to node {node}, whose memory or disk has no room for its {mib} MiB: give that \
                      node more, delete keys, or remove the node"

@@ -206,7 +206,7 @@ impl Writes {
         while let Some(oldest) = self.proposals.queue.front() {
             let size = self.proposals.next_entry(self.entry_bytes_max);
             let (length, wal) = (record::padded_length(size.payload_bytes), &port.storage.wal);
-            if !wal.has_room(length) {
+            if !wal.has_room(length) || wal.waits_for_space() {
                 let passes = !wal.stats().disk_full && (wal.is_making_segment() || wal.in_flight() > 0);
                 return Err(if passes { LogFull::Briefly } else { LogFull::DiskFull });
             }

@@ -26,11 +26,12 @@ use self::readiness::SocketSet;
 use super::clock::{now, now_us};
 use super::repair::HostRepair;
 use super::signal::Signal;
+use super::supply::ResidentMemory;
 use super::timers::{Alarm, between_slices};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
-use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, To};
+use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, SocketProbe, To};
 use crate::shard::changes::GroupChange;
 use crate::shard::shutdown::End;
 
@@ -101,12 +102,14 @@ pub(super) struct ShardHost {
     counter: Arc<AtomicU64>,
     /// Whether the disk was full, and whether it was stalled, at the last tick.
     disk: Cell<(bool, bool)>,
+    /// Only the first shard has it.
+    resident: Option<ResidentMemory>,
     pub(super) node: Arc<NodeContext>,
 }
 
 impl ShardHost {
     pub(super) fn new(
-        server: ShardServer<GlommioDisk, ConnectionHandle>,
+        mut server: ShardServer<GlommioDisk, ConnectionHandle>,
         repair: HostRepair,
         work: Signal,
         completions: DiskCompletions,
@@ -114,6 +117,11 @@ impl ShardHost {
         node: Arc<NodeContext>,
     ) -> io::Result<Rc<Self>> {
         let tick_is_due = Signal::default();
+        let resident = (repair.shard == 0).then(ResidentMemory::open).flatten();
+        server.probe_sockets(SocketProbe {
+            queued_bytes: |link| link.stream().queued_bytes(),
+            discard: |link| link.stream().discard_at_close(),
+        });
         let (turn, tick) = (work.clone(), tick_is_due.clone());
         Ok(Rc::new(Self {
             server: RefCell::new(server),
@@ -131,14 +139,19 @@ impl ShardHost {
             finished: Signal::default(),
             counter,
             disk: Cell::default(),
+            resident,
             node,
         }))
     }
 
     /// Exchanges state with the node's other shards through the board.
     pub(super) fn exchange(self: &Rc<Self>) {
+        let resident_bytes = self.resident.as_ref().and_then(ResidentMemory::bytes);
         let is_ending = {
             let mut board = self.node.board();
+            if let Some(bytes) = resident_bytes {
+                board.supply_mut().resident_bytes = bytes;
+            }
             if self.node.stop.load(Ordering::Relaxed) {
                 board.life_mut().end_as(End::Asked);
             }
@@ -323,7 +336,7 @@ impl ShardHost {
         }
         match (was_full, is_full) {
             (false, true) => warn!(
-                "the disk has no room for another file of the log: free some space. Until then this node takes no new writes \
+                "the disk, or the quota, has no room for the log: free some space. Until then this node takes no new writes \
                  when the files it has are full, and cannot become a leader"
             ),
             (true, false) => info!("the disk has room for the log again"),

@@ -37,10 +37,15 @@ pub(super) fn load_snapshots(
     };
     let skipped =
         |name, reason: &str| warn!(shard, %name, reason, "a snapshot cannot be used; trying the one before it");
-    let loaded = load_folder(&directory, recovered, config, goes_on, skipped)?;
+    let budget_bytes = config.memory_budget_bytes() / u64::from(config.shards);
+    let loaded = load_folder(&directory, recovered, config, budget_bytes, goes_on, skipped)?;
     for (group, loaded) in &loaded {
         let (index, keys) = (loaded.head.state.last.index, loaded.machine.key_count());
-        info!(shard, group, index, keys, "a snapshot is loaded");
+        if loaded.machine.is_hollow() {
+            info!(shard, group, index, "a snapshot is verified, and is loaded when the memory has room for it");
+        } else {
+            info!(shard, group, index, keys, "a snapshot is loaded");
+        }
     }
     if bytes > 0 {
         let seconds = started.elapsed().as_secs_f64();

@@ -21,6 +21,7 @@ mod membarrier;
 mod observer;
 mod old_peers;
 mod open;
+mod quota;
 pub mod reload;
 mod repair;
 mod repeats;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use ringraft_net::tls::Mode;
 use ringraft_wal::RecoveryError;
-use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::glommio::{DiskCompletions, FirstSegments, FlushMethod, GlommioDisk, OpenError, Opened};
 use ringraft_wal::opening::OpenProgress;
 use tracing::{info, warn};
 
@@ -70,7 +70,11 @@ impl Opening<'_> {
             }
         }
         folders.clear_new().map_err(|error| repair.failed(&error))?;
-        let Opened { disk, recovered } = self.open_wal(&folders.new).await.map_err(|error| self.not_opened(&error))?;
+        let Opened { disk, recovered } =
+            self.open_wal(&folders.new).await.map_err(|error| match error.is_disk_full() {
+                true => repair.no_space(&error),
+                false => self.not_opened(&error),
+            })?;
         let machine = Shard::repairing(self.settings(), self.config.wal(self.shard), recovered, disk);
         Ok(all_logs_are_made(self.node, self.counter).await?.then_some(machine))
     }
@@ -149,9 +153,18 @@ impl Opening<'_> {
                 }
             }
         };
+        let is_new_node = self.node.logs_to_make.load(Ordering::Relaxed) > 0;
+        let first_segments = if is_new_node { FirstSegments::Required } else { FirstSegments::IfThereIsSpace };
         let started = Instant::now();
-        let opened =
-            ringraft_wal::glommio::open(directory, &wal, method, self.completions.clone(), &on_progress).await?;
+        let opened = ringraft_wal::glommio::open_with(
+            first_segments,
+            directory,
+            &wal,
+            method,
+            self.completions.clone(),
+            &on_progress,
+        )
+        .await?;
         let seconds = started.elapsed().as_secs_f64();
         let live = || opened.recovered.groups.values().flat_map(|group| &group.entries);
         let (entries, bytes) = (live().count(), live().map(|entry| u64::from(entry.length)).sum());

@@ -55,6 +55,8 @@ pub(super) struct Reloader {
     signalled: Arc<AtomicBool>,
     /// When the memory budget was last looked up.
     budget_at: Option<Instant>,
+    /// The budget at the start, or at the last reload.
+    reloaded_budget_bytes: u64,
 }
 
 /// The limit of a cgroup is looked up this often.
@@ -66,7 +68,8 @@ impl Reloader {
         let signalled = Arc::new(AtomicBool::new(false));
         signal_hook::flag::register(signal_hook::consts::SIGHUP, Arc::clone(&signalled))
             .map_err(|error| HostError::Setup { what: "the handler of SIGHUP", reason: error.to_string() })?;
-        Ok(Self { source, current, signalled, budget_at: None })
+        let reloaded_budget_bytes = current.memory_budget_bytes();
+        Ok(Self { source, current, signalled, budget_at: None, reloaded_budget_bytes })
     }
 
     /// The id of this node.
@@ -100,7 +103,9 @@ impl Reloader {
     pub(super) fn follow_budget(&mut self, node: &NodeContext) {
         if self.budget_at.is_none_or(|at| at.elapsed() > BUDGET_PERIOD) {
             let budget_bytes = self.current.memory_budget_bytes();
-            node.board().supply_mut().memory_budget_bytes = budget_bytes;
+            if std::mem::replace(&mut node.board().supply_mut().memory_budget_bytes, budget_bytes) != budget_bytes {
+                info!(budget_bytes, "the memory budget has changed");
+            }
             self.budget_at = Some(Instant::now());
         }
     }
@@ -130,6 +135,15 @@ impl Reloader {
                 reloaded.changed.push((String::from("certificates"), format!("valid for {days} days")));
             }
             tls.set(next.tls, Some(keys));
+        }
+        let budget_bytes = next.memory_budget_bytes();
+        if std::mem::replace(&mut self.reloaded_budget_bytes, budget_bytes) != budget_bytes
+            && next.memory_bytes_max == 0
+        {
+            reloaded.changed.push((
+                String::from("memory budget"),
+                format!("{} MiB, after the limit of the cgroup", budget_bytes >> 20),
+            ));
         }
         (self.source.take)(&next);
         (self.current, self.budget_at) = (next, None);

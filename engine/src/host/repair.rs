@@ -1,6 +1,6 @@
 //! The host's part of a repair: it decides whether a damaged log is given up, and moves the folders when the shard asks.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::io;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -20,11 +20,14 @@ pub(super) struct HostRepair {
     pub(super) folders: ShardFolders,
     /// The thread that removes the damaged log.
     discarding: RefCell<Option<JoinHandle<io::Result<()>>>>,
+    /// Its files were removed early, for their space.
+    has_freed_space: Cell<bool>,
 }
 
 impl HostRepair {
     pub(super) fn new(shard: u16, config: &ValidNodeConfig) -> Self {
-        Self { shard, folders: ShardFolders::of(&config.wal_directory(), shard), discarding: RefCell::default() }
+        let folders = ShardFolders::of(&config.wal_directory(), shard);
+        Self { shard, folders, discarding: RefCell::default(), has_freed_space: Cell::new(false) }
     }
 
     /// Decides about a log that is damaged.
@@ -51,8 +54,21 @@ impl HostRepair {
 
     /// The error for a folder that a repair cannot use.
     pub(super) fn failed(&self, error: &io::Error) -> HostError {
+        if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) {
+            return self.no_space(error);
+        }
         let reason = format!("cannot repair {}: {error}", self.folders.log.display());
         HostError::Start { shard: self.shard, reason, exit_code: exit::DATA_CORRUPT }
+    }
+
+    /// The error for a disk that cannot even hold an empty log beside the damaged one.
+    pub(super) fn no_space(&self, error: &dyn std::fmt::Display) -> HostError {
+        let reason = format!(
+            "the repair has no space for its own files: {error}. Free a few MiB. If all other nodes are well, you may remove a segment file of \
+             the damaged log in {}",
+            self.folders.log.display()
+        );
+        HostError::Start { shard: self.shard, reason, exit_code: exit::CANNOT_START }
     }
 
     /// Does the step that the shard waits for, if there is one.
@@ -72,6 +88,7 @@ impl HostRepair {
             }
             Some(RepairStep::DiscardDamaged) => {
                 if let Some(discarded) = self.discard() {
+                    let discarded = discarded.and_then(|()| folders.remove_damaged());
                     if let Err(error) = discarded {
                         warn!(shard, %error, folder = %folders.damaged.display(), "cannot remove the damaged log: remove it yourself");
                     }
@@ -80,12 +97,27 @@ impl HostRepair {
                 }
             }
             Some(RepairStep::GiveUp(group)) => {
+                let kept = if folders.log.exists() { "The log is unchanged" } else { "The damaged log was removed" };
                 folders.abandon();
                 return Err(self.failed(&io::Error::other(format!(
-                    "no other node has all of group {group}. The log is unchanged: restore a backup, or see `ringraft recover`"
+                    "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
                 ))));
             }
-            None => {}
+            Some(RepairStep::FreeSpace) if !self.has_freed_space.get() => {
+                if folders.new.exists() {
+                    folders.set_aside().map_err(|error| self.failed(&error))?;
+                }
+                if let Some(discarded) = self.discard() {
+                    self.has_freed_space.set(true);
+                    match discarded {
+                        Ok(()) => info!(shard, "the damaged log was removed, because the repair needs its space"),
+                        Err(error) => {
+                            warn!(shard, %error, folder = %folders.damaged.display(), "the repair needs the space of the damaged log: remove it yourself");
+                        }
+                    }
+                }
+            }
+            Some(RepairStep::FreeSpace) | None => {}
         }
         Ok(())
     }
@@ -96,12 +128,12 @@ impl HostRepair {
             && self.folders.set_aside().and_then(|()| disk.rename(&self.folders.log))?)
     }
 
-    /// Starts to remove the damaged log. Returns the result once that has ended.
+    /// Starts to remove the files of the damaged log. Returns the result once that has ended.
     fn discard(&self) -> Option<io::Result<()>> {
         let mut discarding = self.discarding.borrow_mut();
         if discarding.is_none() {
             let folders = self.folders.clone();
-            match thread::Builder::new().name(String::from("discard")).spawn(move || folders.discard_damaged()) {
+            match thread::Builder::new().name(String::from("discard")).spawn(move || folders.empty_damaged()) {
                 Ok(thread) => *discarding = Some(thread),
                 Err(error) => return Some(Err(error)),
             }

@@ -1,20 +1,25 @@
-//! Looks at what the machine gives the node, and puts it on the board: its memory budget and the volume of its logs.
+//! Looks at what the machine gives the node, and puts it on the board: its memory and the volume of its logs.
 //!
-//! It runs on a thread of its own, because a file system may take long to answer.
+//! It runs on a thread of its own, because a file system may take long to answer. Only the resident memory is read by the
+//! first shard, because the account needs it as of the same tick.
 //! Invariant: the space of a shard is its files plus a share of the free space. So its own writes do not change it, and
 //! it is right however old it is.
 
-use std::fs;
-use std::os::unix::fs::MetadataExt;
+use std::fs::{self, File};
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::NodeContext;
+use super::{NodeContext, quota};
 use crate::config::ValidNodeConfig;
+use crate::config::memory::MemoryLimit;
+use crate::repair::ShardFolders;
 
 const ROUND: Duration = Duration::from_millis(250);
+/// The limit of a cgroup is looked up once in this many rounds.
+const LIMIT_ROUNDS: u32 = 8;
 /// The thread rests at least this many times as long as it works.
 const REST_FACTOR: u32 = 200;
 const REST_MAX: Duration = Duration::from_secs(5);
@@ -29,14 +34,18 @@ pub(super) fn start(
     done: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
     std::thread::Builder::new().name(String::from("supply")).spawn(move || {
-        let mut volume_at = Instant::now();
-        while !done.load(Ordering::Relaxed) {
-            let resident_bytes = resident_bytes().unwrap_or(0);
-            node.board().supply_mut().resident_bytes = resident_bytes;
+        let (mut volume_at, mut limit) = (Instant::now(), None);
+        for round in (0..LIMIT_ROUNDS).cycle().take_while(|_| !done.load(Ordering::Relaxed)) {
+            if round == 0 {
+                limit = MemoryLimit::of_process();
+            }
+            follow_cgroup(&node, limit.as_ref());
             let began = Instant::now();
             if began >= volume_at {
-                let volume_bytes = volume_bytes(&config.wal_directory(), config.shards).unwrap_or_default();
-                node.board().supply_mut().volume_bytes = volume_bytes;
+                let (volume_bytes, is_under_quota) =
+                    volume_bytes(&config.wal_directory(), config.shards).unwrap_or_default();
+                let mut board = node.board();
+                (board.supply_mut().volume_bytes, board.supply_mut().is_under_quota) = (volume_bytes, is_under_quota);
                 volume_at = began + (began.elapsed() * REST_FACTOR).min(REST_MAX);
             }
             std::thread::sleep(ROUND);
@@ -45,24 +54,48 @@ pub(super) fn start(
     Ok(())
 }
 
-/// The resident memory without the pages of files, which the kernel can take back (proc_pid_statm(5)).
-fn resident_bytes() -> Option<u64> {
-    let text = fs::read_to_string("/proc/self/statm").ok()?;
-    let mut pages = text.split(' ').skip(1).map_while(|field| field.parse::<u64>().ok());
-    Some(pages.next()?.saturating_sub(pages.next()?) * rustix::param::page_size() as u64)
+/// A cgroup whose limit is far above the budget is shared with other programs, and its sockets are theirs.
+fn follow_cgroup(node: &NodeContext, limit: Option<&MemoryLimit>) {
+    let budget_bytes = node.board().supply().memory_budget_bytes;
+    let kernel_bytes = limit.filter(|limit| limit.bytes / 2 <= budget_bytes).map_or(0, MemoryLimit::kernel_bytes);
+    let mut board = node.board();
+    board.supply_mut().memory_limit_bytes = limit.map_or(0, |limit| limit.bytes);
+    board.supply_mut().kernel_bytes = kernel_bytes;
 }
 
-/// The space of each shard. `None` if a folder is missing, or its file system tells no size.
-fn volume_bytes(directory: &Path, shards: u16) -> Option<Vec<u64>> {
-    let folders: Vec<_> = (0..shards).map(|shard| directory.join(format!("shard-{shard}"))).collect();
+/// The kernel's count of the process's pages. Reading it takes a few microseconds, and waits for nothing.
+pub(super) struct ResidentMemory(File);
+
+impl ResidentMemory {
+    pub(super) fn open() -> Option<Self> {
+        File::open("/proc/self/statm").ok().map(Self)
+    }
+
+    /// The resident memory without the pages of files, which the kernel can take back (proc_pid_statm(5)).
+    pub(super) fn bytes(&self) -> Option<u64> {
+        let mut text = [0; 128];
+        let length = self.0.read_at(&mut text, 0).ok()?;
+        let mut pages =
+            str::from_utf8(&text[..length]).ok()?.split(' ').skip(1).map_while(|field| field.parse::<u64>().ok());
+        Some(pages.next()?.saturating_sub(pages.next()?) * rustix::param::page_size() as u64)
+    }
+}
+
+/// The space of each shard, and whether a quota bounds some of it. `None` if a folder is missing, or its file system tells
+/// no size.
+fn volume_bytes(directory: &Path, shards: u16) -> Option<(Vec<u64>, bool)> {
+    let mut is_under_quota = false;
+    let folders = (0..shards).map(|shard| ShardFolders::of(directory, shard));
+    let folders: Vec<_> = folders.map(|folders| if folders.log.exists() { folders.log } else { folders.new }).collect();
     let devices: Vec<u64> =
         folders.iter().map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect::<Option<_>>()?;
     let space = folders.iter().zip(&devices).map(|(folder, device)| {
-        let free = || {
-            rustix::fs::statvfs(folder)
-                .ok()
-                .filter(|found| found.f_blocks > 0)
-                .map(|found| found.f_bavail * found.f_frsize)
+        let mut free = || {
+            let found = rustix::fs::statvfs(folder).ok().filter(|found| found.f_blocks > 0)?;
+            let (free_bytes, quota_bytes) =
+                (found.f_bavail * found.f_frsize, quota::bytes_left(folder).unwrap_or(u64::MAX));
+            is_under_quota |= quota_bytes < free_bytes;
+            Some(free_bytes.min(quota_bytes))
         };
         let before = free()?;
         let files = fs::read_dir(folder).ok()?.filter_map(|entry| entry.ok()?.metadata().ok());
@@ -70,5 +103,5 @@ fn volume_bytes(directory: &Path, shards: u16) -> Option<Vec<u64>> {
         let sharers = devices.iter().filter(|other| *other == device).count() as u64;
         Some(own + before.max(free()?) / sharers)
     });
-    space.collect()
+    space.collect::<Option<_>>().map(|space| (space, is_under_quota))
 }

@@ -6,6 +6,7 @@
 //! |---|---|---|---|
 //! | `AppendPort` | yes | no | no |
 //! | `SnapshotPort` | yes | yes | no |
+//! | `ApplyPort` | yes | no | yes |
 //! | `Replies` | no | no | yes |
 //!
 //! Invariant: after a fatal error nothing more is sent or answered. The host ends the process.
@@ -17,11 +18,12 @@ use ringraft_wal::Disk;
 use super::clients::{Clients, Requester};
 use super::losses::Losses;
 use super::peers::Peers;
-use super::room::Room;
+
 use super::settings::SnapshotSettings;
 use super::settings::Tuning;
 use super::storage::Storage;
 use super::warnings::Warnings;
+use crate::capacity::Capacity;
 use crate::metrics::added::AllCounters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::rounds::{RoundEvent, Rounds};
@@ -39,6 +41,8 @@ pub(crate) struct Budget {
     pub(crate) streams: usize,
     /// The group that is taking a snapshot. A shard takes one at a time.
     pub(crate) taking: Option<GroupId>,
+    /// Older snapshots must be removed before the next one begins.
+    pub(crate) is_crowded: bool,
 }
 
 impl Budget {
@@ -79,7 +83,7 @@ pub(crate) struct Io<D: Disk> {
     /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
     pub(crate) snapshots: Budget,
-    pub(crate) room: Room,
+    pub(crate) capacity: Capacity,
     pub(crate) losses: Losses,
     pub(crate) warnings: Warnings,
     /// The latest [`Now::clock_us`] that the host reported.
@@ -122,21 +126,28 @@ impl<D: Disk> Io<D> {
 
     /// The port for taking, sending and receiving snapshots.
     pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_, D> {
-        let Self { storage, peers, snapshots, room, counters, warnings, more_work, .. } = self;
-        SnapshotPort { storage, peers, budget: snapshots, room, counters, warnings, more_work }
+        let Self { storage, peers, snapshots, capacity, counters, warnings, more_work, .. } = self;
+        SnapshotPort { storage, peers, budget: snapshots, capacity, counters, warnings, more_work }
     }
 
     /// The port for replying to clients. `tally` holds the counts of the replica.
     pub(crate) fn replies<'a>(&'a mut self, tally: &'a mut Tally) -> Replies<'a> {
-        self.storage_and_replies(tally).1
+        self.apply_port(tally).replies
     }
 
-    /// The ports for applying entries: replies are written while the bytes of an entry are borrowed from the WAL.
-    pub(crate) fn storage_and_replies<'a>(&'a mut self, tally: &'a mut Tally) -> (&'a mut Storage<D>, Replies<'a>) {
+    /// The port for applying entries.
+    pub(crate) fn apply_port<'a>(&'a mut self, tally: &'a mut Tally) -> ApplyPort<'a, D> {
         let now = self.now();
-        let Self { storage, clients, counters, metrics, rounds, .. } = self;
-        (storage, Replies { clients, counters, metrics, rounds, tally, now })
+        let Self { storage, capacity, clients, counters, metrics, rounds, .. } = self;
+        ApplyPort { storage, capacity, replies: Replies { clients, counters, metrics, rounds, tally, now } }
     }
+}
+
+/// Lets a replica apply entries. It writes replies while the bytes of an entry are borrowed from the WAL.
+pub(crate) struct ApplyPort<'a, D: Disk> {
+    pub(crate) storage: &'a mut Storage<D>,
+    pub(crate) capacity: &'a mut Capacity,
+    pub(crate) replies: Replies<'a>,
 }
 
 /// Lets a replica append entries to the log and count them.
@@ -167,7 +178,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
     pub(crate) storage: &'a mut Storage<D>,
     pub(crate) peers: &'a mut Peers,
     pub(crate) budget: &'a mut Budget,
-    pub(crate) room: &'a mut Room,
+    pub(crate) capacity: &'a mut Capacity,
     pub(crate) counters: &'a mut AllCounters,
     pub(crate) warnings: &'a mut Warnings,
     /// See [`Io::more_work`].

@@ -10,15 +10,15 @@
 //! Invariant: nothing in here knows a group or a shard. Both import this module.
 
 pub mod clients;
-pub(crate) mod conditions;
 pub(crate) mod convert;
 pub mod fatal;
+pub(crate) mod health;
 pub(crate) mod heartbeats;
 pub mod io;
 pub mod losses;
 pub mod peers;
 pub(crate) mod protocol_error;
-pub(crate) mod room;
+
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 pub mod settings;

@@ -5,12 +5,13 @@
 //! loss. When a link breaks, its queue is discarded.
 //! Reconnecting and backoff are in `server/dialed.rs`.
 
+use ringraft_net::internal::{HealthReport, STANDING_SINCE};
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, Message, NodeId};
 
-use super::conditions::Conditions;
 use super::convert;
+use super::health::HealthReports;
 use super::heartbeats::HeartbeatBatch;
 use super::rules;
 use super::standings::Standings;
@@ -39,7 +40,7 @@ pub struct Peers {
     /// Messages dropped by links that are gone.
     dropped_before: u64,
     /// What they have told of themselves.
-    pub(crate) conditions: Conditions,
+    pub(crate) health: HealthReports,
     /// How well they and this shard could lead.
     pub(crate) standings: Standings,
 }
@@ -52,7 +53,7 @@ impl Peers {
             peers: Vec::new(),
             queue_bytes_max,
             dropped_before: 0,
-            conditions: Conditions::default(),
+            health: HealthReports::default(),
             standings: Standings::default(),
         };
         nodes.into_iter().for_each(|node| peers.add(node));
@@ -70,7 +71,7 @@ impl Peers {
         let (kept, gone): (Vec<Peer>, Vec<Peer>) =
             std::mem::take(&mut self.peers).into_iter().partition(|peer| nodes.contains(&peer.node));
         self.peers = kept;
-        self.conditions.keep(nodes);
+        self.health.keep(nodes);
         self.standings.keep(nodes);
         for node in nodes {
             if self.find(*node).is_none() {
@@ -131,12 +132,12 @@ impl Peers {
 
     /// Whether `node` may be given a group for the sake of balance: it is fit, and has had no trouble lately.
     pub(crate) fn may_get_groups(&self, node: NodeId) -> bool {
-        rules::may_get_groups(self.conditions.is_fit(node), self.standings.is_on_probation(node))
+        rules::may_get_groups(self.health.is_fit(node), self.standings.is_on_probation(node))
     }
 
     /// The link to `node` broke.
     pub fn disconnected(&mut self, node: NodeId) {
-        self.conditions.unlink(node);
+        self.health.unlink(node);
         if let Some(peer) = self.find(node) {
             peer.connected = false;
             peer.dirty = false;
@@ -246,10 +247,14 @@ impl Peers {
         }
     }
 
-    /// Queues this shard's condition.
-    pub(crate) fn send_condition(&mut self, to: NodeId, condition: wire::Condition) {
-        let condition = wire::Condition { echo_us: self.conditions.echo_us(to), ..condition };
-        self.send_since(wire::PROTOCOL_VERSION_BEFORE, to, |out| condition.append_frame(out));
+    /// Queues this shard's health report, in the form that the peer reads.
+    pub(crate) fn send_health(&mut self, to: NodeId, report: HealthReport) {
+        let report = HealthReport { echo_us: self.health.echo_us(to), ..report };
+        if self.understands(to, STANDING_SINCE) {
+            self.push(to, |out| _ = report.append_frame(out));
+        } else {
+            self.send_since(wire::PROTOCOL_VERSION_BEFORE, to, |out| convert::to_condition(&report).append_frame(out));
+        }
     }
 
     /// Queues a frame that the protocol version `since` introduced, unless the peer may speak an older one.

@@ -14,6 +14,8 @@ const ERROR_US: u64 = 60_000_000;
 
 /// The topic of snapshots that cannot be taken.
 pub(crate) const SNAPSHOTS: &str = "taking snapshots";
+/// The topic of a leader's snapshot that is ignored because the data does not fit.
+pub(crate) const OUTGROWN: &str = "too much data";
 
 /// A line for the node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]

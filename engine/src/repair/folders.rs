@@ -4,11 +4,11 @@
 //!   shard-0            the log. With a file REPAIRING in it, the next start gives it up
 //!   shard-0.new        the new log, until its bounds are durable. No start trusts it
 //!   shard-0.next       the same once they are, until it has taken the place of shard-0
-//!   shard-0.damaged/1  the log that was given up, until the replicas are whole
+//!   shard-0.damaged/1  the log that was given up, until the replicas are whole or its space is needed
 //!   shard-0.repaired   an empty file with the time of the last repair
 //! ```
-//! Invariant: the damaged log is not changed, and stays `shard-0` until the new one takes its place. So a program that knows
-//! nothing of repairs refuses the node.
+//! Invariant: the damaged log is not changed before all other nodes have answered. `shard-0` is that log, or is missing, until
+//! the new one takes its place. So a program that knows nothing of repairs refuses the node.
 
 use std::fs::{self, File};
 use std::io;
@@ -43,7 +43,7 @@ impl ShardFolders {
         Self { log, new, next, damaged, stamp }
     }
 
-    /// Whether an operator has given the log up, or has removed it during a repair.
+    /// Whether an operator has given the log up, or it was removed during a repair.
     pub(crate) fn is_given_up(&self) -> bool {
         self.log.join(MARKER).exists() || (!self.log.exists() && self.new.exists())
     }
@@ -111,8 +111,8 @@ impl ShardFolders {
         File::open(self.damaged.join(".."))?.sync_all()
     }
 
-    /// Removes the logs that were set aside. It takes about a second per gigabyte.
-    pub(crate) fn discard_damaged(&self) -> io::Result<()> {
+    /// Removes the logs that were set aside. It takes about a second per gigabyte. Their folder stays, as the sign of a repair.
+    pub(crate) fn empty_damaged(&self) -> io::Result<()> {
         let logs = fs::read_dir(&self.damaged).into_iter().flatten().flatten();
         for entry in logs.flat_map(|log| fs::read_dir(log.path())).flatten().flatten() {
             // A file that has another name too, as in a copy made of hard links, keeps its bytes.
@@ -125,6 +125,11 @@ impl ShardFolders {
                 std::thread::sleep(FREE_PAUSE);
             }
         }
+        fs::read_dir(&self.damaged).into_iter().flatten().try_for_each(|log| fs::remove_dir_all(log?.path()))
+    }
+
+    /// Ends a repair.
+    pub(crate) fn remove_damaged(&self) -> io::Result<()> {
         if self.damaged.exists() { fs::remove_dir_all(&self.damaged) } else { Ok(()) }
     }
 }
@@ -157,7 +162,7 @@ mod tests {
             assert_eq!(fs::read_to_string(wal.path().join("shard-0/wal.meta")).unwrap(), "new");
             assert_eq!(fs::read_to_string(folders.damaged.join("1/wal.meta")).unwrap(), "old");
             assert!(!folders.is_given_up() && folders.since_repair().is_some());
-            folders.discard_damaged().unwrap();
+            folders.empty_damaged().and_then(|()| folders.remove_damaged()).unwrap();
             assert!(!folders.damaged.exists());
         }
     }

@@ -120,7 +120,8 @@ impl StoppedNode {
         if let Some(missing) = recovered.groups.keys().find_map(|group| recovered.check_snapshots(*group).err()) {
             return Ok(Some(missing.to_string()));
         }
-        match load_folder(&folders.log, recovered, &self.config, |_| true, |_, _| {}) {
+        // With a budget of one byte, every state is only verified.
+        match load_folder(&folders.log, recovered, &self.config, 1, |_| true, |_, _| {}) {
             Ok(_) => Ok(None),
             Err(Unloaded { text, is_damage: true }) => Ok(Some(text)),
             Err(Unloaded { text, .. }) => Err(refused(&folders.log, &text)),

@@ -8,7 +8,7 @@ use std::path::Path;
 use ringraft_wal::{Recovered, SnapshotName};
 
 use crate::config::NodeConfig;
-use crate::snapshot::{FileLoader, LoadFailure, Loaded, load_newest};
+use crate::snapshot::{FileLoader, LoadFailure, Loaded, load_within};
 
 const READ_BYTES: usize = 1 << 20;
 
@@ -47,11 +47,12 @@ pub(crate) fn read_file(
     }
 }
 
-/// Runs [`load_newest`] over the files of a folder. The last file that was tried decides whether a failure is damage.
+/// Runs [`load_within`] over the files of a folder. The last file that was tried decides whether a failure is damage.
 pub(crate) fn load_folder(
     folder: &Path,
     recovered: &Recovered,
     config: &NodeConfig,
+    budget_bytes: u64,
     mut goes_on: impl FnMut(usize) -> bool,
     skipped: impl FnMut(SnapshotName, &str),
 ) -> Result<BTreeMap<u32, Loaded>, Unloaded> {
@@ -61,6 +62,7 @@ pub(crate) fn load_folder(
         is_damage = read.as_ref().map_or_else(|unloaded| unloaded.is_damage, |()| !loader.is_complete());
         read.map_err(|unloaded| unloaded.text)
     };
-    let loaded = load_newest(recovered, crc32c::crc32c(&config.cluster_id.0), config.limits(), read, skipped);
+    let loaded =
+        load_within(budget_bytes, recovered, crc32c::crc32c(&config.cluster_id.0), config.limits(), read, skipped);
     loaded.map_err(|error| Unloaded { text: format!("{}: {error}", folder.display()), is_damage })
 }

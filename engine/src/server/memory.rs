@@ -1,6 +1,7 @@
 //! Bounds the memory of all client connections of a shard together.
 //!
-//! They may have a share of the node's working memory and of what its data leaves free (`shard/room.rs`). Beyond that,
+//! They may have a share of the node's working memory and of what its data leaves free (`capacity/memory.rs`). The
+//! bytes in their sockets count too. Beyond that,
 //! empty buffers are freed, the connections with the most waiting bytes are closed, and no new ones are taken.
 //! Invariant: a connection in which nothing waits is never closed.
 
@@ -14,6 +15,25 @@ use crate::ports::clients::ConnectionId;
 const CONNECTION_BYTES: u64 = READ_BYTES_MIN as u64 + (4 << 10);
 
 const CLUSTER_CONNECTIONS: usize = 64;
+/// However short memory is, a shard takes this many clients. Somebody must be able to delete keys.
+const CONNECTIONS_MIN: usize = 8;
+
+/// The kernel is asked about a socket only when it may hold this much.
+const PROBED_BYTES_MIN: u64 = 16 << 10;
+
+/// What a host can tell and do about the kernel's side of a connection.
+pub(crate) struct SocketProbe<L> {
+    /// The bytes that wait in the kernel, in both directions.
+    pub(crate) queued_bytes: fn(&L) -> u64,
+    /// Lets closing the connection free them at once.
+    pub(crate) discard: fn(&L),
+}
+
+impl<L> Default for SocketProbe<L> {
+    fn default() -> Self {
+        Self { queued_bytes: |_| 0, discard: |_| {} }
+    }
+}
 
 /// The memory of a shard's client connections.
 #[derive(Clone, Copy, Debug, Default)]
@@ -25,6 +45,16 @@ pub(super) struct ConnectionMemory {
 }
 
 impl<D: Disk, L: Clone> ShardServer<D, L> {
+    pub(crate) fn probe_sockets(&mut self, probe: SocketProbe<L>) {
+        self.probe = probe;
+    }
+
+    /// Closes the connection of a client that does not take its bytes.
+    pub(super) fn reset(&mut self, link: L) {
+        (self.probe.discard)(&link);
+        self.command(HostCommand::Close(link));
+    }
+
     /// Notes the receive buffer of a client, to which a read has added `count` bytes.
     #[inline]
     pub(super) fn note_received(&mut self, id: ConnectionId, received: &mut ReceiveBuffer, count: usize) {
@@ -41,7 +71,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     pub(super) fn has_memory_for_client(&mut self, is_of_cluster: bool) -> bool {
         let count =
             self.shard.clients().open_count().saturating_sub(if is_of_cluster { CLUSTER_CONNECTIONS } else { 0 });
-        count as u64 * CONNECTION_BYTES < self.shard.connection_bytes_max().saturating_mul(2)
+        count < CONNECTIONS_MIN || count as u64 * CONNECTION_BYTES < self.shard.connection_bytes_max().saturating_mul(2)
     }
 
     /// After a turn: measures the connections if they may have grown by much.
@@ -60,9 +90,15 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         for client in self.clients.iter_mut().flatten() {
             let (lent_bytes, spare_bytes) = client.sending_bytes(frees);
             let outgoing_bytes = self.shard.clients().outgoing_capacity(client.id, frees);
-            held_bytes += (lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN)) as u64;
-            let bytes = lent_bytes + self.shard.clients().unsent_redis_bytes(client.id) + client.received.0;
-            waiting.extend((bytes > READ_BYTES_MIN).then_some((bytes as u64, client.id)));
+            if lent_bytes > 0 || client.socket_bytes >= PROBED_BYTES_MIN {
+                client.socket_bytes = (self.probe.queued_bytes)(&client.link);
+            }
+            let socket_bytes = if client.socket_bytes >= PROBED_BYTES_MIN { client.socket_bytes } else { 0 };
+            held_bytes += (lent_bytes + spare_bytes + outgoing_bytes + client.received.1.max(READ_BYTES_MIN)) as u64
+                + socket_bytes;
+            let bytes = (lent_bytes + self.shard.clients().unsent_redis_bytes(client.id) + client.received.0) as u64
+                + socket_bytes;
+            waiting.extend((bytes > READ_BYTES_MIN as u64).then_some((bytes, client.id)));
         }
         self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };
         self.shard.set_connection_bytes(held_bytes);
@@ -78,7 +114,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             let reason =
                 format!("the node is short of memory (memory_bytes_max), and {bytes} bytes wait in this connection");
             self.tell_closed(from, reason);
-            self.command(HostCommand::Close(link));
+            self.reset(link);
             self.shard.clients().overflow(id);
         }
     }

@@ -35,6 +35,7 @@ use ringraft_wal::{Disk, DiskCompletion};
 use self::connection_limits::ConnectionLimits;
 use self::dialed::Sender;
 use self::memory::ConnectionMemory;
+pub(crate) use self::memory::SocketProbe;
 use self::send_buffers::ClientSender;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::Now;
@@ -159,6 +160,7 @@ pub struct ShardServer<D: Disk, L> {
     /// The contacts that the senders link to.
     followed: Arc<Vec<Contact>>,
     commands: VecDeque<HostCommand<L>>,
+    probe: SocketProbe<L>,
     /// Ticks since it began to stop.
     stopping: Option<u32>,
 }
@@ -178,6 +180,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             senders_made: 0,
             followed: Arc::default(),
             commands: VecDeque::new(),
+            probe: SocketProbe::default(),
             stopping: None,
         }
     }

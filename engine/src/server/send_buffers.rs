@@ -15,7 +15,7 @@ use std::net::IpAddr;
 
 use ringraft_wal::Disk;
 
-use super::{HostCommand, SenderId, ShardServer};
+use super::{SenderId, ShardServer};
 use crate::ports::clients::ConnectionId;
 
 /// The recipient of outgoing bytes.
@@ -85,11 +85,22 @@ pub(super) struct ClientSender<L> {
     unsent: Unsent,
     /// The bytes in its receive buffer, and the memory of that buffer.
     pub(super) received: (usize, usize),
+    /// What its socket held when the kernel was last asked, and what it was given since.
+    pub(super) socket_bytes: u64,
 }
 
 impl<L> ClientSender<L> {
     pub(super) fn new(id: ConnectionId, link: L, from: IpAddr) -> Self {
-        Self { id, link, from, spare: Vec::new(), lent_bytes: 0, unsent: Unsent::default(), received: (0, 0) }
+        Self {
+            id,
+            link,
+            from,
+            spare: Vec::new(),
+            lent_bytes: 0,
+            unsent: Unsent::default(),
+            received: (0, 0),
+            socket_bytes: 0,
+        }
     }
 
     /// The memory of the buffer that is being sent, and of the spare one. With `frees` that one is given back first.
@@ -190,14 +201,16 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         let (link, from, mut bytes) = (client.link.clone(), client.from, std::mem::take(&mut client.spare));
         if !self.shard.clients().take_outgoing(id, &mut bytes) {
             self.tell_closed(from, String::from("it does not read its replies: twice reply_bytes_max are waiting"));
-            self.command(HostCommand::Close(link));
+            self.reset(link);
             return None;
         }
         if bytes.is_empty() {
             self.client(id)?.spare = bytes;
             return None;
         }
-        self.client(id)?.lent_bytes = bytes.capacity();
+        let client = self.client(id)?;
+        client.lent_bytes = bytes.capacity();
+        client.socket_bytes += bytes.len() as u64;
         Some(OutgoingBuffer { link, to: To::Client(id), rest: Rest::all(bytes) })
     }
 

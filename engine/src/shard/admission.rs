@@ -23,13 +23,13 @@ use super::groups::Groups;
 use super::port::ShardPort;
 use super::rules;
 use super::settings::ShardSettings;
+use crate::capacity::Shortage;
 use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::metrics::record::Rejection;
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
-use crate::ports::room::NoRoom;
 use crate::rounds::RoundEvent;
 use crate::state_machine::RESERVED;
 
@@ -164,7 +164,8 @@ impl<'a, D: Disk> Admission<'a, D> {
         let waiting = replica.waiting();
         self.io.metrics.waiting.observe(waiting as u64 + 1);
         let is_command = class == RequestClass::Write && request.has_commands();
-        let is_crowded = class == RequestClass::Write && self.buffers.held_bytes() > self.io.room.buffer_bytes_max;
+        let is_crowded =
+            class == RequestClass::Write && self.buffers.held_bytes() > self.io.capacity.buffer_bytes_max();
         let adds_to_costly_work = is_command && replica.writes.are_costly() || is_crowded && waiting > 0;
         if rules::is_overloaded(waiting, self.settings.live.proposals_max, adds_to_costly_work) {
             self.io.counters.overloaded += 1;
@@ -180,16 +181,13 @@ impl<'a, D: Disk> Admission<'a, D> {
                 replica.writes.push(open_session(group, random.map_or(0, |random| random()), requester, self.io));
             }
             RequestClass::Write => {
-                // The room of a leader that still replays its log is less than was measured.
-                let backlog_bytes =
-                    if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) };
-                if self.io.room.spent_bytes + backlog_bytes >= self.io.room.credit_bytes {
-                    check_room(request, replica, self.settings, self.io)?;
+                if !self.io.capacity.has_credit(backlog_bytes(replica)) {
+                    check_capacity(request, requester, replica, self.settings, self.io)?;
                 }
                 let start = parsed.head.as_ptr().addr() - buffer.filled().as_ptr().addr();
                 let arrived_us = self.io.rounds.unread_since_us(self.io.now_us);
                 let proposal = Proposal::new(Rc::clone(buffer), start, parsed.head.len(), requester, arrived_us);
-                self.io.room.spent_bytes += parsed.head.len() as u64 + queue(proposal, is_command, replica);
+                self.io.capacity.note_admitted(parsed.head.len() as u64 + queue(proposal, is_command, replica));
             }
         }
         Ok(())
@@ -264,6 +262,12 @@ impl<'a, D: Disk> Admission<'a, D> {
     }
 }
 
+/// The entries that a leader still replays. It has that much less free memory than was measured.
+#[inline]
+fn backlog_bytes(replica: &Group) -> u64 {
+    if replica.has_taken_over() { 0 } else { replica.core().bytes_after(replica.state.last_applied()) }
+}
+
 /// Queues a write. Returns the bytes that its commands may write beyond its own.
 #[inline]
 fn queue(proposal: Proposal, is_command: bool, replica: &mut Group) -> u64 {
@@ -278,30 +282,43 @@ fn queue(proposal: Proposal, is_command: bool, replica: &mut Group) -> u64 {
 
 /// Refuses a write that the memory of a voter, the disks of a majority or the log cannot take.
 #[cold]
-fn check_room<D: Disk>(
+fn check_capacity<D: Disk>(
     request: &ArchivedRequest,
+    requester: Requester,
     replica: &mut Group,
     settings: &ShardSettings,
     io: &mut Io<D>,
 ) -> Result<(), NotAdmitted> {
     let (growth, voters) = (replica.state.machine().growth(request), replica.core().membership().voters());
-    let checked = io.room.check(growth, settings.node, voters, &io.peers.conditions, settings.shards);
+    let others = voters.iter().filter_map(|node| Some((*node, io.peers.health.of(*node)?)));
+    let checked = io.capacity.check(growth, settings.node, voters.len(), others);
     // Until the state has caught up, it does not tell what a write adds.
-    let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(NoRoom::Briefly)) {
+    let (reason, message) = match checked.and(replica.has_taken_over().then_some(()).ok_or(Shortage::Brief)) {
         Ok(()) => return Ok(()),
-        Err(NoRoom::Briefly) => {
+        Err(Shortage::Brief) => {
+            if !io.capacity.health().is_fit && io.capacity.health().credit_bytes == 0 {
+                replica.leadership.on_unfit();
+            }
             io.counters.overloaded += 1;
             return Err(Outcome::Overloaded { retry_after_us: RETRY_AFTER_US }.into());
         }
-        Err(NoRoom::Memory(message)) => {
+        Err(Shortage::Memory(message)) => {
             io.counters.out_of_memory += 1;
             (None, message)
         }
-        Err(NoRoom::Disk(None)) => {
+        Err(Shortage::OwnDisk) => {
             replica.leadership.on_unfit();
-            (Some(Rejection::DiskFull), String::from(wire::DISK_FULL))
+            let NodeId(node) = settings.node;
+            let detail = if io.capacity.limits().is_held_by_backup {
+                format!(" (node {node}, where a backup still reads a snapshot whose space the next one needs)")
+            } else if io.clients.speaks_redis(requester.connection) {
+                format!(" (node {node})")
+            } else {
+                String::new() // clients of older releases match the whole text, and newer ones add the node themselves
+            };
+            (Some(Rejection::DiskFull), format!("{}{detail}", wire::DISK_FULL))
         }
-        Err(NoRoom::Disk(Some(NodeId(node)))) => (
+        Err(Shortage::PeerDisk(NodeId(node))) => (
             Some(Rejection::DiskFull),
             format!("{} (here it is the disk of node {node}, which it needs)", wire::DISK_FULL),
         ),

@@ -23,6 +23,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use super::introductions::Introductions;
 use super::shutdown::NodeLife;
+use crate::capacity::memory::{MemoryUse, loadable_bytes};
 use crate::metrics::ShardSample;
 use crate::metrics::added::AddedSample;
 use crate::metrics::record::Transition;
@@ -102,16 +103,8 @@ struct ShardPost {
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
     added_sample: Option<AddedSample>,
-    memory: MemoryUse,
-}
-
-/// The memory of a shard or a node, as the sizes of its parts add up.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct MemoryUse {
-    /// The states of the groups.
-    pub(super) data_bytes: u64,
-    /// Caches, queues and connections.
-    pub(super) working_bytes: u64,
+    /// `None` while the shard loads its snapshots.
+    memory: Option<MemoryUse>,
 }
 
 /// What the machine gives a node, as its host last saw it.
@@ -120,10 +113,16 @@ pub(super) struct MemoryUse {
 pub struct Supply {
     /// The memory budget; 0 if there is none.
     pub memory_budget_bytes: u64,
+    /// The memory of the machine, or the limit of the cgroup; 0 if it is not known.
+    pub memory_limit_bytes: u64,
     /// The memory of the process that the kernel cannot take back.
     pub resident_bytes: u64,
+    /// What its cgroup is charged in addition, mostly for the buffers of sockets.
+    pub kernel_bytes: u64,
     /// For each shard: the bytes of its files, plus its share of the free space of their volume. Empty if unknown.
     pub volume_bytes: Vec<u64>,
+    /// A quota leaves less of the volume than is free.
+    pub is_under_quota: bool,
 }
 
 /// The node's TLS statistics, as the host last counted them.
@@ -288,7 +287,7 @@ impl NodeBoard {
         self.protection = protection;
     }
 
-    pub(super) fn supply(&self) -> &Supply {
+    pub(crate) fn supply(&self) -> &Supply {
         &self.supply
     }
 
@@ -299,9 +298,10 @@ impl NodeBoard {
 
     /// Publishes the memory of a shard, and returns that of all shards.
     pub(super) fn share_memory(&mut self, shard: u16, memory: MemoryUse) -> MemoryUse {
-        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.memory = memory);
-        let sum = |bytes: fn(&MemoryUse) -> u64| self.places.iter().map(|place| bytes(&place.memory)).sum();
-        MemoryUse { data_bytes: sum(|memory| memory.data_bytes), working_bytes: sum(|memory| memory.working_bytes) }
+        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.memory = Some(memory));
+        let promised_bytes = loadable_bytes(self.supply().memory_budget_bytes / self.places.len().max(1) as u64);
+        let starting = MemoryUse { promised_bytes, is_freeing: true, ..MemoryUse::default() };
+        self.places.iter().fold(MemoryUse::default(), |sum, place| sum + place.memory.unwrap_or(starting))
     }
 
     /// The newest topology that a shard of this node knows.

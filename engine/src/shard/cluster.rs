@@ -11,7 +11,7 @@ use super::board::NodeBoard;
 use super::control::Contact;
 use super::port::port;
 use super::replicas::ReplicaError;
-use super::{Shard, Target};
+use super::{Shard, Target, starved};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
 use crate::topology::Topology;
@@ -44,7 +44,10 @@ impl<D: Disk> Shard<D> {
         if let Some(live) = self.reloads.exchange(board, &mut port!(self)) {
             self.settings.live = live;
         }
-        self.gauges.exchange(board, self.buffers.bytes(), &mut self.fitness, &mut port!(self));
+        let parts = (&mut self.fitness, &mut self.defragmenter);
+        self.health.exchange(board, self.buffers.bytes(), parts, &mut port!(self));
+        self.shrinking.limit_log(&self.health.sizes, &mut port!(self));
+        starved::tick(&self.health, self.defragmenter.is_urgent(), &mut port!(self));
         if self.settings.is_report_due(self.ticks) {
             self.control.gossip.publish(board, &port!(self));
             self.io.metrics.end_second();

@@ -9,7 +9,7 @@
 //! Invariant: only a comparison makes a shard slow. So a cluster that is evenly slow, evenly distant or merely busy keeps
 //! its leaders. `ports/standings.rs` keeps a node waiting after its trouble has ended.
 
-use ringraft_net::internal::{STANDING_SINCE, Standing};
+use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
 use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
@@ -19,7 +19,7 @@ use crate::group::Group;
 
 /// Report intervals in a row in which a shard must be slower than its peers.
 const SLOW_REPORTS: u32 = 3;
-/// Report intervals for which a shard must have room again after its disk was full.
+/// Report intervals for which a shard must have free space again after its disk was full.
 const FULL_REPORTS: u32 = 5;
 /// The round trips that are measured in a report interval.
 const TRIPS_PER_REPORT: u64 = 4;
@@ -39,6 +39,8 @@ pub(super) struct Fitness {
     cost: WriteCost,
     slow_reports: u32,
     full_reports: u32,
+    /// Whether the shard should be given groups to lead.
+    is_fit: bool,
     /// An operator has told the node to lead no group.
     pub(super) is_drained: bool,
 }
@@ -58,9 +60,16 @@ impl Fitness {
         }
     }
 
-    /// The disk is full. Else disks that are all nearly full would pass the groups around.
+    /// The disk is full, or writes have waited long for memory. The shard stays unfit for a while, or nodes that are all
+    /// nearly full would pass the groups around.
     pub(super) fn on_full(&mut self) {
-        self.full_reports = FULL_REPORTS;
+        (self.full_reports, self.is_fit) = (FULL_REPORTS, false);
+    }
+
+    /// Fills in the speed and the fitness.
+    pub(super) fn describe(&self, report: &mut HealthReport) {
+        (report.flush_us, report.flushed_bytes) = (self.cost.flush_us, self.cost.flushed_bytes);
+        report.is_fit = self.is_fit;
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -141,11 +150,11 @@ impl Fitness {
         self.cost = self.measure(shard);
         let (io, own) = (&mut *shard.io, self.cost);
         let costs = io.peers.nodes().filter_map(|node| {
-            let (condition, standing) = (io.peers.conditions.of(node)?, io.peers.standings.of(node));
+            let (report, standing) = (io.peers.health.of(node)?, io.peers.standings.of(node));
             // A peer that is busy or older has not measured its round trips.
             let quorum_us =
                 standing.filter(|standing| standing.quorum_us > 0).map_or(own.quorum_us, |standing| standing.quorum_us);
-            Some(WriteCost { quorum_us, flush_us: condition.flush_us, flushed_bytes: condition.flushed_bytes })
+            Some(WriteCost { quorum_us, flush_us: report.flush_us, flushed_bytes: report.flushed_bytes })
         });
         let is_slower = costs.filter(|peer| rules::is_clearly_faster(peer, &own)).nth(1).is_some();
         self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
@@ -155,8 +164,7 @@ impl Fitness {
         let applies =
             shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
         let gives_up = self.is_slow() || self.is_drained;
-        (io.room.own.flush_us, io.room.own.flushed_bytes) = (own.flush_us, own.flushed_bytes);
-        io.room.own.is_fit = !gives_up && self.full_reports == 0 && !applies && !stalled;
+        self.is_fit = !gives_up && self.full_reports == 0 && !applies && !stalled;
         self.warn(shard);
         if gives_up && shard.groups.iter().any(Group::is_leader) {
             shard.groups.for_each(|group| {

@@ -101,6 +101,27 @@ impl<D: Disk> Shard<D> {
         self.groups.get(GroupId(group))?.replication.lost(&self.io.storage)
     }
 
+    /// The memory that the states of its replicas hold at this moment, also those that are being built.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn state_memory_bytes(&self) -> u64 {
+        self.groups.iter().map(|group| group.footprint().held_bytes).sum()
+    }
+
+    /// Whether the disk has refused a write of the log for want of space.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn waits_for_space(&self) -> bool {
+        self.io.storage.wal.waits_for_space()
+    }
+
+    /// The snapshots of leaders that have replaced a state here.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn snapshots_installed(&self) -> u64 {
+        self.io.counters.snapshots_installed
+    }
+
     /// The cursors of the log.
     #[must_use]
     pub fn log_cursors(&self) -> LogCursors {

@@ -20,7 +20,7 @@ impl<D: Disk> Shard<D> {
     pub(super) fn added_sample(&self) -> AddedSample {
         AddedSample {
             counters: self.counters(),
-            log_time_behind_ms: self.gauges.behind_ms,
+            log_time_behind_ms: self.clocks.behind_ms,
             is_slow: self.fitness.is_slow(),
             is_drained: self.fitness.is_drained,
             needs_operator: self.io.warnings.needs_operator(),

@@ -15,11 +15,14 @@ pub mod board;
 mod buffers;
 pub mod changes;
 mod client_input;
+mod clocks;
 mod cluster;
 pub mod control;
+mod defragment;
 mod fitness;
 mod founding;
 mod groups;
+mod health;
 pub mod inspect;
 pub mod introductions;
 mod metrics;
@@ -31,36 +34,42 @@ mod repair;
 mod replica_start;
 pub mod replicas;
 pub mod restore;
-mod room;
+
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 mod scrub;
 mod settings;
 pub mod shutdown;
+mod sizes;
+mod starved;
 pub mod status;
 mod stop;
 mod stragglers;
 pub(crate) mod unpin;
 mod watches;
 
+use ringraft_net::internal::StateSizes;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::{Completed, Disk, DiskCompletion, Durable, ReadDone, ReadError, Wal};
 
 use self::buffers::RequestBuffers;
 use self::changes::{Changes, GroupChange};
+use self::clocks::ClockWatch;
 use self::control::Control;
+use self::defragment::Defragmenter;
 use self::fitness::Fitness;
 use self::founding::Founding;
 use self::groups::Groups;
+use self::health::HealthMonitor;
 use self::port::port;
 use self::redis::Redis;
 use self::reload::Reloads;
 use self::repair::Repair;
 use self::replicas::Replicas;
-use self::room::Gauges;
 use self::scrub::Scrub;
 use self::stragglers::Stragglers;
 use self::unpin::Shrinking;
+use crate::capacity::Capacity;
 use crate::group::leadership::LeaderChange;
 use crate::metrics::added::AllCounters;
 use crate::metrics::record::Recorder;
@@ -69,7 +78,6 @@ use crate::ports::fatal::Fatal;
 use crate::ports::io::{Budget, Io, Now};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
-use crate::ports::room::Room;
 use crate::ports::settings::Tuning;
 use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
@@ -92,7 +100,10 @@ pub struct Shard<D: Disk> {
     durables: Vec<Durable>,
     redis: Redis,
     buffers: RequestBuffers,
-    gauges: Gauges,
+    health: HealthMonitor,
+    told_sizes: StateSizes,
+    clocks: ClockWatch,
+    defragmenter: Defragmenter,
     shrinking: Shrinking,
     fitness: Fitness,
     stragglers: Stragglers,
@@ -116,7 +127,8 @@ pub struct Shard<D: Disk> {
 impl<D: Disk> Shard<D> {
     /// A shard over a recovered WAL and its restored groups.
     #[must_use]
-    pub(crate) fn new(settings: ShardSettings, groups: Groups, wal: Wal<D>, disk: D) -> Self {
+    pub(crate) fn new(settings: ShardSettings, groups: Groups, mut wal: Wal<D>, disk: D) -> Self {
+        wal.repeat_refused_writes();
         let live = &settings.live;
         let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
         let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
@@ -137,7 +149,7 @@ impl<D: Disk> Shard<D> {
                 tuning: Tuning::default(),
                 rounds,
                 snapshots: Budget::default(),
-                room: Room::default(),
+                capacity: Capacity::default(),
                 losses: Losses::default(),
                 warnings: Warnings::default(),
                 now_us: 0,
@@ -147,7 +159,10 @@ impl<D: Disk> Shard<D> {
             durables: Vec::new(),
             redis: Redis::default(),
             buffers: RequestBuffers::default(),
-            gauges: Gauges::default(),
+            health: HealthMonitor::default(),
+            told_sizes: StateSizes::default(),
+            clocks: ClockWatch::default(),
+            defragmenter: Defragmenter::default(),
             shrinking: Shrinking::default(),
             fitness: Fitness::default(),
             stragglers: Stragglers::default(),
@@ -200,7 +215,7 @@ impl<D: Disk> Shard<D> {
 
     /// The memory that the client connections of this shard may have together.
     pub(crate) fn connection_bytes_max(&self) -> u64 {
-        self.io.room.buffer_bytes_max
+        self.io.capacity.buffer_bytes_max()
     }
 
     /// The memory of the buffers in which writes wait. Between two turns it only grows.
@@ -211,7 +226,7 @@ impl<D: Disk> Shard<D> {
 
     /// Takes the memory that the client connections have.
     pub(crate) fn set_connection_bytes(&mut self, bytes: u64) {
-        self.gauges.connection_bytes = bytes;
+        self.health.connection_bytes = bytes;
     }
 
     /// This tick's share of the changes in the groups, for the node's log.
@@ -223,8 +238,8 @@ impl<D: Disk> Shard<D> {
     /// staleness and times to live use the monotonic clock, and absolute times the wall clock. None of them works without this call.
     pub fn observe_time(&mut self, now: Now) {
         self.io.now_us = self.io.now_us.max(now.clock_us);
-        self.io.unix_ms = self.io.peers.conditions.observe(self.io.now_us, now.unix_ms);
-        self.gauges.clock_off_ms = now.unix_ms.cast_signed().saturating_sub_unsigned(self.io.unix_ms);
+        self.io.unix_ms = self.io.peers.health.observe(self.io.now_us, now.unix_ms);
+        self.health.clock_off_ms = now.unix_ms.cast_signed().saturating_sub_unsigned(self.io.unix_ms);
     }
 
     /// Advances logical time by one tick. Missed ticks are not made up: ticks must never come too fast, because
@@ -238,14 +253,17 @@ impl<D: Disk> Shard<D> {
         self.io.clients.send_late();
         self.run_redis(Redis::tick);
         self.io.storage.wal.tick(&mut self.io.storage.disk);
-        let uncommitted = self.groups.iter().map(|group| (group.id().0, group.core().commit_index() + 1));
-        self.io.storage.wal.note_reach(self.stopping, uncommitted, &mut self.io.storage.disk);
+        // What the note calls committed was applied too, so a start knows that the memory has held it.
+        let unapplied = self.groups.iter().map(|group| (group.id().0, group.state.last_applied() + 1));
+        self.io.storage.wal.note_reach(self.stopping, unapplied, &mut self.io.storage.disk);
         self.watch_disk();
         self.io.warnings.tick(self.io.now_us);
         if self.settings.is_report_due(self.ticks) {
             self.fitness.update(self.stalled, &mut port!(self));
-            self.gauges.warn_of_room_and_time(&mut port!(self));
-            self.gauges.tell_condition(&mut port!(self));
+            self.health.warn(&mut port!(self));
+            self.clocks.warn(self.health.clock_off_ms, &mut port!(self));
+            self.health.tell_all(&self.fitness, &mut port!(self));
+            starved::tell_changes(&mut self.told_sizes, &mut port!(self));
             self.stragglers.look(&mut port!(self));
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
@@ -258,10 +276,11 @@ impl<D: Disk> Shard<D> {
         }
         self.io.snapshots.refill(&self.settings.live.snapshots);
         self.scrub.tick(&mut port!(self));
-        self.shrinking.unpin_log(&mut self.gauges, &mut port!(self));
+        self.defragmenter.tick(self.health.node.held_bytes, &port!(self));
+        self.shrinking.tick(&self.health, &mut port!(self));
         self.replicas.tick(&mut self.io.storage);
         self.groups.tick(&mut self.io);
-        self.io.room.is_crowded = unpin::is_crowded(&self.gauges, &port!(self)); // a snapshot may have begun
+        unpin::note_crowding(&self.health.sizes, &mut port!(self)); // a snapshot may have begun
         self.founding.first_elections(&mut port!(self));
         self.hand_over_to_stop();
         let digest_ticks = u64::from(self.settings.live.digest_ticks.max(1));
@@ -279,7 +298,7 @@ impl<D: Disk> Shard<D> {
     fn watch_disk(&mut self) {
         // A full log that waits for a new segment also counts as waiting for the disk.
         let full = || self.io.storage.wal.is_making_segment() && !self.io.storage.has_room_to_lead();
-        if self.io.storage.wal.in_flight() == 0 && !full() {
+        if (self.io.storage.wal.in_flight() == 0 && !full()) || self.io.storage.wal.waits_for_space() {
             self.flush_progress_tick = self.ticks;
         }
         if self.io.storage.wal.reads_in_flight() == 0 {
@@ -303,7 +322,8 @@ impl<D: Disk> Shard<D> {
     pub fn peer_connected(&mut self, node: NodeId, protocol: u16) {
         self.control.on_link(node, &port!(self));
         self.io.peers.connected(node, protocol);
-        self.gauges.tell_condition_to(node, &mut port!(self));
+        self.health.tell(node, &mut port!(self));
+        starved::tell_sizes(node, &mut port!(self));
         for group in self.groups.iter().filter(|group| group.core().membership().contains(node)) {
             group.tell_log_time(node, &mut self.io.peers, self.io.now_us);
         }
@@ -389,12 +409,13 @@ impl<D: Disk> Shard<D> {
         let plan = self.io.rounds.plan(self.io.now_us, open, can_flush);
         self.io.more_work |= plan.flushes_first;
         self.groups.turn(|group| group.turn(plan, &mut self.io));
+        self.defragmenter.turn(&mut port!(self));
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
         if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
             self.submit();
         }
-        self.buffers.reclaim(self.io.room.buffer_bytes_max / 2);
+        self.buffers.reclaim(self.io.capacity.buffer_bytes_max() / 2);
     }
 
     /// Submits pending records to the disk, and records the time.

@@ -9,8 +9,8 @@ use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
 use ringraft_wal::Disk;
 
-use super::Shard;
 use super::port::{ShardPort, port};
+use super::{Shard, starved};
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
 use crate::ports::convert;
@@ -58,7 +58,14 @@ impl<D: Disk> Shard<D> {
         let shard = &mut port!(self);
         match message {
             Tagged::Report(report) => self.control.gossip.on_report(from, report, shard)?,
-            Tagged::Condition(condition) => self.gauges.on_condition(from, condition, shard),
+            Tagged::Condition(condition) => {
+                self.health.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
+            }
+            Tagged::Health(report) => self.health.on_report(from, report, shard),
+            Tagged::StateSizes(sizes) => {
+                starved::on_sizes(from, sizes, shard);
+                self.health.forget_sizes();
+            }
             // A new node may stand in for one that has lost its data, so it is no witness.
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
             Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),

@@ -61,10 +61,6 @@ pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     !is_active(Mutant::SlowLeaderStays) && sound::is_clearly_faster(peer, &own)
 }
 
-pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
-    sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
-}
-
 pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
     sound::round_is_complete(answered, others) || is_active(Mutant::RepairByMajority) && 2 * (answered + 1) > others + 1
 }
@@ -83,4 +79,8 @@ pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
 
 pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
     is_active(Mutant::RepairEndsEarly) || sound::may_replace_log(bounds_are_durable)
+}
+
+pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
+    !is_active(Mutant::DamagedLogKeepsSpace) && sound::frees_damaged_log(lacks_space)
 }

@@ -9,6 +9,7 @@ use ringraft_wal::{Beginning, RecoveredGroup, record};
 use super::rules;
 use super::settings::ShardSettings;
 use crate::group::membership::encode::{self, ConfigurationError, membership_of};
+use crate::group::memory::BeforeStart;
 use crate::group::{Group, GroupSettings};
 use crate::snapshot::Loaded;
 use crate::state_machine::StateMachine;
@@ -46,6 +47,7 @@ pub(super) fn make_group(
     loaded: Option<Loaded>,
     snapshot_files: Vec<Index>,
 ) -> Result<Group, RestoreError> {
+    let is_own_snapshot = loaded.as_ref().is_some_and(|loaded| loaded.head.source == settings.node);
     let (machine, base_members) = match loaded {
         Some(loaded) => (loaded.machine, membership_of(&loaded.head.members)),
         None => {
@@ -70,12 +72,17 @@ pub(super) fn make_group(
     if hard_state.current_term > 0 {
         core.restarted();
     }
+    // A leader's snapshot may never have been loaded, and an older one was not held beside today's other states.
+    let is_newest = found.continued_marks().next().is_none_or(|mark| mark.index == base.index);
+    let was_held = is_newest && (is_own_snapshot || found.committed_index() > base.index);
+    let held = if was_held { found.committed_index().max(base.index) } else { 0 };
     let settings = GroupSettings {
         incarnation: settings.incarnation,
         limits: settings.limits,
         entry_bytes_max: settings.entry_bytes_max,
         recent_bytes: settings.watches.bytes_of_group(settings.groups, settings.shards),
         live: &settings.live,
+        before: BeforeStart { held, logged: core.last().index },
     };
     let mut replica = Group::new(group, core, machine, snapshot_files, &settings);
     replica.replication.committed_before = found.committed_index();

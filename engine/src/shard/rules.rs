@@ -77,13 +77,6 @@ pub(crate) fn is_clearly_faster(peer: &WriteCost, own: &WriteCost) -> bool {
     write_us(own) > write_us(peer).saturating_mul(4).saturating_add(25_000)
 }
 
-/// The limits of a log follow its volume, whatever the settings allow. A 32nd of it is left to other files, at most 1 GiB.
-#[inline]
-pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
-    let volume_bytes = volume_bytes.unwrap_or(u64::MAX / 4);
-    (volume_bytes - (volume_bytes / 32).min(1 << 30)).cast_signed()
-}
-
 /// A repair needs the answers of all other nodes. A majority need not know of a vote that this node has granted.
 pub(crate) fn round_is_complete(answered: usize, others: usize) -> bool {
     answered == others
@@ -108,4 +101,9 @@ pub(crate) fn floor_after_repair(highest: EntryId) -> EntryId {
 /// The new log replaces the damaged one only when its bounds are durable. Else a crash would leave an empty log.
 pub(crate) fn may_replace_log(bounds_are_durable: bool) -> bool {
     bounds_are_durable
+}
+
+/// Once the other nodes have answered, the damaged log is only a spare copy. It goes as soon as its space is needed.
+pub(crate) fn frees_damaged_log(lacks_space: bool) -> bool {
+    lacks_space
 }

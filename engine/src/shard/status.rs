@@ -187,19 +187,19 @@ impl<D: Disk> Shard<D> {
         self.io.warnings.needs_operator()
     }
 
-    /// The room of this shard and its node, as of the last tick.
+    /// The memory of this node and the free space of this shard, as of the last tick.
     #[must_use]
     pub fn room_status(&self) -> RoomStatus {
-        let own = &self.io.room.own;
-        let known = |room_bytes: i64| (room_bytes < i64::MAX).then_some(room_bytes.max(0).unsigned_abs());
+        let own = self.io.capacity.health();
+        let known = |bytes: i64| (bytes < i64::MAX).then_some(bytes.max(0).unsigned_abs());
         RoomStatus {
             memory_bytes: own.memory_bytes,
             memory_budget_bytes: own.memory_budget_bytes,
-            memory_room_bytes: known(own.memory_room_bytes),
-            data_bytes: self.gauges.sizes.memory_bytes,
-            disk_room_bytes: known(own.disk_room_bytes),
-            clock_off_ms: self.gauges.clock_off_ms,
-            log_time_ahead_ms: self.gauges.ahead_ms,
+            memory_room_bytes: known(own.free_memory_bytes),
+            data_bytes: self.health.sizes.memory.held_bytes + self.health.sizes.memory.promised_bytes,
+            disk_room_bytes: known(own.free_space_bytes),
+            clock_off_ms: self.health.clock_off_ms,
+            log_time_ahead_ms: self.clocks.ahead_ms,
         }
     }
 
@@ -241,7 +241,7 @@ impl<D: Disk> Shard<D> {
             record_bytes: stats.record_bytes,
             segments: stats.segments as u64,
             pool_free: stats.pool_free as u64,
-            full: stats.disk_full || self.io.room.own.disk_room_bytes <= 0,
+            full: stats.disk_full || self.io.capacity.health().free_space_bytes <= 0,
             pool_empty: stats.pool_empty,
         }
     }

@@ -51,7 +51,7 @@ impl Stragglers {
             let commit_index = group.core().commit_index();
             for (node, match_index, ..) in group.core().progress() {
                 let known = before.get(&(group.id(), node)).copied().filter(|known| match_index < known.commit_index);
-                let answers = shard.io.peers.conditions.of(node).is_some() && !shard.io.peers.standings.lacks_log(node);
+                let answers = shard.io.peers.health.of(node).is_some() && !shard.io.peers.standings.lacks_log(node);
                 if match_index >= commit_index || !answers {
                     continue;
                 }

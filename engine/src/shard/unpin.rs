@@ -1,4 +1,4 @@
-//! Gives space back: makes groups take snapshots so that the oldest segments, and the older snapshots, can be freed.
+//! Gives space and memory back: makes groups take snapshots, so that segments and older snapshots can be freed.
 //!
 //! | when | what |
 //! |---|---|
@@ -6,19 +6,26 @@
 //! | the log has too many files or a damaged one, or the disk is full | they also cut their logs up to their newest snapshots |
 //! | the next snapshot has no space | all groups do that, which removes their older snapshots; it waits for that |
 //! | the data has shrunk by half, or at all while space is short | all groups take a snapshot, and files of the log are removed |
+//! | the index of the log takes the memory of the data | all groups take a snapshot, and cut their logs up to it |
+//! | a replay of the log would need too much memory | the groups that have shrunk most take snapshots |
 //!
 //! Invariants: no group writes its state more often than `snapshot_state_percent` implies, unless disk space requires
 //! it. Entries that leaders retain for other members are released first. For a member that recovers from a snapshot
 //! they stay beyond the settings, until half of the space for the log is taken.
 
-use ringraft_net::wire::Condition;
+use ringraft_net::internal::HealthReport;
 use ringraft_raft::GroupId;
 use ringraft_wal::{Disk, Stats, WalConfig};
 
+use super::health::HealthMonitor;
 use super::port::ShardPort;
-use super::room::{Gauges, SNAPSHOTS_KEPT};
+use super::sizes::{ENTRY_BYTES, GroupSizes, replay_excess_bytes};
+use crate::capacity::memory::working_bytes;
 use crate::group::Group;
 use crate::ports::settings::SnapshotSettings;
+
+/// Snapshots of a group that are kept: the log goes back to the older one.
+const SNAPSHOTS_KEPT: u64 = 2;
 
 /// Report intervals between two rounds of snapshots for data that shrinks.
 const SHRINK_REPORTS: u64 = 2;
@@ -31,6 +38,8 @@ const TRIM_REPORTS: u64 = 10;
 pub(super) struct Shrinking {
     /// The largest size of the data since all groups took a snapshot.
     peak_bytes: u64,
+    /// The tick until which the log keeps only the files that its data justifies.
+    trims_until: u64,
 }
 
 impl SnapshotSettings {
@@ -49,19 +58,39 @@ impl SnapshotSettings {
 }
 
 impl Shrinking {
+    /// The number of files that the log keeps.
+    fn files_kept<D: Disk>(&self, sizes: &GroupSizes, shard: &ShardPort<'_, D>) -> u32 {
+        let (config, files_kept) = (shard.io.storage.wal.config(), shard.io.capacity.limits().disk.files_kept);
+        if shard.ticks >= self.trims_until {
+            return files_kept;
+        }
+        let for_data = u32::try_from(SNAPSHOTS_KEPT * sizes.state_bytes / config.segment_bytes).unwrap_or(u32::MAX);
+        files_kept.min(for_data.saturating_add(config.segments_ready + 1))
+    }
+
+    /// After a measurement: lets the log follow its volume and its data.
+    pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+        let (files_kept, files_max) = (self.files_kept(sizes, shard), shard.io.capacity.limits().disk.files_max);
+        shard.io.storage.wal.limit_files(files_kept, files_max);
+    }
+
     /// On each tick: tells the groups what they must release.
-    pub(super) fn unpin_log<D: Disk>(&mut self, gauges: &mut Gauges, shard: &mut ShardPort<'_, D>) {
-        let (log, limits) = (shard.io.storage.wal.stats(), gauges.log);
+    pub(super) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
+        self.unpin_log(&health.sizes, shard);
+        free_memory(health, shard);
+    }
+
+    fn unpin_log<D: Disk>(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+        let (log, files_kept) = (shard.io.storage.wal.stats(), self.files_kept(sizes, shard));
         let is_urgent = log.disk_full
-            || log.files > limits.files_kept
-            || shard.io.room.log_bytes <= 0
+            || log.files > files_kept
+            || shard.io.capacity.limits().log_bytes <= 0
             || shard.io.storage.wal.retiring().is_some();
-        let is_long =
-            log.segments as u32 > limits.files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
+        let is_long = log.segments as u32 > files_kept.saturating_sub(shard.io.storage.wal.config().segments_ready) / 2;
         // The entries of a long log take memory too.
         let spares_recovery = !is_long
             && log.segments as u32 <= shard.io.storage.wal.config().segments_max / 2
-            && shard.io.room.own.memory_room_bytes > 0;
+            && shard.io.capacity.health().free_memory_bytes > 0;
         if log.segments > 1
             && (is_urgent || is_long || shard.settings.is_report_due(shard.ticks) && is_log_too_long(&log, shard))
         {
@@ -75,11 +104,11 @@ impl Shrinking {
                 }
             }
         }
-        shard.io.room.is_crowded = is_crowded(gauges, shard);
-        if self.has_shrunk(gauges.sizes.state_bytes, shard) {
-            gauges.trims_until = shard.ticks + TRIM_REPORTS * u64::from(shard.settings.report_ticks);
+        note_crowding(sizes, shard);
+        if self.has_shrunk(sizes.state_bytes, shard) {
+            self.trims_until = shard.ticks + TRIM_REPORTS * u64::from(shard.settings.report_ticks);
             shard.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
-        } else if shard.io.room.is_crowded {
+        } else if shard.io.snapshots.is_crowded {
             for id in shard.groups.ids() {
                 if let [_, newest] = *shard.io.storage.wal.continued_marks(id.0)
                     && let Some(group) = shard.groups.get_mut(id)
@@ -90,7 +119,7 @@ impl Shrinking {
         }
     }
 
-    /// Whether new snapshots are worth their cost. A member without room catches up only from a smaller snapshot.
+    /// Whether new snapshots are worth their cost. A member without space catches up only from a smaller snapshot.
     fn has_shrunk<D: Disk>(&mut self, bytes: u64, shard: &ShardPort<'_, D>) -> bool {
         let segment_bytes = shard.io.storage.wal.config().segment_bytes;
         self.peak_bytes = self.peak_bytes.max(bytes);
@@ -100,18 +129,16 @@ impl Shrinking {
         {
             return false;
         }
-        let is_short = |node: &Condition| {
-            node.disk_room_bytes <= 0 || node.memory_room_bytes <= -(node.memory_budget_bytes / 16).cast_signed()
-        };
+        let is_short = |node: &HealthReport| node.free_space_bytes <= 0;
         let mut lagging = shard
             .groups
             .iter()
             .filter(|group| group.is_leader() && !group.snapshots.is_sending())
             .flat_map(|group| group.members.lagging(group.core()));
         let has_shrunk = gone_bytes > bytes.max(segment_bytes)
-            || shard.io.room.own.disk_room_bytes <= 0
+            || shard.io.capacity.health().free_space_bytes <= 0
             || lagging.any(|node| {
-                shard.io.peers.conditions.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
+                shard.io.peers.health.of(node).is_some_and(|node| is_short(node) || gone_bytes > bytes / 4)
             });
         if has_shrunk {
             self.peak_bytes = bytes;
@@ -120,18 +147,39 @@ impl Shrinking {
     }
 }
 
-/// Whether older snapshots take the space of the next one.
-pub(super) fn is_crowded<D: Disk>(gauges: &Gauges, shard: &ShardPort<'_, D>) -> bool {
-    let bytes_max = gauges.log.snapshot_bytes_max;
+/// Takes the snapshots that lower the replay peak, or free the index of the log.
+fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
+    let (limits, shards) = (*shard.io.capacity.limits(), u64::from(shard.settings.shards));
+    let excess_bytes = health.sizes.memory.replay_excess_bytes;
+    if limits.memory.wants_snapshots && excess_bytes * shards >= health.node.replay_excess_bytes {
+        let mean_bytes = excess_bytes / shard.groups.iter().count().max(1) as u64;
+        let shrunk = shard.groups.iter().filter(|group| replay_excess_bytes(group) >= mean_bytes.max(1));
+        for id in shrunk.map(Group::id).collect::<Vec<_>>() {
+            shard.groups.get_mut(id).into_iter().for_each(|group| group.snapshots.want());
+        }
+    }
+    // The index may have a quarter of the working memory, and as much as the data leaves free.
+    let index_bytes = health.sizes.applied_entries * ENTRY_BYTES * shards;
+    let bytes_max =
+        limits.memory.free_bytes.max(0).unsigned_abs().max(working_bytes(limits.health.memory_budget_bytes) / 4);
+    if index_bytes > bytes_max && shard.settings.is_report_due(shard.ticks) && !health.sizes.memory.is_freeing {
+        shard.groups.for_each(|group| group.snapshots.release(group.state.last_applied()));
+    }
+}
+
+/// Notes whether older snapshots take the space of the next one.
+pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+    let bytes_max = shard.io.capacity.limits().disk.snapshot_bytes_max;
     let files = || {
         shard
             .groups
             .iter()
             .map(|group| group.snapshots.files(group.state.machine().snapshot_bytes(), &shard.io.storage))
     };
-    bytes_max / 16 < gauges.sizes.newest_bytes
+    let is_crowded = bytes_max / 16 < sizes.newest_bytes
         && files().any(|(count, _)| count > 1)
-        && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max
+        && files().map(|(_, bytes)| bytes).sum::<u64>() > bytes_max;
+    shard.io.snapshots.is_crowded = is_crowded;
 }
 
 fn is_log_too_long<D: Disk>(log: &Stats, shard: &ShardPort<'_, D>) -> bool {

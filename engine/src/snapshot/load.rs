@@ -11,6 +11,8 @@ use ringraft_wal::{Recovered, RecoveredGroup, SnapshotName};
 use super::FileHead;
 use super::chunk::{ChunkError, ChunkProblem, HEADER_BYTES, chunk_length};
 use super::reader::{Chunk, ChunkReader, Expected};
+use crate::capacity::memory::loadable_bytes;
+use crate::capacity::rules;
 use crate::limits::Limits;
 use crate::state_machine::{LoadError, StateLoader, StateMachine};
 
@@ -58,12 +60,34 @@ pub fn load_newest(
     recovered: &Recovered,
     identity: u32,
     limits: Limits,
+    read: impl FnMut(SnapshotName, &mut FileLoader) -> Result<(), String>,
+    skipped: impl FnMut(SnapshotName, &str),
+) -> Result<BTreeMap<u32, Loaded>, NoBeginning> {
+    load_within(0, recovered, identity, limits, read, skipped)
+}
+
+/// Like [`load_newest`], for a shard with this share of a memory budget, or 0. A state that does not fit is only verified.
+/// It stays hollow until the running shard has the memory for it.
+///
+/// # Errors
+/// A group needs a snapshot and has no intact one.
+pub fn load_within(
+    budget_bytes: u64,
+    recovered: &Recovered,
+    identity: u32,
+    limits: Limits,
     mut read: impl FnMut(SnapshotName, &mut FileLoader) -> Result<(), String>,
     mut skipped: impl FnMut(SnapshotName, &str),
 ) -> Result<BTreeMap<u32, Loaded>, NoBeginning> {
     let mut all = BTreeMap::new();
+    let mut left_bytes = if budget_bytes == 0 { u64::MAX } else { loadable_bytes(budget_bytes) };
     for group in recovered.groups.keys() {
+        let mut read = |name, loader: &mut FileLoader| {
+            loader.bytes_max = rules::loaded_at_start(left_bytes);
+            read(name, loader)
+        };
         if let Some(loaded) = load_group(recovered, *group, identity, limits, &mut read, &mut skipped)? {
+            left_bytes = left_bytes.saturating_sub(loaded.machine.held_bytes());
             all.insert(*group, loaded);
         }
     }
@@ -106,6 +130,8 @@ pub struct FileLoader {
     reader: ChunkReader,
     content: Option<(FileHead, StateLoader)>,
     builds_state: bool,
+    /// A state that grows beyond this becomes hollow.
+    bytes_max: u64,
     /// The bytes of an incomplete chunk.
     partial: Vec<u8>,
 }
@@ -121,6 +147,7 @@ impl FileLoader {
             reader: ChunkReader::new(expected),
             content: None,
             builds_state: true,
+            bytes_max: u64::MAX,
             partial: Vec::new(),
         }
     }
@@ -128,6 +155,11 @@ impl FileLoader {
     /// A loader that only checks the chunks. [`Self::is_complete`] gives its result.
     pub(crate) fn checking(group: GroupId, identity: u32, limits: Limits) -> Self {
         Self { builds_state: false, ..Self::new(group, identity, limits) }
+    }
+
+    /// The memory of the keys so far.
+    pub(crate) fn held_bytes(&self) -> u64 {
+        self.content.as_ref().map_or(0, |(_, loader)| loader.held_bytes())
     }
 
     /// Whether the bytes so far are a whole file.
@@ -167,6 +199,9 @@ impl FileLoader {
             Chunk::Data(bytes) => {
                 if let Some((_, loader)) = &mut self.content {
                     loader.push(bytes)?;
+                    if loader.held_bytes() > self.bytes_max {
+                        loader.make_hollow();
+                    }
                 }
             }
             Chunk::Head(_) | Chunk::End => {}

@@ -5,7 +5,7 @@
 use ringraft_net::redis::commands::{self, Verb};
 use ringraft_net::wire::{ArchivedRequest, OperationRef};
 
-use super::{RESERVED, StateMachine};
+use super::{DefragmentCursor, RESERVED, StateMachine};
 
 /// The memory of a session, without its answers.
 const SESSION_BYTES: u64 = 256;
@@ -30,8 +30,29 @@ impl StateMachine {
     /// The estimated memory of the keys, their indexes, the sessions and the pre-images of a snapshot.
     #[must_use]
     pub fn memory_bytes(&self) -> u64 {
-        let sessions = self.sessions.bytes() + self.sessions.len() as u64 * SESSION_BYTES;
-        self.store.memory_bytes() + sessions + self.snapshot_pending_bytes() as u64
+        if self.is_hollow() { self.data_bytes() } else { self.held_bytes() }
+    }
+
+    /// The memory of the keys, their indexes and the sessions. A hollow state tells what it will have.
+    #[inline]
+    pub(crate) fn data_bytes(&self) -> u64 {
+        self.store.data_bytes() + self.session_bytes()
+    }
+
+    /// The memory that it holds at this moment, with cleared keys and the pre-images of a snapshot.
+    #[inline]
+    pub(crate) fn held_bytes(&self) -> u64 {
+        self.store.held_bytes() + self.session_bytes() + self.snapshot_pending_bytes() as u64
+    }
+
+    #[inline]
+    fn session_bytes(&self) -> u64 {
+        self.sessions.bytes() + self.sessions.len() as u64 * SESSION_BYTES
+    }
+
+    /// Moves one slice of the keys to new memory. Returns where to go on; `None` at the end.
+    pub(crate) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
+        self.store.defragment(cursor)
     }
 
     /// An upper estimate of the size of a snapshot file.

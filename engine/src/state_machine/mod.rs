@@ -3,7 +3,7 @@
 //! Data path 8/9.
 //! Invariants: the state is a function of the applied log and of [`Limits`] (not of a local clock, randomness or hash
 //! map order); entries are applied strictly by index; a request takes effect as a whole or not at all, and in a session
-//! at most once; `digest` is updated incrementally. A put that fits the old value's capacity allocates nothing. The
+//! at most once; `digest` is updated incrementally. A put of about the old value's length allocates nothing. The
 //! state machine does no I/O, and does not know who waits for an answer.
 //!
 //! ```text
@@ -39,7 +39,7 @@ pub(crate) use self::offsets::Offsets;
 use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
-pub(crate) use self::store::PREFETCH_KEYS_MAX;
+pub(crate) use self::store::{DefragmentCursor, PREFETCH_KEYS_MAX};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::stream::SnapshotHead;
 pub(crate) use self::stream::key_reader::LogOffsets;

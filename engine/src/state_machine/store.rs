@@ -2,9 +2,8 @@
 //!
 //! Data path 8/9.
 //! Invariants: `hash` is the XOR of the items' hashes; `bytes` is the sum of key and value lengths; no result depends
-//! on the table's order. Overwriting a value allocates only when the new one exceeds the capacity, or takes less than a
-//! quarter of it (a key does not keep the memory of the longest value it ever had). It knows neither requests nor
-//! sessions.
+//! on the table's order. An item has the smallest block of the allocator that holds it, so its memory follows from its
+//! content. Overwriting a value allocates only when it needs another size of block. It knows neither requests nor sessions.
 //!
 //! ```text
 //!  item   | bytes: key, value in one allocation | key hash | item hash | version | key length | copied in |   56 bytes + bytes
@@ -16,6 +15,7 @@
 
 mod clear;
 mod copy;
+mod defragment;
 mod expiry;
 mod memory;
 mod order;
@@ -30,6 +30,7 @@ use std::hash::BuildHasher;
 use foldhash::fast::FixedState;
 
 use self::clear::Leftovers;
+pub(crate) use self::defragment::DefragmentCursor;
 use self::expiry::Due;
 pub(super) use self::expiry::{REMOVED_BYTES_MAX, REMOVED_MAX};
 use self::order::KeyOrder;
@@ -47,9 +48,6 @@ const CACHE_LINE_BYTES: usize = 64;
 
 /// Seed of the table's hash function. Any value does: no result depends on the order of the table.
 const TABLE_SEED: u64 = 0x7269_6e67_7261_6674;
-
-/// A value's allocation shrinks when its capacity exceeds four times the needed size by more than this.
-const SLACK_BYTES: usize = 256;
 
 /// Set in `key_bytes` if an expiry time is stored between key and value.
 const EXPIRES: u32 = 1 << 31;
@@ -95,7 +93,7 @@ const _: () = assert!(size_of::<Item>() == 56);
 
 impl Item {
     fn new(key: &[u8], key_hash: u64, content: Content<'_>, version: u64, copied_in: u32) -> Self {
-        let mut bytes = Vec::with_capacity(key.len() + content.bytes());
+        let mut bytes = Vec::with_capacity(allocated(key.len() + content.bytes()) as usize);
         bytes.extend_from_slice(key);
         let mut item = Self { bytes, key_hash, item_hash: 0, version: 0, key_bytes: key.len() as u32, copied_in };
         item.set(content, version);
@@ -105,14 +103,24 @@ impl Item {
     #[inline]
     fn overwrite(&mut self, content: Content<'_>, version: u64) {
         let key_bytes = self.key_length();
-        let needed = key_bytes + content.bytes();
         self.bytes.truncate(key_bytes);
-        if needed > self.bytes.capacity() {
-            self.bytes.reserve_exact(content.bytes());
-        } else if needed * 4 + SLACK_BYTES < self.bytes.capacity() {
-            self.bytes.shrink_to(needed);
-        }
+        self.fit(key_bytes + content.bytes());
         self.set(content, version);
+    }
+
+    /// Gives the item the size of block that `bytes` need.
+    #[inline]
+    fn fit(&mut self, bytes: usize) {
+        if allocated(bytes) as usize != self.bytes.capacity() {
+            self.move_to_block(allocated(bytes) as usize);
+        }
+    }
+
+    /// Copies the item into a new block. `realloc` would keep one that is up to twice too large.
+    fn move_to_block(&mut self, block_bytes: usize) {
+        let mut block = Vec::with_capacity(block_bytes);
+        block.extend_from_slice(&self.bytes);
+        self.bytes = block;
     }
 
     /// Writes the expiry time, if any, and the value after the key.
@@ -133,6 +141,7 @@ impl Item {
         let (start, end) = (self.key_length(), self.bytes.len() - self.value().len());
         let time = expires_ms.map(u64::to_le_bytes);
         self.bytes.splice(start..end, time.into_iter().flatten());
+        self.fit(self.bytes.len());
         self.key_bytes = start as u32 | if expires_ms.is_some() { EXPIRES } else { 0 };
         self.version = version;
         self.item_hash = self.hash();
@@ -430,19 +439,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn overwriting_in_place_keeps_the_allocation_unless_it_is_far_too_big() {
+    fn overwriting_keeps_the_allocation_if_the_value_needs_the_same_size_of_block() {
         let mut store = Store::new();
         assert!(!store.put(b"key", &[1; 1000], 1));
         let capacity = |store: &Store| store.table.iter().next().unwrap().bytes.capacity();
         let place = |store: &Store| store.get(b"key").unwrap().as_ptr();
         let before = place(&store);
-        for length in [1000, 999, 400] {
+        for length in [1000, 1021, 900] {
             assert!(store.put(b"key", &vec![2; length], 2));
             assert_eq!(place(&store), before);
             assert_eq!(store.bytes(), 3 + length as u64);
         }
         assert!(store.put(b"key", &[3; 10], 3));
-        assert!(capacity(&store) < 100, "a short value does not keep the room of a long one");
+        assert!(capacity(&store) < 100, "a short value does not keep the memory of a long one");
         assert_eq!(store.get(b"key"), Some(&[3; 10][..]));
         assert_eq!(store.hash(), store.recompute_hash());
     }

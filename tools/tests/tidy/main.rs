@@ -19,17 +19,18 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 7] = [
+const UNSAFE_FILES: [&str; 8] = [
     "bench/src/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/src/host/executor/readiness.rs",
     "engine/src/host/membarrier.rs",
+    "engine/src/host/quota.rs",
     "net/src/glommio.rs",
     "wal/src/lock.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
-const ENGINE_LAYERS: [&[&str]; 12] = [
+const ENGINE_LAYERS: [&[&str]; 13] = [
     &["compat", "internal"],
     &["host", "recover"],
     &["repair"],
@@ -40,6 +41,7 @@ const ENGINE_LAYERS: [&[&str]; 12] = [
     &["group"],
     &["ports"],
     &["metrics", "rounds", "snapshot", "topology"],
+    &["capacity"],
     &["state_machine"],
     &["address", "durable", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];

@@ -166,6 +166,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/metrics/",
         "engine/src/server/",
         "engine/src/ports/",
+        "engine/src/capacity/",
         "engine/src/rounds/",
         "engine/src/shard/",
         "engine/src/state_machine/",

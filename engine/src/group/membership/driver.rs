@@ -17,13 +17,14 @@ use ringraft_net::wire::OperationRef;
 use ringraft_raft::{Membership, NodeId, RaftCore, Role};
 
 use super::plan::{MembershipStep, Target, next_step, without_absent};
+use crate::capacity;
 use crate::group::apply::AppliedState;
 use crate::group::leadership::successors;
 use crate::group::rules;
 use crate::group::writes::Proposal;
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
-use crate::ports::room;
+
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{FIRST_EPOCH, Topology};
 
@@ -205,9 +206,9 @@ fn around_repair(
 fn without_room(target: &Target, members: &Membership, state: &AppliedState, peers: &Peers) -> Option<NodeId> {
     let mut new = target.voters().iter().copied().filter(|node| !members.is_voter(*node));
     new.find(|node| {
-        let sizes = (state.machine().memory_bytes(), state.machine().snapshot_bytes());
+        let sizes = (state.machine().data_bytes(), state.machine().snapshot_bytes());
         let (memory_bytes, file_bytes) = if members.contains(*node) { (0, 0) } else { sizes };
-        peers.conditions.of(*node).is_some_and(|node| !room::takes_replica(node, memory_bytes, file_bytes))
+        peers.health.of(*node).is_some_and(|node| !capacity::takes_replica(node, memory_bytes, file_bytes))
     })
 }
 

@@ -1,12 +1,15 @@
-//! Fills a hollow state from its snapshot file. The replica had no memory to build it beside the old state.
+//! Fills a hollow state from its snapshot file. The replica had no memory for it at its start, or beside its old state.
 //!
-//! Invariants: the file is durable, was verified when it arrived, and the log begins at it. So the replica has no other
-//! way forward, and a file that cannot be read stops the node, as it would at a start.
+//! Invariants:
+//! - The memory for the whole state is set aside before the first read, so two half states never block each other.
+//! - The file is durable and was verified, and the replica has no other state. So a file that cannot be read stops the node,
+//!   as it would at a start.
 
 use ringraft_raft::Index;
-use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, SnapshotMark, Ticket};
+use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, Ticket};
 
 use super::catalog::Catalog;
+use crate::capacity::{Capacity, Ceiling};
 use crate::ports::fatal::Fatal;
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::FileLoader;
@@ -15,28 +18,70 @@ use crate::state_machine::StateMachine;
 /// A snapshot file that is being loaded.
 #[derive(Debug)]
 pub(super) struct SnapshotLoader {
-    mark: SnapshotMark,
+    index: Index,
     file: FileLoader,
+    /// The memory of the whole state, and how much of it is set aside.
+    needed_bytes: u64,
+    reserved_bytes: u64,
+    /// The size of the file, once the first read has begun.
+    file_bytes: u64,
     offset: u64,
     reading: Option<Ticket>,
 }
 
 impl SnapshotLoader {
-    pub(super) fn new(mark: SnapshotMark, catalog: &Catalog) -> Self {
-        let file = FileLoader::new(catalog.group, catalog.settings.identity, catalog.limits);
-        Self { mark, file, offset: 0, reading: None }
+    /// The loader that `machine` needs, if it is hollow.
+    pub(super) fn of(machine: &StateMachine, catalog: &Catalog) -> Option<Box<Self>> {
+        let needed_bytes = machine.data_bytes();
+        machine.is_hollow().then(|| {
+            Box::new(Self {
+                index: machine.last_applied(),
+                file: FileLoader::new(catalog.group, catalog.settings.identity, catalog.limits),
+                needed_bytes,
+                reserved_bytes: 0,
+                file_bytes: 0,
+                offset: 0,
+                reading: None,
+            })
+        })
     }
 
     pub(super) fn index(&self) -> Index {
-        self.mark.index
+        self.index
+    }
+
+    pub(super) fn held_bytes(&self) -> u64 {
+        self.file.held_bytes()
+    }
+
+    pub(super) fn reserved_bytes(&self) -> u64 {
+        self.reserved_bytes
+    }
+
+    pub(super) fn has_memory(&self) -> bool {
+        self.reserved_bytes == self.needed_bytes
+    }
+
+    /// Sets aside this tick's share of the memory if the node has all that is missing, and else gives up what it has.
+    pub(super) fn reserve(&mut self, ceiling: Ceiling, capacity: &mut Capacity) {
+        let missing_bytes = self.needed_bytes - self.reserved_bytes;
+        if capacity.node_growth_bytes(ceiling) > missing_bytes.cast_signed() {
+            let bytes = missing_bytes.min(capacity.growth_bytes(ceiling));
+            capacity.note_claimed(bytes);
+            self.reserved_bytes += bytes;
+        } else if missing_bytes > 0 {
+            self.reserved_bytes = 0;
+        }
     }
 
     /// Starts to read the next piece, unless one is in flight. If the WAL is busy, the next turn tries again.
     pub(super) fn start_read<D: Disk>(&mut self, catalog: &Catalog, storage: &mut Storage<D>) {
-        if self.reading.is_none() {
-            let length = (self.mark.file_bytes - self.offset).min(catalog.settings.chunk_bytes.get() as u64) as usize;
+        let mark = storage.wal.snapshot_marks(catalog.group.0).iter().find(|mark| mark.index == self.index);
+        self.file_bytes = mark.map_or(self.file_bytes, |mark| mark.file_bytes);
+        if self.reading.is_none() && self.has_memory() {
+            let length = (self.file_bytes - self.offset).min(catalog.settings.chunk_bytes.get() as u64) as usize;
             let started = storage.start_file_operation(FileOwner::Loader, |wal, disk| {
-                wal.read_snapshot(catalog.name(self.mark.index), self.offset, length, disk)
+                wal.read_snapshot(catalog.name(self.index), self.offset, length, disk)
             });
             self.reading = started.ok();
         }
@@ -66,7 +111,7 @@ impl SnapshotLoader {
         };
         loader.file.push(bytes).map_err(damaged)?;
         (loader.offset, loader.reading) = (loader.offset + bytes.len() as u64, None);
-        let Some(loader) = loading.take_if(|loader| loader.offset >= loader.mark.file_bytes) else { return Ok(None) };
+        let Some(loader) = loading.take_if(|loader| loader.offset >= loader.file_bytes) else { return Ok(None) };
         loader.file.finish().map(|loaded| Some(loaded.machine)).map_err(damaged)
     }
 }

@@ -27,7 +27,7 @@ mod take;
 
 use ringraft_net::wire::{AdminRefusal, AdminReply, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role};
-use ringraft_wal::{Disk, SnapshotDone};
+use ringraft_wal::{Disk, SnapshotDone, SnapshotMark};
 
 use self::backup::BackupReaders;
 use self::catalog::Catalog;
@@ -38,6 +38,7 @@ use self::requests::SnapshotRequests;
 use self::send::SnapshotSender;
 use self::take::SnapshotTaker;
 use super::apply::AppliedState;
+use super::memory::Footprint;
 use super::replication::Replication;
 use super::rules;
 use crate::limits::Limits;
@@ -45,6 +46,8 @@ use crate::ports::clients::Requester;
 use crate::ports::io::{Budget, Replies, SnapshotPort};
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
+use crate::ports::warnings::OUTGROWN;
+use crate::state_machine::StateMachine;
 
 /// The snapshots of one replica.
 #[derive(Debug)]
@@ -109,9 +112,47 @@ impl Snapshots {
         self.compaction.is_deferred()
     }
 
-    /// The memory that the replica needs with a snapshot that it receives, if its state has `state_bytes`.
-    pub(super) fn memory_bytes(&self, state_bytes: u64) -> u64 {
-        self.receiver.memory_bytes(state_bytes)
+    /// Fills the state, if it is hollow, once there is memory for it.
+    pub(super) fn load_later(&mut self, machine: &StateMachine) {
+        self.loader = SnapshotLoader::of(machine, &self.catalog);
+    }
+
+    /// The memory of the replica whose state is `machine`, with the states that are being built.
+    pub(super) fn footprint(&self, machine: &StateMachine) -> Footprint {
+        let (loaded_bytes, reserved_bytes) =
+            self.loader.as_ref().map_or((0, 0), |loader| (loader.held_bytes(), loader.reserved_bytes()));
+        let held_bytes = machine.held_bytes() + self.receiver.held_bytes() + loaded_bytes;
+        Footprint { held_bytes, claimed_bytes: held_bytes + reserved_bytes.saturating_sub(loaded_bytes) }
+    }
+
+    /// Whether the state is hollow, and waits for memory.
+    pub(super) fn are_starved(&self) -> bool {
+        self.loader.as_ref().is_some_and(|loader| !loader.has_memory())
+    }
+
+    /// Whether a snapshot is being taken, received or loaded.
+    pub(crate) fn are_under_way(&self) -> bool {
+        self.taker.index().is_some() || self.incoming_bytes() > 0 || self.is_loading()
+    }
+
+    fn is_loading(&self) -> bool {
+        self.loader.as_ref().is_some_and(|loader| loader.has_memory())
+    }
+
+    /// The size of the file that arrives from the leader, or 0.
+    pub(crate) fn incoming_bytes(&self) -> u64 {
+        self.receiver.file_bytes()
+    }
+
+    /// Whether a backup reads a file that could be removed otherwise.
+    pub(crate) fn are_held_by_backup<D: Disk>(&self, storage: &Storage<D>) -> bool {
+        let marks = storage.wal.continued_marks(self.catalog.group.0);
+        self.catalog.files.iter().any(|index| self.backups.uses(*index) && !rules::is_snapshot_needed(*index, marks))
+    }
+
+    /// The starved follower `node` asks for a snapshot that covers the entry `applied`.
+    pub(crate) fn on_wish(&mut self, node: NodeId, applied: Index) {
+        self.sender.note_wish(node, applied);
     }
 
     /// The number of files, also unfinished ones, and about their bytes. A new one has `state_bytes`.
@@ -146,13 +187,14 @@ impl Snapshots {
 
     /// Whether a turn may have work to do here.
     pub(super) fn want_turn(&self) -> bool {
-        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits() || self.loader.is_some()
+        self.taker.index().is_some() || self.sender.is_active() || self.backups.any_waits() || self.is_loading()
     }
 
     /// Whether a tick would have nothing to do here.
     pub(super) fn are_idle<D: Disk>(&self, state: &AppliedState, storage: &Storage<D>) -> bool {
         !self.want_turn()
-            && self.receiver.is_idle()
+            && self.receiver.index().is_none()
+            && !self.sender.has_wishes()
             && self.catalog.releases.is_none()
             && self.requests.is_empty()
             && self.backups.is_empty()
@@ -162,21 +204,35 @@ impl Snapshots {
             && !self.catalog.has_obsolete(storage)
     }
 
-    /// The first part of a tick: counts timeouts, and gives up the followers that do not answer.
+    /// Counts timeouts, and gives up the followers that do not answer.
     pub(super) fn tick_timeouts<D: Disk>(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
         self.sender.tick(&self.catalog, core, port);
         self.receiver.tick(self.catalog.settings.patience_ticks, port.storage);
     }
 
-    /// The second part of a tick: replies to operators. A durable snapshot covers the entries up to `durable`.
+    /// Replies to operators. A durable snapshot covers the entries up to `durable`.
     pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
         self.requests.tick(self.catalog.group.0, durable, self.catalog.failure.take().as_deref(), replies);
         self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
         self.backups.tick(replies.clients);
     }
 
-    /// The last part of a tick: removes an old file, compacts the log, and starts a snapshot if one is due.
+    /// Sets memory aside for a hollow state, and serves the followers that are starved.
+    pub(super) fn tick_memory<D: Disk>(
+        &mut self,
+        core: &mut RaftCore,
+        state: &AppliedState,
+        port: &mut SnapshotPort<'_, D>,
+    ) {
+        if let Some(loader) = &mut self.loader {
+            loader.reserve(state.memory.ceiling(loader.index()), port.capacity);
+        }
+        let lacks_snapshot = self.sender.grant_wishes(&self.catalog, core, state.last_applied(), port);
+        self.catalog.wanted |= lacks_snapshot && self.taker.index().is_none();
+    }
+
+    /// Removes an old file, compacts the log, and starts a snapshot if one is due.
     pub(super) fn tick_files<D: Disk>(
         &mut self,
         replication: &mut Replication,
@@ -190,14 +246,14 @@ impl Snapshots {
         if let Some(index) = self.catalog.releases {
             let durable = port.storage.durable_snapshot_index(self.catalog.group).min(state.last_applied());
             // A new snapshot may need the space of the older file, so the cut does not wait for it.
-            if durable >= index || port.room.is_crowded {
+            if durable >= index || port.budget.is_crowded {
                 compact::cut_log(durable, replication, durable, port.storage);
             }
             self.catalog.releases = Some(index).filter(|index| durable < *index);
             self.catalog.wanted |=
                 port.storage.snapshot_index(self.catalog.group) < index && self.taker.index().is_none();
         }
-        let may_start = self.catalog.pause_ticks == 0 && !port.room.is_crowded && self.receiver.index().is_none();
+        let may_start = self.catalog.pause_ticks == 0 && !port.budget.is_crowded && self.receiver.index().is_none();
         if may_start && self.catalog.is_due(state) {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
@@ -322,7 +378,8 @@ impl Snapshots {
         self.sender.on_answer(from, answer, &mut self.catalog, core, port)
     }
 
-    /// Takes a chunk of a leader's snapshot. If the log already holds its last entry, the transfer ends at once.
+    /// Takes a chunk of a leader's snapshot. If the log already holds its last entry, the transfer ends at once, unless
+    /// the replica has no memory to get there.
     pub(super) fn on_chunk<D: Disk>(
         &mut self,
         received: &ReceivedChunk<'_>,
@@ -337,29 +394,42 @@ impl Snapshots {
             return None;
         }
         let offer = receive::SnapshotOffer { from, term: piece.term, last, file_bytes: piece.file_bytes };
-        if last.index <= core.commit_index() || core.term_at(last.index) == Some(last.term) {
+        let skips_log = state.memory.starved_ticks() > 0 && last.index > state.last_applied();
+        if core.covers(last) && !skips_log {
             self.receiver.discard(port.storage);
             let _ = core.install_snapshot(from, piece.term, last, core.membership().clone());
             return Some(Installed { offer, mark: None });
         }
-        if self.receiver.ignores(piece.file_bytes, port.room) {
-            return None;
+        if piece.offset == 0 && self.is_outgrown(state, port) {
+            let GroupId(group) = self.catalog.group;
+            let text = format!(
+                "this node has no memory for group {group}, and stays behind: delete keys, or give it more memory (memory_bytes_max)"
+            );
+            port.warnings.error(OUTGROWN, text);
+            port.warnings.call_operator(OUTGROWN);
+            return None; // the leader tries again after a timeout
         }
-        if piece.offset == 0 && port.room.is_crowded && self.receiver.index().is_none() {
+        if piece.offset == 0 && port.budget.is_crowded && self.receiver.index().is_none() {
             offer.answer(0, self.catalog.group, term, port.peers); // older snapshots are being removed for it
             return None;
         }
-        let state_bytes = state.machine().memory_bytes();
+
         let selected = self.receiver.select(offer, piece.offset, self.taker.index(), &self.catalog, port.storage);
         if selected.is_ok() && self.receiver.queue(piece.offset, chunk) {
             return None;
         }
-        if let Err(next_offset) =
-            selected.and_then(|()| self.receiver.write(piece.offset, chunk, state_bytes, &self.catalog, port))
+        if let Err(next_offset) = selected.and_then(|()| self.receiver.write(piece.offset, chunk, &self.catalog, port))
         {
             offer.answer(next_offset, self.catalog.group, term, port.peers);
         }
         None
+    }
+
+    /// Whether the data is too large for this node, and the group's present state for this replica. It then keeps its old one.
+    fn is_outgrown<D: Disk>(&self, state: &AppliedState, port: &SnapshotPort<'_, D>) -> bool {
+        let bytes_max = port.capacity.largest_state_bytes(self.footprint(state.machine()).claimed_bytes);
+        port.capacity.health().free_memory_bytes <= 0
+            && port.peers.health.newest_state(self.catalog.group).is_some_and(|newest| newest.data_bytes > bytes_max)
     }
 
     /// Handles a completed write to the snapshot that is being received. Returns whether it can be installed now.
@@ -367,20 +437,18 @@ impl Snapshots {
         &mut self,
         done: &SnapshotDone<D::Buffer>,
         core: &RaftCore,
-        state: &AppliedState,
         port: &mut SnapshotPort<'_, D>,
     ) -> bool {
         let is_complete = self.receiver.on_done(done, &mut self.catalog, core.term(), port);
         if let Some((offer, offset, chunk)) = self.receiver.next_queued()
-            && let Err(next_offset) =
-                self.receiver.write(offset, &chunk, state.machine().memory_bytes(), &self.catalog, port)
+            && let Err(next_offset) = self.receiver.write(offset, &chunk, &self.catalog, port)
         {
             offer.answer(next_offset, self.catalog.group, core.term(), port.peers);
         }
         is_complete
     }
 
-    /// Replaces the log and the state with the received snapshot, if one is complete and the WAL has room for its mark.
+    /// Replaces the state, and the log if need be, with the received snapshot, if one is complete and the WAL has room for its mark.
     pub(super) fn install<D: Disk>(
         &mut self,
         replication: &mut Replication,
@@ -388,15 +456,18 @@ impl Snapshots {
         port: &mut SnapshotPort<'_, D>,
     ) -> Option<Installed> {
         let (offer, loaded) = self.receiver.take_complete(port)?;
-        if !replication.install(offer.from, offer.term, offer.last, loaded.members) {
+        let replaces_log = replication.install(offer.from, offer.term, offer.last, loaded.members);
+        // A follower that holds the entries, but has not applied them, takes the state alone.
+        let is_ahead = (state.last_applied() + 1..=replication.core.commit_index()).contains(&offer.last.index);
+        if !(replaces_log || (is_ahead && replication.core.role() != Role::Leader)) {
             return Some(Installed { offer, mark: None });
         }
         self.taker.abort(&mut self.catalog, &mut state.machine, port);
-        self.loader = loaded.machine.is_hollow().then(|| Box::new(SnapshotLoader::new(loaded.mark, &self.catalog)));
+        self.load_later(&loaded.machine);
         state.replace(loaded.machine);
         self.catalog.wanted = false;
         port.counters.snapshots_installed += 1;
-        Some(Installed { offer, mark: Some(loaded.mark) })
+        Some(Installed { offer, mark: Some(SnapshotMark { replaces_log, ..loaded.mark }) })
     }
 
     /// Takes an operator's request for a snapshot that covers the entry `needed`, or all applied entries.

@@ -1,28 +1,30 @@
 //! Receives a snapshot from the leader. Each chunk goes into a file and into a new state machine.
 //!
 //! If the memory cannot hold that beside the old one, the keys are only verified and measured. Then a hollow state is
-//! installed, and `load.rs` fills it from the file.
+//! installed, which frees the old one.
+//! `load.rs` fills it from the file when the memory has room for it.
 //!
 //! Invariants:
-//! - A state that the memory cannot hold in place of the old one is not installed.
 //! - Nothing of the new state is served before it is complete and its hash is right.
 //! - The file is durable before the log refers to it.
-//! - The log and the state are replaced together, and only if the log lacks the last entry of the snapshot.
+//! - The log is replaced with the state if it lacks the last entry of the snapshot. A starved replica may keep it.
 //! - The core acknowledges the snapshot to the leader only when its mark is durable.
 
 use std::collections::VecDeque;
 
-use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
+use ringraft_net::internal::{SNAPSHOT_WINDOW_BYTES, STATE_BYTES_MAX};
 use ringraft_net::wire::SnapshotAnswer;
 use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
 
 use super::catalog::Catalog;
+use crate::capacity::Capacity;
 use crate::group::membership::encode::membership_of;
+
 use crate::group::rules::{self, FileStage};
 use crate::ports::io::SnapshotPort;
 use crate::ports::peers::Peers;
-use crate::ports::room::Room;
+
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{Chunk, ChunkReader, Expected, FileHead};
 use crate::state_machine::{StateLoader, StateMachine};
@@ -32,12 +34,6 @@ type NextOffset = u64;
 
 /// Tells the leader that this replica cannot take the snapshot now.
 const REFUSED: NextOffset = u64::MAX;
-
-/// An upper estimate of the memory that a key needs beside its bytes.
-const KEY_BYTES: u64 = 320;
-
-/// The longest time for which snapshots are ignored after one did not fit.
-const TOO_LARGE_TICKS: u32 = 1_200;
 
 const TOPIC: &str = "receiving snapshots";
 
@@ -62,7 +58,7 @@ impl SnapshotOffer {
 #[must_use]
 pub(in crate::group) struct Installed {
     pub(super) offer: SnapshotOffer,
-    /// The mark to append, if the snapshot has replaced the log and the state.
+    /// The mark to append, if the snapshot has replaced the state.
     pub(in crate::group) mark: Option<SnapshotMark>,
 }
 
@@ -94,8 +90,6 @@ struct Receiving {
     /// The chunks that came while another was written, and the offset after the last.
     queued: VecDeque<Vec<u8>>,
     queued_until: u64,
-    /// The memory that is set aside for the new state; `None` if that is hollow.
-    reserved_bytes: Option<u64>,
     stage: ReceiveStage,
 }
 
@@ -129,21 +123,19 @@ enum ReceiveError {
 
 impl Receiving {
     /// Verifies a chunk and adds it to the new state.
-    fn load(&mut self, chunk: &[u8], catalog: &Catalog, room: &mut Room) -> Result<(), ReceiveError> {
+    fn load(&mut self, chunk: &[u8], catalog: &Catalog, capacity: &Capacity) -> Result<(), ReceiveError> {
         match self.reader.take(chunk)? {
             Chunk::Head(head) if head.state.last == self.offer.last => {
-                let mut loader = StateLoader::new(catalog.group, catalog.limits, head.state);
-                let keys_bytes = head.state.key_count.saturating_mul(KEY_BYTES);
-                let bytes = (self.offer.file_bytes / 4).saturating_mul(5).saturating_add(keys_bytes);
-                self.reserved_bytes = room.fits_beside(bytes).then_some(bytes);
-                match self.reserved_bytes {
-                    Some(_) => room.own.memory_room_bytes = room.own.memory_room_bytes.saturating_sub_unsigned(bytes),
-                    None => loader = loader.hollow(),
-                }
+                let loader = StateLoader::new(catalog.group, catalog.limits, head.state);
                 self.content = Some((head, loader));
                 Ok(())
             }
-            Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => Ok(loader.push(bytes)?),
+            Chunk::Data(bytes) if let Some((_, loader)) = &mut self.content => {
+                if !capacity.fits_beside(loader.held_bytes() + bytes.len() as u64) {
+                    loader.make_hollow();
+                }
+                Ok(loader.push(bytes)?)
+            }
             Chunk::End if self.offset + chunk.len() as u64 == self.offer.file_bytes => Ok(()),
             _ => Err(ReceiveError::OtherFile),
         }
@@ -170,53 +162,37 @@ impl Receiving {
     }
 }
 
-/// A snapshot that did not fit into the memory. The next is tried if it is smaller, with more headroom, or after a while.
-#[derive(Clone, Copy, Debug)]
-struct TooLarge {
-    file_bytes: u64,
-    needed_bytes: i64,
-    ticks_left: u32,
-}
-
 /// Receives the snapshots of one replica.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotReceiver {
     receiving: Option<Receiving>,
-    too_large: Option<TooLarge>,
+
     /// The ticks since the last chunk.
     silent_ticks: u32,
 }
 
 impl SnapshotReceiver {
-    /// The memory that the replica needs with the snapshot, if its state has `state_bytes` now.
-    pub(super) fn memory_bytes(&self, state_bytes: u64) -> u64 {
+    /// The memory that the new state holds.
+    pub(super) fn held_bytes(&self) -> u64 {
         match &self.receiving {
-            Some(Receiving { reserved_bytes: Some(bytes), .. }) => state_bytes + bytes,
-            Some(Receiving { content: Some((_, loader)), .. }) => state_bytes.max(loader.memory_bytes()),
-            Some(Receiving { stage: ReceiveStage::Complete(new), .. }) => state_bytes.max(new.machine.memory_bytes()),
-            _ => state_bytes,
+            Some(Receiving { content: Some((_, new)), .. }) => new.held_bytes(),
+            Some(Receiving { stage: ReceiveStage::Complete(new), .. }) => new.machine.held_bytes(),
+            _ => 0,
         }
     }
 
-    pub(super) fn is_idle(&self) -> bool {
-        self.receiving.is_none() && self.too_large.is_none()
+    /// The size of the file that arrives, or 0.
+    pub(super) fn file_bytes(&self) -> u64 {
+        self.receiving.as_ref().map_or(0, |receiving| receiving.offer.file_bytes.min(STATE_BYTES_MAX))
     }
 
     /// Counts one tick, and gives up a transfer that its leader has left: it holds memory, and blocks the own snapshots.
     pub(super) fn tick<D: Disk>(&mut self, patience_ticks: u32, storage: &mut Storage<D>) {
-        self.too_large =
-            self.too_large.and_then(|last| Some(TooLarge { ticks_left: last.ticks_left.checked_sub(1)?, ..last }));
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
         if waits && self.silent_ticks > patience_ticks.saturating_mul(3) {
             self.discard(storage);
         }
-    }
-
-    /// Whether a snapshot of this size is ignored. Its leader then tries again after a timeout, and not at once.
-    pub(super) fn ignores(&self, file_bytes: u64, room: &Room) -> bool {
-        self.too_large
-            .is_some_and(|last| file_bytes > last.file_bytes / 8 * 7 && room.headroom_bytes < last.needed_bytes)
     }
 
     /// The index of the snapshot that is being received.
@@ -257,7 +233,7 @@ impl SnapshotReceiver {
             offset: 0,
             queued: VecDeque::new(),
             queued_until: 0,
-            reserved_bytes: None,
+
             stage: ReceiveStage::Waiting,
         });
         Ok(())
@@ -291,11 +267,11 @@ impl SnapshotReceiver {
         &mut self,
         offset: u64,
         chunk: &[u8],
-        state_bytes: u64,
+
         catalog: &Catalog,
         port: &mut SnapshotPort<'_, D>,
     ) -> Result<(), NextOffset> {
-        let before_bytes = self.memory_bytes(state_bytes);
+        let before_bytes = self.held_bytes();
         self.silent_ticks = 0;
         let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else {
             return Ok(()); // the chunk is a duplicate, or beyond the window
@@ -303,7 +279,7 @@ impl SnapshotReceiver {
         if offset != receiving.offset {
             return Err(receiving.offset);
         }
-        let started = receiving.load(chunk, catalog, port.room).and_then(|()| {
+        let started = receiving.load(chunk, catalog, port.capacity).and_then(|()| {
             let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(receiving.name, offset, chunk, disk);
             Ok(port.storage.start_file_operation(FileOwner::Receiver, write)?)
         });
@@ -312,18 +288,7 @@ impl SnapshotReceiver {
             Err(error) => return Err(self.fail(&error.to_string(), port)),
         }
         receiving.queued_until = receiving.queued_until.max(offset + chunk.len() as u64);
-        let (is_hollow, file_bytes) = (receiving.reserved_bytes.is_none(), receiving.offer.file_bytes);
-        let grown_bytes = self.memory_bytes(state_bytes).saturating_sub(before_bytes);
-        if is_hollow && grown_bytes > 0 && !port.room.can_follow(grown_bytes) {
-            let needed_bytes = self.memory_bytes(state_bytes) - state_bytes + (file_bytes - offset.min(file_bytes)) / 2;
-            self.too_large =
-                Some(TooLarge { file_bytes, needed_bytes: needed_bytes.cast_signed(), ticks_left: TOO_LARGE_TICKS });
-            let refused =
-                self.fail("it does not fit: delete keys, or give this node more memory (memory_bytes_max)", port);
-            port.warnings.call_operator(TOPIC);
-            return Err(refused);
-        }
-        port.room.headroom_bytes = port.room.headroom_bytes.saturating_sub_unsigned(grown_bytes);
+        port.capacity.note_claimed(self.held_bytes().saturating_sub(before_bytes));
         Ok(())
     }
 
@@ -370,6 +335,7 @@ impl SnapshotReceiver {
         match self.receiving.take_if(|receiving| matches!(receiving.stage, ReceiveStage::Complete(_)) && has_room())? {
             Receiving { offer, stage: ReceiveStage::Complete(snapshot), .. } => {
                 port.warnings.end(TOPIC);
+
                 Some((offer, *snapshot))
             }
             _ => None,

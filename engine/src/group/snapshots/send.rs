@@ -1,4 +1,5 @@
-//! Sends a snapshot to a follower that needs entries which the log no longer holds (Raft 7).
+//! Sends a snapshot to a follower that needs entries which the log no longer holds (Raft 7), or has no memory to
+//! apply those that it has.
 //!
 //! Chunks use the same link as messages. The follower answers each. The first goes alone, and its answer says where to
 //! go on; then a window of chunks is on its way, so that distance does not limit the rate.
@@ -75,6 +76,8 @@ pub(super) struct SnapshotSender {
     suspect: Vec<Index>,
     /// The members that have needed a snapshot and have not caught up since, with the number that they have got.
     recovering: BTreeMap<NodeId, u32>,
+    /// The starved followers that have asked for a snapshot, with the entry that it must cover.
+    wishes: BTreeMap<NodeId, Index>,
 }
 
 impl SnapshotSender {
@@ -100,6 +103,35 @@ impl SnapshotSender {
     /// The snapshots that `node` has got since it last was up to date.
     pub(super) fn sent_in_vain(&self, node: NodeId) -> u32 {
         self.recovering.get(&node).copied().unwrap_or(0)
+    }
+
+    pub(super) fn has_wishes(&self) -> bool {
+        !self.wishes.is_empty()
+    }
+
+    /// Notes that `node` wants a snapshot that covers the entry `index`, unless it waits for one already.
+    pub(super) fn note_wish(&mut self, node: NodeId, index: Index) {
+        self.wishes.entry(node).or_insert(index);
+    }
+
+    /// Starts the transfers that were wished for. Returns whether one needs a newer snapshot than there is.
+    pub(super) fn grant_wishes<D: Disk>(
+        &mut self,
+        catalog: &Catalog,
+        core: &mut RaftCore,
+        applied: Index,
+        port: &mut SnapshotPort<'_, D>,
+    ) -> bool {
+        let durable = port.storage.durable_snapshot_index(catalog.group);
+        for (node, index) in std::mem::take(&mut self.wishes) {
+            if index > durable {
+                self.wishes.insert(node, index);
+            } else if self.index_for(node).is_none_or(|sent| sent < index) {
+                self.suspect.clear(); // the follower has refused them for their size
+                self.start(node, catalog, core, applied, port);
+            }
+        }
+        self.wishes.values().any(|index| *index > port.storage.snapshot_index(catalog.group))
     }
 
     /// Starts a transfer to `to`. If that is not possible now, the core asks again after the next heartbeats.
@@ -250,6 +282,7 @@ impl SnapshotSender {
     pub(super) fn tick<D: Disk>(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
         if core.role() != Role::Leader {
             self.recovering.clear();
+            self.wishes.clear();
             return self.stop(|_| true, port.budget);
         }
         self.recovering.retain(|node, _| {

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - One slice or one chunk is in progress at a time.
-//! - A tick writes at most its budget plus one chunk, unless [`PENDING_BYTES_MAX`] is exceeded.
+//! - A tick writes at most its budget plus one chunk, unless [`PENDING_BYTES_MAX`] is exceeded or writes wait for it.
 //! - The mark is appended only when the file is durable.
 
 use std::collections::VecDeque;
@@ -17,7 +17,7 @@ use crate::group::replication::Replication;
 use crate::group::rules::{self, FileStage};
 use crate::ports::fatal::Fatal;
 use crate::ports::io::SnapshotPort;
-use crate::ports::room::Room;
+
 use crate::ports::storage::FileOwner;
 use crate::ports::warnings::SNAPSHOTS;
 use crate::snapshot::{ChunkWriter, FileHead};
@@ -26,14 +26,6 @@ use crate::state_machine::{SnapshotHead, StateMachine};
 /// The state machine keeps the old values of keys that change during a snapshot. Above this many bytes of them, the
 /// snapshot ignores the budget and is written as fast as the disk allows.
 const PENDING_BYTES_MAX: usize = 64 << 20;
-
-/// A snapshot may keep this many bytes of old values, however short memory is.
-const PENDING_BYTES_MIN: usize = 1 << 20;
-
-/// The most bytes of old values that the memory takes. Their queue needs three times that while it grows.
-fn pending_bytes_max(room: &Room) -> usize {
-    usize::try_from(room.headroom_bytes / 3).unwrap_or(0).max(PENDING_BYTES_MIN)
-}
 
 /// A snapshot that is being taken.
 #[derive(Debug)]
@@ -138,7 +130,8 @@ impl SnapshotTaker {
         }
         let Ok(members) = members_of(core.memberships().at(index)) else { return };
         let Ok(head) = state.machine.begin_snapshot() else { return };
-        state.machine.bound_pre_images(pending_bytes_max(port.room));
+        state.machine.bound_pre_images(port.capacity.old_value_bytes_max());
+        state.memory.on_snapshot(head.last.index, state.machine.data_bytes());
         let file_head = FileHead {
             identity: catalog.settings.identity,
             limits_digest: catalog.limits.digest(),
@@ -164,13 +157,15 @@ impl SnapshotTaker {
         port: &mut SnapshotPort<'_, D>,
     ) {
         let Some(taking) = &mut self.taking else { return };
-        let bytes_max = pending_bytes_max(port.room);
+        let bytes_max = port.capacity.old_value_bytes_max();
         if !machine.bound_pre_images(bytes_max) {
             catalog.wanted = true;
             let why = "keys change faster than it is written, and the memory has no room for their old values";
             return self.fail(why, catalog, machine, port);
         }
-        let is_urgent = machine.snapshot_pending_bytes() > PENDING_BYTES_MAX.min(bytes_max / 4);
+        let memory = &port.capacity.limits().memory;
+        let is_urgent = machine.snapshot_pending_bytes() > PENDING_BYTES_MAX.min(bytes_max / 4)
+            || (memory.wants_snapshots && memory.spare_bytes <= 0);
         match taking.stage {
             TakeStage::Copying if port.budget.write_bytes > 0 || is_urgent => {
                 taking.copy_slice(machine, catalog.settings.chunk_bytes.get());

@@ -12,7 +12,7 @@ use glommio::net::TcpListener;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::glommio as sockets;
 use ringraft_net::redis;
-use ringraft_net::socket::SocketOptions;
+use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
@@ -36,6 +36,8 @@ const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
 const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
+/// What the kernel keeps for a client beyond the bytes in flight. It is enough to keep a fast link busy between two turns.
+const UNSENT_BYTES_MAX: u32 = 128 << 10;
 pub(super) const HANDSHAKE_READ_BYTES: usize = 4 << 10;
 
 /// Accepts connections while the node runs. Connections beyond the limit wait in the kernel's backlog, until silent
@@ -203,7 +205,8 @@ impl ShardHost {
     ) {
         if let Some(client) = connection.client() {
             let options = SocketOptions { user_timeout: Some(CLIENT_PATIENCE), ..SocketOptions::default() };
-            if link.stream().configure(&options).is_err() {
+            let bounded = link.stream().with_descriptor(|socket| socket::bound_unsent(&socket, UNSENT_BYTES_MAX));
+            if link.stream().configure(&options).and(bounded).is_err() {
                 return;
             }
             glommio::spawn_local(Rc::clone(self).write_forever(link.clone(), client)).detach();

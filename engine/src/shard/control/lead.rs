@@ -244,7 +244,7 @@ impl Lead {
         let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
         let peers = &shard.io.peers;
-        let is_unfit = !shard.io.room.own.is_fit || peers.standings.is_own_on_probation();
+        let is_unfit = !shard.io.capacity.health().is_fit || peers.standings.is_own_on_probation();
         let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.may_get_groups(*node)).collect();
         unfit.extend(is_unfit.then_some(shard.settings.node));
         let planned =

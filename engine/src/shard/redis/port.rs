@@ -2,9 +2,9 @@
 //!
 //! It reads groups and routes, and writes only to clients and counters. It reaches neither the disk nor a peer.
 
+use ringraft_net::internal::HealthReport;
 use ringraft_net::limits::Limits;
 use ringraft_net::slots;
-use ringraft_net::wire::Condition;
 use ringraft_raft::{GroupId, NodeId};
 use ringraft_wal::Disk;
 
@@ -39,7 +39,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) groups: &'a Groups,
     pub(super) leaders: &'a Leaders,
     pub(super) peers: &'a Peers,
-    pub(super) room: &'a Condition,
+    pub(super) health: &'a HealthReport,
     pub(super) now: Now,
     pub(super) ticks: u64,
     pub(super) clients: &'a mut Clients,
@@ -59,7 +59,7 @@ impl<'a> RedisPort<'a> {
     #[inline]
     pub(in crate::shard) fn new<D: Disk>(shard: ShardPort<'a, D>, leaders: &'a Leaders) -> Self {
         let ShardPort { settings, groups, io, ticks, .. } = shard;
-        let (now, peers, room) = (io.now(), &io.peers, &io.room.own);
+        let (now, peers, health) = (io.now(), &io.peers, io.capacity.health());
         let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
         Self {
             settings,
@@ -67,7 +67,7 @@ impl<'a> RedisPort<'a> {
             groups,
             leaders,
             peers,
-            room,
+            health,
             now,
             ticks,
             clients,

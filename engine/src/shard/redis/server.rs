@@ -94,7 +94,7 @@ impl Server {
                     (self.counted_from, client.shard.clients.opened) = (client.shard.counters.replies, 0);
                 }
             }
-            Here::Config => tell_settings(words, client.shard.room.memory_budget_bytes, version, &mut out),
+            Here::Config => tell_settings(words, client.shard.health.memory_budget_bytes, version, &mut out),
             Here::Time => self.time.tell(now, &mut out),
             Here::Role => tell_role(client.shard.leads_any(), &mut out),
             Here::Script => scripts.answer(client, words, &mut out),
@@ -227,7 +227,7 @@ fn info(client: &Connection<'_>, blocked: usize, counted_from: u64) -> String {
     let may_count = shard.clients.check(client.id, [count_keys]).is_ok();
     let keyspace = if may_count { format!("db0:keys={keys},expires={expires}\r\n") } else { String::new() };
     let opened = shard.clients.opened;
-    let (used, budget) = (shard.room.memory_bytes, shard.room.memory_budget_bytes);
+    let (used, budget) = (shard.health.memory_bytes, shard.health.memory_budget_bytes);
     format!(
         "# Server\r\nredis_version:{REDIS_VERSION}\r\nserver_name:ringraft\r\nringraft_version:{}\r\nredis_mode:cluster\r\n\
              arch_bits:64\r\n\r\n# Clients\r\nconnected_clients:{clients}\r\nblocked_clients:{blocked}\r\n\r\n\

@@ -36,6 +36,9 @@ pub enum RepairStep {
     DiscardDamaged,
     /// Stop, and keep the damaged log: no other node has all of this group.
     GiveUp(u32),
+    /// The new log needs the space of the damaged one, and the other nodes have all that it held: remove its files. The
+    /// shard asks for this until it has space, and needs no answer.
+    FreeSpace,
 }
 
 /// The progress of a repair.
@@ -151,11 +154,15 @@ impl Repair {
     }
 
     pub(super) fn step<D: Disk>(&self, shard: &ShardPort<'_, D>) -> Option<RepairStep> {
+        let lacks_space =
+            || rules::frees_damaged_log(shard.io.storage.wal.stats().disk_full || shard.io.capacity.lacks_space());
         match self.stage.as_ref()? {
             Stage::Asking { .. } => None,
+            Stage::Writing(left) if !left.is_empty() && lacks_space() => Some(RepairStep::FreeSpace),
             Stage::Writing(left) => rules::may_replace_log(left.is_empty() && is_settled(&shard.io.storage))
                 .then_some(RepairStep::ReplaceLog),
-            Stage::Filling => shard.groups.iter().all(|group| group.is_whole()).then_some(RepairStep::DiscardDamaged),
+            Stage::Filling if shard.groups.iter().all(|group| group.is_whole()) => Some(RepairStep::DiscardDamaged),
+            Stage::Filling => lacks_space().then_some(RepairStep::FreeSpace),
             Stage::Failed(group) => Some(RepairStep::GiveUp(group.0)),
         }
     }
@@ -209,8 +216,8 @@ impl Repair {
                     ("repair: answers", those(&|_| true).unwrap_or_else(|| String::from("the newest list of nodes")))
                 }
             }
-            Some(Stage::Filling) if shard.io.room.own.disk_room_bytes <= 0 => {
-                ("repair: space", format!("space on its disk: free some, if need be by removing shard-{at}.damaged"))
+            Some(Stage::Filling | Stage::Writing(_)) if shard.io.capacity.health().free_space_bytes <= 0 => {
+                ("repair: space", String::from("space on its disk: free some, or delete keys"))
             }
             Some(Stage::Filling) if !status.groups_left.is_empty() => {
                 let (left, all) = (status.groups_left.len(), shard.groups.iter().count());

@@ -4,7 +4,8 @@
 //! Invariant: no result and no hash depends on the estimate. It includes the sorted index even if that is not built yet,
 //! because the first range builds it, and a read must find room.
 
-use super::{Content, Item, Store, allocated};
+use super::{Content, Due, Item, Store, Table, allocated};
+use crate::state_machine::LASTING_KEYS;
 
 /// A key's share of the nodes of a sorted index.
 const INDEX_BYTES: u64 = 40;
@@ -14,15 +15,30 @@ impl Item {
     #[inline]
     pub(super) fn memory_bytes(&self) -> u64 {
         let indexes = 1 + u64::from(self.key_bytes & super::EXPIRES != 0);
-        allocated(self.bytes.capacity()) + indexes * (allocated(self.key_length()) + INDEX_BYTES)
+        self.bytes.capacity() as u64 + indexes * (allocated(self.key_length()) + INDEX_BYTES)
     }
 }
 
 impl Store {
-    /// The memory of the keys. Keys that were counted are included, and so are cleared ones until all of them are freed.
-    pub(in super::super) fn memory_bytes(&self) -> u64 {
-        let table = self.table.memory_bytes().max(super::Table::memory_bytes_for(self.counted));
-        self.items_bytes + table + self.leftovers.bytes
+    /// The memory of the keys, also of those that were only counted.
+    #[inline]
+    pub(in super::super) fn data_bytes(&self) -> u64 {
+        let counted_bytes = if self.counted > 0 { Table::memory_bytes_for(self.counted) } else { 0 };
+        self.items_bytes + self.table.memory_bytes() + counted_bytes
+    }
+
+    /// The memory that the store holds: no counted keys, but cleared ones until all of them are freed.
+    #[inline]
+    pub(in super::super) fn held_bytes(&self) -> u64 {
+        self.leftovers.bytes + if self.counted > 0 { 0 } else { self.data_bytes() }
+    }
+
+    /// Frees all keys but the cluster's lasting ones, as if they had only been counted.
+    pub(in super::super) fn count_all(&mut self) {
+        let lasting: Vec<Item> = LASTING_KEYS.into_iter().filter_map(|key| self.take(key)).collect();
+        self.counted += self.table.len();
+        (self.table, self.due, self.own_keys) = (Table::new(), Due::default(), 0);
+        lasting.into_iter().for_each(|item| self.insert(item));
     }
 
     /// Adds a key to the hash and to the estimate, but does not store it.
@@ -52,20 +68,25 @@ mod tests {
         for key in 0..5_000_u32 {
             let content = Content { value: &[7; 1_000], expires_ms: (key % 2 == 0).then_some(9) };
             store.set(&key.to_le_bytes(), content, 1);
-            counted.count(&key.to_le_bytes(), content, 1);
+            if key < 1_000 {
+                counted.set(&key.to_le_bytes(), content, 1);
+            } else {
+                counted.count_all();
+                counted.count(&key.to_le_bytes(), content, 1);
+            }
         }
-        assert_eq!((counted.hash(), counted.memory_bytes(), counted.len()), (store.hash(), store.memory_bytes(), 0));
-        assert!((5_000_000..7_000_000).contains(&store.memory_bytes()));
+        assert_eq!((counted.hash(), counted.data_bytes(), counted.held_bytes()), (store.hash(), store.held_bytes(), 0));
+        assert!((5_000_000..7_000_000).contains(&store.held_bytes()));
         for key in 0..4_000_u32 {
             store.set_expiry(&key.to_le_bytes(), Some(7), 2);
             store.put(&key.to_le_bytes(), b"short", 3);
             store.delete(&key.to_le_bytes());
         }
         assert_eq!(store.items_bytes, store.table.iter().map(Item::memory_bytes).sum::<u64>());
-        let before = store.memory_bytes();
+        let before = store.held_bytes();
         store.clear();
-        assert_eq!(store.memory_bytes(), before, "nothing is freed yet");
+        assert_eq!(store.held_bytes(), before, "nothing is freed yet");
         while store.give_back() {}
-        assert_eq!(store.memory_bytes(), 0);
+        assert_eq!(store.held_bytes(), 0);
     }
 }

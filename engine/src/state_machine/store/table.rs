@@ -3,7 +3,7 @@
 //! Data path 8/9.
 //! Invariants: an item is in the part that the low bits of its directory hash name; a part of depth `d` is named by
 //! each `2^(global - d)`-th entry of the directory; parts are numbered in the order they were made and are never
-//! removed. An insert moves the items of at most one part, however large the table is. One big table would stall while
+//! removed, but shrink with their items. An insert moves the items of at most one part, however large the table is. One big table would stall while
 //! it doubles and moves all items.
 //!
 //! ```text
@@ -31,6 +31,8 @@ const PART_BITS: u32 = 10;
 /// Maximum directory entries per part. More would mean badly distributed hashes; a full part then grows like a plain
 /// table instead of splitting.
 const ENTRIES_PER_PART: usize = 64;
+/// A part shrinks when it has this many buckets for each item.
+const SPARSE_FACTOR: usize = 8;
 /// Highest depth: the bits above are the tag's.
 const DEPTH_MAX: u32 = u64::BITS - 7 - PART_BITS;
 
@@ -49,11 +51,13 @@ pub(super) struct Table {
     directory: Vec<u32>,
     parts: Vec<Subtable>,
     count: usize,
+    /// The memory of the parts.
+    bytes: u64,
 }
 
 impl Table {
     pub(super) fn new() -> Self {
-        Self { directory: vec![0], parts: vec![Subtable { items: HashTable::new(), depth: 0 }], count: 0 }
+        Self { directory: vec![0], parts: vec![Subtable { items: HashTable::new(), depth: 0 }], count: 0, bytes: 0 }
     }
 
     /// Items.
@@ -61,16 +65,37 @@ impl Table {
         self.count
     }
 
-    /// The memory of the parts. It does not shrink when items are removed.
+    /// The memory of the parts.
+    #[inline]
     pub(super) fn memory_bytes(&self) -> u64 {
-        let buckets = if let [only] = &self.parts[..] { only.items.capacity() } else { PART_BUCKETS };
-        self.parts.len() as u64 * allocated(buckets * (size_of::<Item>() + 1))
+        self.bytes
     }
 
     /// About the memory of a table that grows to `items`.
     pub(super) fn memory_bytes_for(items: usize) -> u64 {
-        let parts = if items < PART_ITEMS { 0 } else { items.div_ceil(PART_ITEMS).next_power_of_two() };
-        parts as u64 * allocated(PART_BUCKETS * (size_of::<Item>() + 1))
+        let buckets = (items * PART_BUCKETS).div_ceil(PART_ITEMS).next_power_of_two();
+        (buckets / PART_BUCKETS).max(1) as u64 * part_bytes(buckets.min(PART_BUCKETS))
+    }
+
+    /// Changes a part, and keeps count of its memory.
+    #[inline]
+    fn change(&mut self, part: usize, change: impl FnOnce(&mut HashTable<Item>)) {
+        let items = &mut self.parts[part].items;
+        let buckets = items.num_buckets();
+        change(items);
+        if items.num_buckets() != buckets {
+            self.bytes = self.bytes + part_bytes(items.num_buckets()) - part_bytes(buckets);
+        }
+    }
+
+    /// Moves a part, but not the bytes of its items, to new memory. Returns the bytes that it has copied; `None` if there is no such part.
+    pub(super) fn move_part(&mut self, part: usize) -> Option<u64> {
+        self.parts.get(part)?;
+        self.change(part, |items| {
+            let old = std::mem::replace(items, HashTable::with_capacity(items.len()));
+            old.into_iter().for_each(|item| _ = items.insert_unique(item.key_hash, item, |item| item.key_hash));
+        });
+        Some(part_bytes(self.parts[part].items.num_buckets()))
     }
 
     #[inline]
@@ -94,6 +119,9 @@ impl Table {
         let part = self.part_of(hash);
         let (item, _) = self.parts[part].items.find_entry(hash, is_it).ok()?.remove();
         self.count -= 1;
+        if self.parts[part].items.len() * SPARSE_FACTOR < self.parts[part].items.num_buckets() {
+            self.change(part, |items| items.shrink_to(2 * items.len(), |item| item.key_hash));
+        }
         Some(item)
     }
 
@@ -104,7 +132,7 @@ impl Table {
             part = self.part_of(item.key_hash);
         }
         self.count += 1;
-        self.parts[part].items.insert_unique(item.key_hash, item, |item| item.key_hash);
+        self.change(part, |items| _ = items.insert_unique(item.key_hash, item, |item| item.key_hash));
     }
 
     /// Splits a part by one more bit; `false`: it has to grow instead.
@@ -120,11 +148,13 @@ impl Table {
         let (made, bit) = (self.parts.len() as u32, 1 << depth);
         let empty = || HashTable::with_capacity(PART_ITEMS);
         let (mut low, mut high, items) = (empty(), empty(), std::mem::take(&mut self.parts[part].items));
+        self.bytes -= part_bytes(items.num_buckets());
         let one = items.iter().next().map_or(0, |item| entry_of(item.key_hash));
         for item in items {
             let side = if entry_of(item.key_hash) & bit == 0 { &mut low } else { &mut high };
             side.insert_unique(item.key_hash, item, |item| item.key_hash);
         }
+        self.bytes += part_bytes(low.num_buckets()) + part_bytes(high.num_buckets());
         self.parts[part] = Subtable { items: low, depth: depth + 1 };
         self.parts.push(Subtable { items: high, depth: depth + 1 });
         let first = (one & (bit - 1)) | bit;
@@ -176,6 +206,11 @@ impl Table {
     }
 }
 
+/// The memory of a part. An empty one has one bucket, which is not allocated.
+fn part_bytes(buckets: usize) -> u64 {
+    if buckets > 1 { allocated(buckets * (size_of::<Item>() + 1)) } else { 0 }
+}
+
 /// The low bits of a position select the bucket within its part. This is far more than a part normally needs.
 const PLACE_BITS: u32 = 32;
 const PLACE_MASK: usize = (1 << PLACE_BITS) - 1;
@@ -214,6 +249,7 @@ mod tests {
                 assert_eq!(named << part.depth, entries, "each part is named by its share of the directory");
             }
             assert_eq!(self.iter().count(), self.count);
+            assert_eq!(self.bytes, self.parts.iter().map(|part| part_bytes(part.items.num_buckets())).sum::<u64>());
             let (mut place, mut walked) = (0, 0);
             while place < self.places() {
                 let (item, next) = self.at(place);
@@ -256,7 +292,7 @@ mod tests {
             assert!(table.find(spread(key), is_it).is_some() && table.remove(spread(key), is_it).is_some());
             assert!(table.find(spread(key), is_it).is_none());
         }
-        assert_eq!(table.len(), 0);
+        assert_eq!((table.len(), table.memory_bytes()), (0, 0));
         table.check();
     }
 

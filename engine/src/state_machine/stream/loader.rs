@@ -47,14 +47,16 @@ impl StateLoader {
         }
     }
 
-    /// Makes it verify and measure the keys without storing them. The result [is hollow](StateMachine::is_hollow).
-    pub(crate) fn hollow(self) -> Self {
-        Self { is_hollow: true, ..self }
+    /// Frees the keys so far, and only verifies and measures the others. The result [is hollow](StateMachine::is_hollow).
+    pub(crate) fn make_hollow(&mut self) {
+        if !std::mem::replace(&mut self.is_hollow, true) {
+            self.store.count_all();
+        }
     }
 
-    /// The memory of the keys so far, stored or not.
-    pub(crate) fn memory_bytes(&self) -> u64 {
-        self.store.memory_bytes()
+    /// The memory of the keys that are stored so far.
+    pub(crate) fn held_bytes(&self) -> u64 {
+        self.store.held_bytes()
     }
 
     /// Takes the next bytes of the stream.

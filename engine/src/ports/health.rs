@@ -1,4 +1,4 @@
-//! The latest condition of each peer, and the time on which their clocks agree.
+//! The latest health report of each peer, the sizes of its states, and the time on which their clocks agree.
 //!
 //! ```text
 //!   our frame leaves      the peer reads its clock      its frame arrives
@@ -9,13 +9,13 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::wire::Condition;
-use ringraft_raft::NodeId;
+use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
+use ringraft_raft::{GroupId, NodeId};
 
 pub(crate) use super::rules::CLOCKS_APART_MS;
 use super::rules::{self, MajorityClocks};
 
-/// A peer's room and speed count for this long after it may have sent them.
+/// A peer's memory, space and speed count for this long after it may have sent them.
 const FRESH_US: u64 = 3_000_000;
 /// A peer's clock counts, with widening bounds, until another one is this much fresher.
 const CLOCK_US: u64 = 20_000_000;
@@ -25,23 +25,23 @@ const DELAY_US: u64 = 1_000_000;
 const BOUNDS_US: u64 = 10_000;
 
 #[derive(Clone, Copy, Debug)]
-struct PeerCondition {
-    condition: Condition,
+struct PeerHealth {
+    report: HealthReport,
     at_us: u64,
     /// Its link has not broken since.
     is_linked: bool,
 }
 
-impl PeerCondition {
+impl PeerHealth {
     /// The longest that the frame can have been on its way.
     fn delay_us(&self) -> u64 {
-        let echo_us = self.condition.echo_us;
+        let echo_us = self.report.echo_us;
         if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
     }
 
     /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
     fn clock_ms(&self, now_us: u64) -> (u64, u64) {
-        let (unix_ms, delay_us) = (self.condition.unix_ms, self.delay_us());
+        let (unix_ms, delay_us) = (self.report.unix_ms, self.delay_us());
         let age_us = now_us.saturating_sub(self.at_us);
         let drift_us = age_us.saturating_sub(FRESH_US / 2) / 8;
         let after = |us: u64| unix_ms.saturating_add(us / 1_000);
@@ -62,8 +62,9 @@ pub(crate) struct VoterClocks {
 
 /// What a shard has received from the same shard of the other nodes.
 #[derive(Debug, Default)]
-pub(crate) struct Conditions {
-    latest: BTreeMap<NodeId, PeerCondition>,
+pub(crate) struct HealthReports {
+    latest: BTreeMap<NodeId, PeerHealth>,
+    sizes: BTreeMap<NodeId, StateSizes>,
     now_us: u64,
     /// This node's wall clock.
     own_ms: u64,
@@ -71,10 +72,25 @@ pub(crate) struct Conditions {
     bounds: Option<(u64, MajorityClocks)>,
 }
 
-impl Conditions {
-    pub(crate) fn record(&mut self, from: NodeId, condition: Condition) {
-        self.latest.insert(from, PeerCondition { condition, at_us: self.now_us, is_linked: true });
+impl HealthReports {
+    pub(crate) fn record(&mut self, from: NodeId, report: HealthReport) {
+        self.latest.insert(from, PeerHealth { report, at_us: self.now_us, is_linked: true });
         self.bounds = None;
+    }
+
+    pub(crate) fn record_sizes(&mut self, from: NodeId, sizes: StateSizes) {
+        self.sizes.insert(from, sizes);
+    }
+
+    /// What `node` has last said of its replica of `group`.
+    pub(crate) fn state_on(&self, node: NodeId, group: GroupId) -> Option<&StateSize> {
+        self.sizes.get(&node)?.of(group.0)
+    }
+
+    /// The newest state of `group` that a peer has reported as current.
+    pub(crate) fn newest_state(&self, group: GroupId) -> Option<&StateSize> {
+        let states = self.sizes.values().filter_map(|sizes| sizes.of(group.0));
+        states.filter(|state| state.is_current).max_by_key(|state| state.applied)
     }
 
     pub(crate) fn unlink(&mut self, node: NodeId) {
@@ -84,29 +100,30 @@ impl Conditions {
     /// Forgets all nodes but these.
     pub(crate) fn keep(&mut self, nodes: &[NodeId]) {
         self.latest.retain(|node, _| nodes.contains(node));
+        self.sizes.retain(|node, _| nodes.contains(node));
         self.bounds = None;
     }
 
-    /// The condition of `node`; `None` if it is silent, or of a release that tells none.
-    pub(crate) fn of(&self, node: NodeId) -> Option<&Condition> {
-        let is_fresh = |peer: &&PeerCondition| peer.is_linked && self.now_us + peer.delay_us() < peer.at_us + FRESH_US;
-        self.latest.get(&node).filter(is_fresh).map(|peer| &peer.condition)
+    /// The report of `node`; `None` if it is silent, or of a release that tells none.
+    pub(crate) fn of(&self, node: NodeId) -> Option<&HealthReport> {
+        let is_fresh = |peer: &&PeerHealth| peer.is_linked && self.now_us + peer.delay_us() < peer.at_us + FRESH_US;
+        self.latest.get(&node).filter(is_fresh).map(|peer| &peer.report)
     }
 
-    /// The conditions that [`Self::of`] knows.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &Condition> {
+    /// The reports that [`Self::of`] knows.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &HealthReport> {
         self.latest.keys().filter_map(|node| self.of(*node))
     }
 
     /// Whether `node` is not known to be unfit to lead.
     pub(crate) fn is_fit(&self, node: NodeId) -> bool {
-        self.of(node).is_none_or(|condition| condition.is_fit)
+        self.of(node).is_none_or(|report| report.is_fit)
     }
 
-    /// The value of [`Condition::echo_us`] for `node`.
+    /// The value of [`HealthReport::echo_us`] for `node`.
     pub(crate) fn echo_us(&self, node: NodeId) -> u64 {
         let peer = self.latest.get(&node).filter(|peer| peer.is_linked);
-        peer.map_or(0, |peer| peer.condition.sent_us.saturating_add(self.now_us - peer.at_us))
+        peer.map_or(0, |peer| peer.report.sent_us.saturating_add(self.now_us - peer.at_us))
     }
 
     /// Takes this node's clocks, and returns the agreed time.
@@ -130,7 +147,7 @@ impl Conditions {
     pub(crate) fn of_voters(&self, voters: &[NodeId], me: NodeId) -> Option<VoterClocks> {
         let bounds = voters.iter().filter_map(|node| match self.latest.get(node) {
             _ if *node == me => Some((self.own_ms, self.own_ms)),
-            Some(peer) if peer.condition.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
+            Some(peer) if peer.report.unix_ms > 0 && self.now_us < peer.at_us + CLOCK_US => {
                 Some(peer.clock_ms(self.now_us))
             }
             _ => None,
@@ -148,7 +165,7 @@ impl Conditions {
 
     #[cold]
     fn find_bounds(&self) -> (u64, MajorityClocks) {
-        let clocks = self.latest.values().filter(|peer| peer.condition.unix_ms > 0);
+        let clocks = self.latest.values().filter(|peer| peer.report.unix_ms > 0);
         let newest_us = clocks.clone().map(|peer| peer.at_us).max().unwrap_or(0);
         let clocks = clocks.filter(|peer| newest_us - peer.at_us < CLOCK_US);
         let (mut low, mut high): (Vec<u64>, Vec<u64>) = clocks.map(|peer| peer.clock_ms(self.now_us)).unzip();
@@ -171,36 +188,39 @@ mod tests {
 
     /// How far the agreed time is off if the clocks are off by these values, this node's first.
     fn agreed(off_ms: &[i64], delay_us: u64) -> i64 {
-        let mut conditions = Conditions::default();
-        conditions.observe(100_000_000, NOON_MS);
+        let mut reports = HealthReports::default();
+        reports.observe(100_000_000, NOON_MS);
         for (node, off_ms) in (2..).zip(&off_ms[1..]) {
             let unix_ms = NOON_MS.strict_add_signed(*off_ms) - delay_us / 1_000;
-            conditions
-                .record(NodeId(node), Condition { unix_ms, echo_us: 100_000_000 - delay_us, ..Condition::UNBOUNDED });
+            reports.record(
+                NodeId(node),
+                HealthReport { unix_ms, echo_us: 100_000_000 - delay_us, ..crate::capacity::UNBOUNDED },
+            );
         }
-        conditions.observe(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
+        reports.observe(101_000_000, NOON_MS.strict_add_signed(off_ms[0]) + 1_000).cast_signed()
             - (NOON_MS + 1_000).cast_signed()
     }
 
     #[test]
     fn a_condition_that_was_long_on_its_way_does_not_count() {
-        let mut conditions = Conditions::default();
-        conditions.observe(100_000_000, NOON_MS);
-        conditions.record(NodeId(2), Condition { echo_us: 99_000_000, ..Condition::UNBOUNDED });
-        conditions.record(NodeId(3), Condition { echo_us: 96_000_000, ..Condition::UNBOUNDED });
-        assert!(conditions.of(NodeId(2)).is_some() && conditions.of(NodeId(3)).is_none());
+        let mut reports = HealthReports::default();
+        reports.observe(100_000_000, NOON_MS);
+        reports.record(NodeId(2), HealthReport { echo_us: 99_000_000, ..crate::capacity::UNBOUNDED });
+        reports.record(NodeId(3), HealthReport { echo_us: 96_000_000, ..crate::capacity::UNBOUNDED });
+        assert!(reports.of(NodeId(2)).is_some() && reports.of(NodeId(3)).is_none());
     }
 
     #[test]
     fn the_true_time_is_between_the_bounds_of_the_voters_whichever_of_them_are_up() {
         let bounds = |off_ms: &[i64]| {
-            let mut conditions = Conditions::default();
-            conditions.observe(100_000_000, NOON_MS.strict_add_signed(off_ms[0]));
+            let mut reports = HealthReports::default();
+            reports.observe(100_000_000, NOON_MS.strict_add_signed(off_ms[0]));
             for (node, off_ms) in (2..).zip(&off_ms[1..]) {
                 let unix_ms = NOON_MS.strict_add_signed(*off_ms);
-                conditions.record(NodeId(node), Condition { unix_ms, echo_us: 100_000_000, ..Condition::UNBOUNDED });
+                reports
+                    .record(NodeId(node), HealthReport { unix_ms, echo_us: 100_000_000, ..crate::capacity::UNBOUNDED });
             }
-            let clocks = conditions.of_voters(&[1, 2, 3].map(NodeId), NodeId(1))?;
+            let clocks = reports.of_voters(&[1, 2, 3].map(NodeId), NodeId(1))?;
             Some([clocks.earliest_ms, clocks.latest_ms].map(|ms| ms.cast_signed() - NOON_MS.cast_signed()))
         };
         assert_eq!((bounds(&[DAY_MS, 0, 0]), bounds(&[0, -DAY_MS, 0])), (Some([0, 0]), Some([0, 0])));

@@ -1,0 +1,109 @@
+//! The limits of a shard on its volume, as a pure function of its files.
+//!
+//! ```text
+//!   the volume  | log files | the newest snapshot of each group | the next one | free space, twice | margin |
+//! ```
+//! The data needs its size once for its snapshots, and the largest group once more while it takes the next. So the data may
+//! grow by half of what is left. Until it does, the log may use that space, and older snapshots too (`shard/unpin.rs`).
+//!
+//! Example: a volume of 1,024 MiB keeps 32 as a margin. Snapshots of 200 MiB, of which the largest has 100, leave 692. A log
+//! needs two files of 64 MiB, so the data may grow by (692 - 128) / 2 = 282 MiB. Meanwhile the log may have 10 - 2 files.
+//!
+//! Invariant: the data never grows into the space that a snapshot needs, because only a snapshot frees the log.
+
+use super::rules;
+
+/// The log stays this many files short, so that it can give one back before the data has grown into it.
+const FILES_SHORT: i64 = 2;
+/// While the volume allows it, a log keeps this many files beside its spare ones, so that it need not make them again.
+const FILES_KEPT_MIN: u32 = 4;
+/// The last part of a file that a log keeps for deletes, and for the entries with which a leader begins.
+const RESERVE_PARTS: u64 = 4;
+
+/// Everything that the limits follow from.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DiskMeasurement {
+    /// The bytes of the volume that the shard has or may take; `None` if the host has not said.
+    pub(crate) volume_bytes: Option<u64>,
+    /// The newest snapshot of each group, or that of its present state or one that arrives, whichever is largest.
+    pub(crate) snapshot_bytes: u64,
+    pub(crate) largest_snapshot_bytes: u64,
+    pub(crate) segment_bytes: u64,
+    /// The spare files that the log keeps ready.
+    pub(crate) files_ready: u32,
+    pub(crate) files: u32,
+}
+
+/// The limits of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DiskLimits {
+    /// The log removes free files beyond this number, and makes none beyond the next.
+    pub(crate) files_kept: u32,
+    pub(crate) files_max: u32,
+    /// The space for finished snapshots, beside the log and the next snapshot.
+    pub(crate) snapshot_bytes_max: u64,
+    /// How much the data may grow. Negative if it is too large.
+    pub(crate) free_bytes: i64,
+    /// The log holds that space, and must give back a file first.
+    pub(crate) log_must_shrink: bool,
+    pub(crate) log_reserve_bytes: i64,
+}
+
+impl DiskLimits {
+    pub(crate) const NONE: Self = Self {
+        files_kept: u32::MAX,
+        files_max: u32::MAX,
+        snapshot_bytes_max: u64::MAX,
+        free_bytes: i64::MAX,
+        log_must_shrink: false,
+        log_reserve_bytes: 0,
+    };
+
+    pub(crate) fn of(measured: &DiskMeasurement) -> Self {
+        let &DiskMeasurement { snapshot_bytes, largest_snapshot_bytes, segment_bytes, files_ready, files, .. } =
+            measured;
+        let bytes_of = |files: u32| (u64::from(files) * segment_bytes).cast_signed();
+        let files_min = files_ready + 1;
+        let usable_bytes = rules::usable_bytes(measured.volume_bytes);
+        let left_bytes = usable_bytes.saturating_sub_unsigned(snapshot_bytes + largest_snapshot_bytes);
+        let files_fitting = (left_bytes / bytes_of(1) - FILES_SHORT).max(0);
+        let files_max = u32::try_from(files_fitting).unwrap_or(u32::MAX).max(files_min);
+        let beside_log_bytes = (usable_bytes - bytes_of(files + 1)).max(0).unsigned_abs();
+        Self {
+            files_kept: (files_max / 2).max(files_ready + FILES_KEPT_MIN).min(files_max),
+            files_max,
+            snapshot_bytes_max: beside_log_bytes.saturating_sub(largest_snapshot_bytes),
+            free_bytes: measured.volume_bytes.map_or(i64::MAX, |_| (left_bytes - bytes_of(files_min)) / 2),
+            log_must_shrink: files > files_min && left_bytes < bytes_of(files + 1),
+            log_reserve_bytes: (segment_bytes / RESERVE_PARTS).cast_signed(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_has_what_the_snapshots_leave() {
+        // Snapshots, the largest, files; and files kept, files at most, space for snapshots, free space, must shrink.
+        for (case, (snapshots, largest, files), expected) in [
+            ("an empty shard", (0, 0, 2), (6, 13, 800, 432, false)),
+            ("the example", (200, 100, 5), (5, 8, 508, 282, false)),
+            ("the log has the data's space", (400, 200, 6), (4, 4, 344, 132, true)),
+            ("a full volume", (576, 288, 2), (2, 2, 512, 0, false)),
+            ("more than fits", (900, 300, 2), (2, 2, 500, -168, false)),
+        ] {
+            let found = DiskLimits::of(&DiskMeasurement {
+                volume_bytes: Some(1_024 << 20),
+                snapshot_bytes: snapshots << 20,
+                largest_snapshot_bytes: largest << 20,
+                segment_bytes: 64 << 20,
+                files_ready: 1,
+                files,
+            });
+            let (space, free) = (found.snapshot_bytes_max >> 20, found.free_bytes >> 20);
+            assert_eq!((found.files_kept, found.files_max, space, free, found.log_must_shrink), expected, "{case}");
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! The limits of a node's memory, as a pure function of what it holds.
+//!
+//! ```text
+//!   0                       data limit          budget   33/32      34/32       35/32        36/32     40/32
+//!   | data | free memory ... | working memory ... |        |          |           |            |         |
+//!                            writes that add      the same, if the   they wait   replicas     never     the limit of the
+//!                            bytes are refused    allocator wastes               stay behind  passed    machine, by default
+//! ```
+//! Only a replica without any other way forward passes 35/32 (`shard/starved.rs`).
+//!
+//! Three sizes of the data count, each against its own limit:
+//! - The *present data* decides what is refused. A replica that is behind counts with the size that others report.
+//! - The *footprint* is what the process holds or has promised. It decides what waits.
+//! - The *replay peak* is what a start would pass through: for each group the largest size since its newest snapshot. It
+//!   has the limits of the footprint, and a snapshot lowers it.
+//!
+//! Example: a budget of 320 MiB has 80 MiB of working memory. With 200 MiB of data, 40 MiB are free. If that data moves to
+//! another group, the replay peak grows towards 400 MiB. At 270 MiB, half way to 340, the shrinking group takes a snapshot.
+
+use super::rules;
+
+/// The limits above the budget, in 32nds of it. Each step leaves room for what arrives before the next measurement.
+const REFUSING_32NDS: u64 = 33;
+const WAITING_32NDS: u64 = 34;
+const CEILING_32NDS: u64 = 35;
+const _: () = assert!(REFUSING_32NDS < WAITING_32NDS && WAITING_32NDS < CEILING_32NDS && CEILING_32NDS * 8 < 9 * 32);
+
+/// A node that may pass its budget still stays this far below the limit of its machine, in 32nds of that.
+const OVERDRAFT_32NDS: u64 = 30;
+
+/// The working memory of a large node is this much, and a 32nd of its budget.
+const WORKING_BYTES_BASE: u64 = 256 << 20;
+
+/// The memory of a shard or a node, as the sizes of its parts add up.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct MemoryUse {
+    /// The present data, as far as it is known.
+    pub(crate) data_bytes: u64,
+    /// What may belong to it too: proposed entries, and old states of groups whose size nobody has reported.
+    pub(crate) uncertain_bytes: u64,
+    /// What the states hold now, with the old values that snapshots keep.
+    pub(crate) held_bytes: u64,
+    /// What they will hold in addition, once proposed entries are applied and snapshots are loaded.
+    pub(crate) promised_bytes: u64,
+    /// How far the replay peak is above those two.
+    pub(crate) replay_excess_bytes: u64,
+    /// The index and the cache of the log, and the connections.
+    pub(crate) cache_bytes: u64,
+    /// Requests and messages that wait.
+    pub(crate) queued_bytes: u64,
+    /// What replicas have grown by beyond the entries that they had applied before this start.
+    pub(crate) new_bytes: u64,
+    /// A snapshot or a replay is under way, which may free memory.
+    pub(crate) is_freeing: bool,
+    pub(crate) is_defragmenting: bool,
+}
+
+impl std::ops::Add for MemoryUse {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self {
+            data_bytes: self.data_bytes + other.data_bytes,
+            uncertain_bytes: self.uncertain_bytes + other.uncertain_bytes,
+            held_bytes: self.held_bytes + other.held_bytes,
+            promised_bytes: self.promised_bytes + other.promised_bytes,
+            replay_excess_bytes: self.replay_excess_bytes + other.replay_excess_bytes,
+            cache_bytes: self.cache_bytes + other.cache_bytes,
+            queued_bytes: self.queued_bytes + other.queued_bytes,
+            new_bytes: self.new_bytes + other.new_bytes,
+            is_freeing: self.is_freeing || other.is_freeing,
+            is_defragmenting: self.is_defragmenting || other.is_defragmenting,
+        }
+    }
+}
+
+impl MemoryUse {
+    /// The resident memory that no part accounts for: the allocator's waste, the gateway, stacks and the kernel.
+    pub(crate) fn waste_bytes(&self, resident_bytes: u64) -> u64 {
+        resident_bytes.saturating_sub(self.held_bytes + self.cache_bytes + self.queued_bytes)
+    }
+}
+
+/// Everything that the limits follow from.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct MemoryMeasurement {
+    /// The budget; 0 if there is none.
+    pub(crate) budget_bytes: u64,
+    /// The kernel kills the process here; 0 if that is not known.
+    pub(crate) limit_bytes: u64,
+    pub(crate) resident_bytes: u64,
+    /// The part of the waste that defragmenting has not freed.
+    pub(crate) lasting_waste_bytes: u64,
+    pub(crate) node: MemoryUse,
+}
+
+/// The limits of a node. Those with a sign are negative when they are passed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct MemoryLimits {
+    /// The use that operators are shown.
+    pub(crate) used_bytes: u64,
+    /// How much the data may grow until writes that add bytes are refused.
+    pub(crate) free_bytes: i64,
+    /// How much it may grow until they wait.
+    pub(crate) spare_bytes: i64,
+    /// How much a replica may grow by entries that others have committed.
+    pub(crate) catch_up_bytes: i64,
+    /// How much the footprint may grow, which a start would not repeat.
+    pub(crate) headroom_bytes: i64,
+    /// How much a replica may grow that has no other way forward.
+    pub(crate) overdraft_bytes: i64,
+    /// The memory for requests that wait, and the same again for replies.
+    pub(crate) buffer_bytes_max: u64,
+    /// Groups that have shrunk must take snapshots, to lower the replay peak.
+    pub(crate) wants_snapshots: bool,
+    /// The waste has grown so much that the allocator's pages should be defragmented.
+    pub(crate) wants_defragmenting: bool,
+}
+
+/// The part of a budget that is kept for caches, connections and requests in progress.
+pub(crate) fn working_bytes(budget_bytes: u64) -> u64 {
+    (budget_bytes / 4).min(WORKING_BYTES_BASE + budget_bytes / 32)
+}
+
+/// The memory that a start may fill with snapshots, before the shards measure and share.
+pub(crate) fn loadable_bytes(budget_bytes: u64) -> u64 {
+    budget_bytes - working_bytes(budget_bytes)
+}
+
+/// The data may pass its limit by this much, because the news of it takes a few ticks.
+pub(super) fn slack_bytes(budget_bytes: u64) -> i64 {
+    (working_bytes(budget_bytes) / 4).cast_signed()
+}
+
+fn left(limit_bytes: u64, used_bytes: u64) -> i64 {
+    limit_bytes.cast_signed().saturating_sub_unsigned(used_bytes)
+}
+
+impl MemoryLimits {
+    pub(crate) const NONE: Self = Self {
+        used_bytes: 0,
+        free_bytes: i64::MAX,
+        spare_bytes: i64::MAX,
+        catch_up_bytes: i64::MAX,
+        headroom_bytes: i64::MAX,
+        overdraft_bytes: i64::MAX,
+        buffer_bytes_max: u64::MAX,
+        wants_snapshots: false,
+        wants_defragmenting: false,
+    };
+
+    pub(crate) fn of(measured: &MemoryMeasurement) -> Self {
+        let &MemoryMeasurement { budget_bytes, limit_bytes, resident_bytes, lasting_waste_bytes, node } = measured;
+        let states_bytes = node.held_bytes + node.promised_bytes;
+        let counted_bytes = states_bytes + node.cache_bytes + node.queued_bytes;
+        let used_bytes = counted_bytes.max(resident_bytes.saturating_sub(budget_bytes / 8));
+        if budget_bytes == 0 {
+            return Self { used_bytes, ..Self::NONE };
+        }
+        let [refusing, waiting, ceiling] =
+            [REFUSING_32NDS, WAITING_32NDS, CEILING_32NDS].map(|parts| budget_bytes / 32 * parts);
+        let working_bytes = working_bytes(budget_bytes);
+        let overhead_bytes = node.cache_bytes + lasting_waste_bytes;
+        let waste_bytes = node.waste_bytes(resident_bytes);
+        let footprint_bytes = counted_bytes + waste_bytes;
+        let excess_bytes = rules::replay_excess(node.replay_excess_bytes);
+        let replay_bytes = states_bytes + excess_bytes + overhead_bytes;
+
+        let free_in_budget = left(budget_bytes, node.data_bytes + working_bytes.max(node.cache_bytes));
+        let free_bytes = free_in_budget.min(left(refusing, node.data_bytes + overhead_bytes));
+        let certain_bytes = (free_bytes + slack_bytes(budget_bytes)).saturating_sub_unsigned(node.uncertain_bytes);
+        let headroom_bytes = left(ceiling, footprint_bytes);
+        let buffer_bytes = (working_bytes + free_in_budget.max(0).unsigned_abs()) / 4;
+        // Work that gives memory back begins when it would gain as much as is left, and enough to be worth its cost.
+        let is_worth_it = |gain_bytes: u64, used_bytes: u64| {
+            gain_bytes > (working_bytes / 16).max(waiting.saturating_sub(used_bytes))
+        };
+        Self {
+            used_bytes,
+            free_bytes,
+            spare_bytes: certain_bytes.min(left(waiting, footprint_bytes.max(replay_bytes))),
+            catch_up_bytes: left(ceiling, footprint_bytes.max(replay_bytes)),
+            headroom_bytes,
+            overdraft_bytes: match limit_bytes {
+                0 => i64::MAX,
+                _ => left(limit_bytes / 32 * OVERDRAFT_32NDS, footprint_bytes),
+            },
+            buffer_bytes_max: buffer_bytes.min(headroom_bytes.max(0).unsigned_abs() / 3).max(working_bytes / 8),
+            wants_snapshots: is_worth_it(excess_bytes, replay_bytes),
+            wants_defragmenting: is_worth_it(waste_bytes.saturating_sub(lasting_waste_bytes), footprint_bytes),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+
+    /// The limits of a node with a budget of 320 MiB on a machine of 400. All figures are in MiB.
+    fn limits([data, held, excess, resident, lasting_waste]: [u64; 5]) -> MemoryLimits {
+        MemoryLimits::of(&MemoryMeasurement {
+            budget_bytes: 320 * MIB,
+            limit_bytes: 400 * MIB,
+            resident_bytes: resident * MIB,
+            lasting_waste_bytes: lasting_waste * MIB,
+            node: MemoryUse {
+                data_bytes: data * MIB,
+                held_bytes: held * MIB,
+                replay_excess_bytes: excess * MIB,
+                ..MemoryUse::default()
+            },
+        })
+    }
+
+    #[test]
+    fn each_size_counts_against_its_own_limit() {
+        // Data, held, replay excess, resident, lasting waste; and free, spare, catch-up, headroom, overdraft.
+        for (case, measured, expected) in [
+            ("an empty node", [0, 0, 0, 0, 0], [240, 260, 350, 350, 375]),
+            ("the example", [200, 200, 0, 200, 0], [40, 60, 150, 150, 175]),
+            ("a full node refuses", [240, 240, 0, 250, 10], [0, 20, 100, 100, 125]),
+            ("data that has moved makes writes wait", [200, 200, 140, 200, 0], [40, 0, 10, 150, 175]),
+            ("old states refuse nothing", [100, 345, 0, 345, 0], [140, -5, 5, 5, 30]),
+            ("a node that the others have outgrown", [500, 100, 0, 100, 0], [-260, -240, 250, 250, 275]),
+            ("new waste makes writes wait", [20, 20, 0, 340, 10], [220, 0, 10, 10, 35]),
+            ("lasting waste refuses them", [20, 20, 0, 340, 320], [-10, 0, 10, 10, 35]),
+        ] {
+            let found = limits(measured);
+            let found = [
+                found.free_bytes,
+                found.spare_bytes,
+                found.catch_up_bytes,
+                found.headroom_bytes,
+                found.overdraft_bytes,
+            ];
+            assert_eq!(found.map(|bytes| bytes >> 20), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn memory_is_given_back_when_that_gains_as_much_as_is_left() {
+        for (measured, snapshots, defragmenting) in [
+            ([200, 200, 70, 200, 0], false, false),
+            ([200, 200, 71, 200, 0], true, false),
+            ([340, 340, 5, 345, 0], false, false),
+            ([340, 340, 6, 346, 0], true, true),
+            ([100, 100, 0, 230, 20], false, false),
+            ([100, 100, 0, 231, 20], false, true),
+        ] {
+            let found = limits(measured);
+            assert_eq!((found.wants_snapshots, found.wants_defragmenting), (snapshots, defragmenting), "{measured:?}");
+        }
+    }
+
+    #[test]
+    fn the_working_memory_is_a_quarter_of_a_small_budget_and_little_of_a_large_one() {
+        assert_eq!([320, 1_024, 32_768].map(|mib| working_bytes(mib * MIB) / MIB), [80, 256, 1_280]);
+        assert_eq!(MemoryLimits::of(&MemoryMeasurement::default()), MemoryLimits::NONE);
+    }
+}

@@ -1,0 +1,342 @@
+//! The capacity of a shard: how much its data may still grow in memory and on the disk, here and on its peers.
+//!
+//! ```text
+//!   shard/health.rs measures, once per tick ──> memory.rs, disk.rs: limits ──> Capacity ──> admission, replicas, snapshots
+//! ```
+//! Invariants:
+//! - Only `shard/health.rs` sets the limits. Between two ticks the others read them, and note what they have spent.
+//! - Capacity decides whether a request gets into a log, and when a replica applies an entry. It never decides what an
+//!   entry does, so replicas with different limits reach the same state.
+
+pub(crate) mod disk;
+pub(crate) mod memory;
+#[cfg_attr(feature = "mutants", path = "planted.rs")]
+pub(crate) mod rules;
+
+use ringraft_net::internal::HealthReport;
+use ringraft_net::wire;
+use ringraft_raft::NodeId;
+
+use self::disk::DiskLimits;
+use self::memory::{MemoryLimits, slack_bytes};
+use crate::state_machine::Growth;
+
+/// A replica that moves here may take a shard this far beyond its limit on the disk.
+const DISK_SLACK_BYTES: i64 = 16 << 20;
+
+/// The data of a shard may pass its limit on the disk by this much, through writes that add no value.
+const DISK_OVERDRAFT_BYTES: i64 = 1 << 20;
+
+/// In one tick a leader may use this part of the memory that is left, and this part of the space. Several leaders use them
+/// at once, and reports are late.
+const MEMORY_PARTS: i64 = 2;
+const SPACE_PARTS: i64 = 4;
+
+/// The report of a shard that knows of no limit.
+pub(crate) const UNBOUNDED: HealthReport = HealthReport {
+    sent_us: 0,
+    echo_us: 0,
+    unix_ms: 0,
+    memory_bytes: 0,
+    memory_budget_bytes: 0,
+    free_memory_bytes: i64::MAX,
+    free_space_bytes: i64::MAX,
+    credit_bytes: u64::MAX,
+    largest_snapshot_bytes: 0,
+    flush_us: 0,
+    flushed_bytes: 0,
+    is_fit: false,
+};
+
+/// Why a write is not admitted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Shortage {
+    /// The message for the client.
+    Memory(String),
+    /// The disk of this node is full.
+    OwnDisk,
+    /// The disk of this other node is full, and the group needs it for a majority.
+    PeerDisk(NodeId),
+    /// Memory or space is being freed, and the write should be tried again.
+    Brief,
+}
+
+/// How far a replica may take its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ceiling {
+    Budget,
+    /// It has no other way forward, and may take what the machine has.
+    Machine,
+}
+
+/// The limits of a shard for one tick.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TickLimits {
+    /// Those of the whole node, which has this many shards.
+    pub(crate) memory: MemoryLimits,
+    pub(crate) shards: u16,
+    pub(crate) disk: DiskLimits,
+    /// The bytes that the log can take before only deletes get in.
+    pub(crate) log_bytes: i64,
+    /// The log cannot grow, and nothing is about to free a part of it.
+    pub(crate) is_log_stuck: bool,
+    /// A backup still reads an older snapshot, whose space the next one needs.
+    pub(crate) is_held_by_backup: bool,
+    /// The shard's own health. Peers may be given more credit than this.
+    pub(crate) health: HealthReport,
+    /// Up to this many bytes of writes need no closer look: the least credit of this shard, its log and its peers.
+    pub(crate) credit_bytes: u64,
+}
+
+/// The limits of this tick, and what was spent of them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Capacity {
+    limits: TickLimits,
+    admitted_bytes: u64,
+    claimed_bytes: u64,
+}
+
+impl Default for Capacity {
+    fn default() -> Self {
+        Self::new(TickLimits {
+            memory: MemoryLimits::NONE,
+            shards: 1,
+            disk: DiskLimits::NONE,
+            log_bytes: i64::MAX,
+            is_log_stuck: false,
+            is_held_by_backup: false,
+            health: UNBOUNDED,
+            credit_bytes: u64::MAX,
+        })
+    }
+}
+
+/// Whether the data may grow at all.
+fn is_open(health: &HealthReport) -> bool {
+    health.free_memory_bytes > 0 && health.free_space_bytes > 0
+}
+
+/// The bytes that one of `shards` shards may add to a node in one tick. `spare_bytes` is [`MemoryLimits::spare_bytes`].
+pub(crate) fn credit_bytes(health: &HealthReport, spare_bytes: i64, shards: u16) -> u64 {
+    if !is_open(health) || spare_bytes <= 0 {
+        return 0;
+    }
+    let memory_bytes =
+        health.free_memory_bytes.saturating_add(slack_bytes(health.memory_budget_bytes)).min(spare_bytes);
+    let bytes = (memory_bytes / MEMORY_PARTS / i64::from(shards)).min(health.free_space_bytes / SPACE_PARTS);
+    bytes.max(1).unsigned_abs()
+}
+
+impl Capacity {
+    /// Begins a tick.
+    pub(crate) fn new(limits: TickLimits) -> Self {
+        Self { limits, admitted_bytes: 0, claimed_bytes: 0 }
+    }
+
+    #[inline]
+    pub(crate) fn limits(&self) -> &TickLimits {
+        &self.limits
+    }
+
+    #[inline]
+    pub(crate) fn health(&self) -> &HealthReport {
+        &self.limits.health
+    }
+
+    /// This shard's memory for requests that wait, and the same again for replies.
+    #[inline]
+    pub(crate) fn buffer_bytes_max(&self) -> u64 {
+        self.limits.memory.buffer_bytes_max / u64::from(self.limits.shards)
+    }
+
+    /// Whether the disk is full, or the data waits for the space of the log.
+    pub(crate) fn lacks_space(&self) -> bool {
+        self.health().free_space_bytes <= 0 || self.limits.disk.log_must_shrink
+    }
+
+    /// Whether a write needs no [`Self::check`], although `backlog_bytes` of entries are not applied yet.
+    #[inline]
+    pub(crate) fn has_credit(&self, backlog_bytes: u64) -> bool {
+        self.admitted_bytes + backlog_bytes < self.limits.credit_bytes
+    }
+
+    /// A peer has reported that it takes only `bytes` in a tick.
+    pub(crate) fn lower_credit(&mut self, bytes: u64) {
+        self.limits.credit_bytes = self.limits.credit_bytes.min(bytes);
+    }
+
+    #[inline]
+    pub(crate) fn note_admitted(&mut self, bytes: u64) {
+        self.admitted_bytes += bytes;
+    }
+
+    /// Decides about a write that is beyond the credit. This node is `me`. Its group has `voters` voters, and `others` are
+    /// those of them that have reported.
+    ///
+    /// # Errors
+    /// It does not fit.
+    pub(crate) fn check<'a>(
+        &'a self,
+        growth: Growth,
+        me: NodeId,
+        voters: usize,
+        others: impl Iterator<Item = (NodeId, &'a HealthReport)> + Clone,
+    ) -> Result<(), Shortage> {
+        let log_bytes = self.limits.log_bytes.saturating_sub_unsigned(self.admitted_bytes);
+        if !rules::log_takes(growth, log_bytes, self.limits.disk.log_reserve_bytes) {
+            return Err(if self.limits.is_log_stuck { Shortage::OwnDisk } else { Shortage::Brief });
+        }
+        let known = std::iter::once((me, self.health())).chain(others.clone());
+        // Writes that seem to add nothing can do so together: a rename, and then a put of the old name.
+        let is_overdrawn = |(_, voter): (NodeId, &HealthReport)| {
+            voter.free_memory_bytes <= -2 * slack_bytes(voter.memory_budget_bytes)
+                || voter.free_space_bytes <= -DISK_OVERDRAFT_BYTES
+        };
+        let growth = if growth == Growth::Shifts && known.clone().any(is_overdrawn) { Growth::Adds } else { growth };
+        if !rules::needs_room(growth) {
+            return Ok(());
+        }
+        if let Some((node, full)) = known.clone().find(|(node, voter)| rules::lacks_memory(voter, *node == me)) {
+            return Err(Shortage::Memory(out_of_memory(node, full)));
+        }
+        // A minority with full disks falls behind, and the others go on.
+        let mut full = others.filter(|(_, voter)| voter.free_space_bytes <= 0).map(|(node, _)| node);
+        if self.health().free_space_bytes <= 0 {
+            return Err(Shortage::OwnDisk);
+        } else if let Some(node) = full.nth(voters.saturating_sub(1) / 2) {
+            return Err(Shortage::PeerDisk(node));
+        }
+        let credit_bytes = known.filter(|(_, voter)| is_open(voter)).map(|(_, voter)| voter.credit_bytes).min();
+        if credit_bytes.is_some_and(|bytes| self.admitted_bytes >= bytes) { Err(Shortage::Brief) } else { Ok(()) }
+    }
+
+    /// How much the node's replicas may grow by what others have committed.
+    #[inline]
+    pub(crate) fn node_growth_bytes(&self, ceiling: Ceiling) -> i64 {
+        let MemoryLimits { catch_up_bytes, overdraft_bytes, .. } = self.limits.memory;
+        let bytes = if ceiling == Ceiling::Machine { overdraft_bytes.max(catch_up_bytes) } else { catch_up_bytes };
+        rules::growth_bytes(bytes)
+    }
+
+    /// The largest state that a replica could hold in place of one of `own_bytes`.
+    pub(crate) fn largest_state_bytes(&self, own_bytes: u64) -> u64 {
+        own_bytes.saturating_add(self.node_growth_bytes(Ceiling::Budget).max(0).unsigned_abs())
+    }
+
+    /// What is left in this tick of this shard's part of the node's growth.
+    #[inline]
+    pub(crate) fn growth_bytes(&self, ceiling: Ceiling) -> u64 {
+        let share_bytes = self.node_growth_bytes(ceiling).max(0).unsigned_abs() / u64::from(self.limits.shards);
+        share_bytes.saturating_sub(self.claimed_bytes)
+    }
+
+    /// Notes that a replica has grown, or has set memory aside.
+    #[inline]
+    pub(crate) fn note_claimed(&mut self, bytes: u64) {
+        self.claimed_bytes += bytes;
+    }
+
+    pub(crate) fn claimed_bytes(&self) -> u64 {
+        self.claimed_bytes
+    }
+
+    /// Whether a new state that has `bytes` so far may go on growing beside the one that it replaces.
+    pub(crate) fn fits_beside(&self, bytes: u64) -> bool {
+        let share_bytes = self.limits.memory.spare_bytes / i64::from(self.limits.shards);
+        rules::fits_beside(share_bytes.saturating_sub_unsigned(self.claimed_bytes), bytes)
+    }
+
+    /// The most bytes of old values that a snapshot may keep. Their queue needs three times that while it grows.
+    pub(crate) fn old_value_bytes_max(&self) -> usize {
+        /// However short memory is, a snapshot may keep this much, or a 64th of a smaller budget.
+        const BYTES_MIN: u64 = 1 << 20;
+        let share_bytes = self.limits.memory.headroom_bytes.max(0).unsigned_abs() / u64::from(self.limits.shards);
+        let bytes = (share_bytes / 3).max(BYTES_MIN.min(self.health().memory_budget_bytes / 64));
+        usize::try_from(bytes).unwrap_or(usize::MAX)
+    }
+}
+
+/// Whether a node can take a replica of this size. A node like those that hold it can, also when they are full.
+pub(crate) fn takes_replica(node: &HealthReport, memory_bytes: u64, file_bytes: u64) -> bool {
+    let free_memory_bytes = node.free_memory_bytes.saturating_add(2 * slack_bytes(node.memory_budget_bytes));
+    let space_bytes = node.free_space_bytes.saturating_add(DISK_SLACK_BYTES).saturating_mul(2);
+    // If the group becomes the largest there, the space for the next snapshot grows too.
+    let needed_bytes = file_bytes + file_bytes.saturating_sub(node.largest_snapshot_bytes);
+    rules::takes_replica(
+        free_memory_bytes.saturating_sub_unsigned(memory_bytes),
+        space_bytes.saturating_sub_unsigned(needed_bytes),
+    )
+}
+
+/// The sentence for clients and operators of a node whose memory is full.
+pub(crate) fn out_of_memory(NodeId(node): NodeId, health: &HealthReport) -> String {
+    let [used, budget] = [health.memory_bytes, health.memory_budget_bytes].map(|bytes| bytes >> 20);
+    format!(
+        "{}node {node} uses {used} MiB of its budget of {budget} MiB, and needs the rest to work: delete keys, or give it more \
+         memory (memory_bytes_max). Reads and deletes go on, and writes resume by themselves",
+        wire::OUT_OF_MEMORY
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: i64 = 1 << 20;
+
+    /// A node with a budget of 320 MiB, and this much free memory, free space and credit.
+    fn health([memory, space, credit]: [i64; 3]) -> HealthReport {
+        HealthReport {
+            memory_budget_bytes: 320 << 20,
+            free_memory_bytes: memory * MIB,
+            free_space_bytes: space * MIB,
+            credit_bytes: (credit * MIB).unsigned_abs(),
+            ..UNBOUNDED
+        }
+    }
+
+    #[test]
+    fn one_voter_without_memory_or_a_majority_without_space_refuses_what_adds_bytes() {
+        const WELL: [i64; 3] = [9, 9, 1];
+        let no_memory = |node, figures| Err(Shortage::Memory(out_of_memory(NodeId(node), &health(figures))));
+        for (growth, nodes, expected) in [
+            (Growth::Adds, [WELL, WELL, WELL], Ok(())),
+            (Growth::Adds, [WELL, WELL, [0, 9, 0]], no_memory(3, [0, 9, 0])),
+            (Growth::Replaces, [[-99, -9, 0], WELL, WELL], Ok(())),
+            (Growth::Shifts, [[-39, 9, 0], WELL, WELL], Ok(())),
+            (Growth::Shifts, [[-40, 9, 0], WELL, WELL], no_memory(1, [-40, 9, 0])),
+            (Growth::Adds, [[9, 0, 0], WELL, WELL], Err(Shortage::OwnDisk)),
+            (Growth::Adds, [WELL, [9, 0, 0], WELL], Ok(())),
+            (Growth::Adds, [WELL, [9, 0, 0], [9, 0, 0]], Err(Shortage::PeerDisk(NodeId(3)))),
+            (Growth::Adds, [WELL, [9, 9, 0], WELL], Err(Shortage::Brief)),
+        ] {
+            let reports = nodes.map(health);
+            let capacity = Capacity::new(TickLimits { health: reports[0], ..Capacity::default().limits });
+            let others = [2, 3].map(NodeId).into_iter().zip(&reports[1..]);
+            assert_eq!(capacity.check(growth, NodeId(1), 3, others), expected, "{growth:?} with {nodes:?}");
+        }
+    }
+
+    #[test]
+    fn the_credit_is_a_part_of_what_is_left() {
+        for (free, spare, shards, expected) in [
+            ([60, 999, 0], 999, 1, 40),
+            ([60, 999, 0], 999, 4, 10),
+            ([60, 999, 0], 8, 1, 4),
+            ([60, 8, 0], 999, 1, 2),
+            ([60, 999, 0], 0, 1, 0),
+            ([0, 999, 0], 999, 1, 0),
+        ] {
+            assert_eq!(credit_bytes(&health(free), spare * MIB, shards) >> 20, expected, "{free:?}, {spare}");
+        }
+    }
+
+    #[test]
+    fn a_group_that_becomes_the_largest_of_a_shard_needs_its_space_twice() {
+        let takes = |largest: u64, file: u64| {
+            let node = HealthReport { largest_snapshot_bytes: largest << 20, ..health([999, 84, 0]) };
+            takes_replica(&node, 0, file << 20)
+        };
+        assert_eq!([takes(0, 100), takes(0, 101), takes(200, 200), takes(200, 201)], [true, false, true, false]);
+    }
+}

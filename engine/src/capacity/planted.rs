@@ -1,0 +1,57 @@
+//! The rules of `rules.rs` with known bugs planted in them. Only the feature `mutants` compiles this file.
+
+#[path = "rules.rs"]
+mod sound;
+
+use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_net::internal::HealthReport;
+
+use crate::state_machine::Growth;
+
+pub(crate) fn needs_room(growth: Growth) -> bool {
+    is_active(Mutant::DeletesNeedRoom) || (!is_active(Mutant::NoBudget) && sound::needs_room(growth))
+}
+
+pub(crate) fn log_takes(growth: Growth, free_bytes: i64, reserve_bytes: i64) -> bool {
+    is_active(Mutant::LogWithoutReserve) || sound::log_takes(growth, free_bytes, reserve_bytes)
+}
+
+pub(crate) fn lacks_memory(voter: &HealthReport, is_leader: bool) -> bool {
+    (is_leader || !is_active(Mutant::OnlyLeaderHasBudget)) && sound::lacks_memory(voter, is_leader)
+}
+
+pub(crate) fn growth_bytes(left_bytes: i64) -> i64 {
+    if is_active(Mutant::FollowerTakesAnything) { i64::MAX } else { sound::growth_bytes(left_bytes) }
+}
+
+pub(crate) fn replay_excess(bytes: u64) -> u64 {
+    if is_active(Mutant::ReplayPeakIgnored) { 0 } else { sound::replay_excess(bytes) }
+}
+
+pub(crate) fn loaded_at_start(left_bytes: u64) -> u64 {
+    if is_active(Mutant::StartLoadsAnything) { u64::MAX } else { sound::loaded_at_start(left_bytes) }
+}
+
+pub(crate) fn present_bytes(own_bytes: u64, reported_bytes: u64) -> u64 {
+    if is_active(Mutant::OldSizesCount) { own_bytes } else { sound::present_bytes(own_bytes, reported_bytes) }
+}
+
+pub(crate) fn fits_beside(spare_bytes: i64, bytes: u64) -> bool {
+    is_active(Mutant::SnapshotBesideState) || sound::fits_beside(spare_bytes, bytes)
+}
+
+pub(crate) fn wants_snapshot(present_state_fits: bool) -> bool {
+    !is_active(Mutant::StarvedForEver) && sound::wants_snapshot(present_state_fits)
+}
+
+pub(crate) fn leader_may_overdraw(has_better_voter: bool) -> bool {
+    is_active(Mutant::SmallLeaderOverdraws) || sound::leader_may_overdraw(has_better_voter)
+}
+
+pub(crate) fn takes_replica(memory_left_bytes: i64, disk_left_bytes: i64) -> bool {
+    is_active(Mutant::MovedWithoutRoom) || sound::takes_replica(memory_left_bytes, disk_left_bytes)
+}
+
+pub(crate) fn usable_bytes(volume_bytes: Option<u64>) -> i64 {
+    sound::usable_bytes(volume_bytes.filter(|_| !is_active(Mutant::LogIgnoresVolume)))
+}

@@ -1,0 +1,49 @@
+//! Tells the operator of a wall clock that is wrong, and of logs whose time differs from the clocks.
+//!
+//! This code does not affect behaviour.
+
+use ringraft_wal::Disk;
+
+use super::port::ShardPort;
+
+/// A clock that is off by more than this is reported.
+const CLOCK_OFF_MS: u64 = 1_000;
+/// A time of the log that has left the clocks is reported for this long.
+const AHEAD_REPORTED_US: u64 = 3_600_000_000;
+
+/// How far the time of a log is ahead of the clocks, and behind them, at most.
+#[derive(Debug, Default)]
+pub(super) struct ClockWatch {
+    pub(super) ahead_ms: u64,
+    pub(super) behind_ms: u64,
+}
+
+impl ClockWatch {
+    /// Once a second. This node's wall clock is `clock_off_ms` ahead of the agreed time.
+    pub(super) fn warn<D: Disk>(&mut self, clock_off_ms: i64, shard: &mut ShardPort<'_, D>) {
+        let warnings = &mut shard.io.warnings;
+        if clock_off_ms.unsigned_abs() > CLOCK_OFF_MS && shard.settings.shard == 0 {
+            let side = if clock_off_ms > 0 { "ahead of" } else { "behind" };
+            let seconds = clock_off_ms.unsigned_abs() / 1_000;
+            let text = format!("the clock of this node is {seconds} s {side} the others, which overrule it: set it");
+            warnings.state("the clock", text);
+        }
+        let offsets = || shard.groups.iter().map(|group| group.state.machine().offsets().absolute_ms);
+        let ahead_ms = offsets().max().unwrap_or(0).max(0).unsigned_abs();
+        let behind_ms = offsets().min().unwrap_or(0).min(0).unsigned_abs();
+        let (before_ms, off_ms) = (self.ahead_ms.max(self.behind_ms), ahead_ms.max(behind_ms));
+        (self.ahead_ms, self.behind_ms) = (ahead_ms, behind_ms);
+        if before_ms + CLOCK_OFF_MS < off_ms {
+            let (side, cause) =
+                if ahead_ms > behind_ms { ("ahead of", "were set back") } else { ("behind", "have jumped ahead") };
+            let text = format!(
+                "the time of the log is {} s {side} the clocks, because they {cause}. Times to live keep their length. Check \
+                 the clocks; nothing else is needed",
+                off_ms / 1_000
+            );
+            warnings.raise("the time of the log", text, AHEAD_REPORTED_US);
+        } else if off_ms == 0 {
+            warnings.end("the time of the log");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Frees the memory that the allocator wastes, by moving the states of a shard to new memory in slices.
+//!
+//! ```text
+//!   the waste has grown ──> Moving: group after group ──> Settling: the allocator returns empty pages
+//! ```
+//! `state_machine/store/defragment.rs` says why that works.
+//! Invariant: writes are refused only for waste that has outlasted a pass in which the data stood still. Any other pass may
+//! have left new waste behind it, so writes wait for the next.
+
+use ringraft_raft::GroupId;
+use ringraft_wal::Disk;
+
+use super::board::Supply;
+use super::port::ShardPort;
+use crate::capacity::memory::{MemoryUse, working_bytes};
+use crate::state_machine::DefragmentCursor;
+
+/// The slices of one tick, unless writes wait: about 80 MiB a second, and a tenth of a core.
+const SLICES_PER_TICK: u32 = 8;
+/// The allocator returns a page to the kernel one or two seconds after it became empty.
+const SETTLE_REPORTS: u64 = 3;
+
+/// Unless writes wait, a pass is followed by a pause of this many times its length.
+const PAUSE_FACTOR: u64 = 4;
+
+#[derive(Debug, Default)]
+enum Stage {
+    #[default]
+    Idle,
+    Moving(GroupId, DefragmentCursor),
+    /// The last shard of the node has ended its pass at this tick.
+    Settling(u64),
+}
+
+/// The passes of one shard.
+#[derive(Debug, Default)]
+pub(super) struct Defragmenter {
+    stage: Stage,
+    slices_left: u32,
+    /// When the latest pass began, and the tick until which the next one waits.
+    began_at: u64,
+    paused_until: u64,
+    /// What the states held when that pass began, if writes were waiting then, and little was deleted since.
+    still_bytes: Option<u64>,
+    /// The least waste since such a pass; `None` before the first measurement.
+    lasting_bytes: Option<u64>,
+}
+
+impl Defragmenter {
+    pub(super) fn is_moving(&self) -> bool {
+        matches!(self.stage, Stage::Moving(..))
+    }
+
+    /// Whether a pass is under way for which writes or replicas wait.
+    pub(super) fn is_urgent(&self) -> bool {
+        self.still_bytes.is_some() && !matches!(self.stage, Stage::Idle)
+    }
+
+    /// Takes the measurement of a tick. Returns the waste that a pass would not free.
+    pub(super) fn lasting_waste_bytes<D: Disk>(
+        &mut self,
+        node: &MemoryUse,
+        supply: &Supply,
+        shard: &ShardPort<'_, D>,
+    ) -> u64 {
+        let waste_bytes = node.waste_bytes(supply.resident_bytes + supply.kernel_bytes);
+        let deleted_bytes_max = working_bytes(supply.memory_budget_bytes) / 16;
+        self.still_bytes.take_if(|bytes| node.held_bytes + deleted_bytes_max < *bytes);
+        match self.stage {
+            Stage::Settling(_) if node.is_defragmenting => self.stage = Stage::Settling(shard.ticks),
+            Stage::Settling(since) if shard.ticks >= since + shard.settings.reports(SETTLE_REPORTS) => {
+                self.stage = Stage::Idle;
+                self.lasting_bytes = self.still_bytes.map(|_| waste_bytes).or(self.lasting_bytes);
+            }
+            _ => {}
+        }
+        // A start leaves waste too, but no more of it lasts than the working memory is meant for.
+        let before_bytes = self.lasting_bytes.unwrap_or(working_bytes(supply.memory_budget_bytes));
+        *self.lasting_bytes.insert(before_bytes.min(waste_bytes))
+    }
+
+    /// Begins a pass if one is due. The states of the node hold `held_bytes`.
+    pub(super) fn tick<D: Disk>(&mut self, held_bytes: u64, shard: &ShardPort<'_, D>) {
+        let memory = &shard.io.capacity.limits().memory;
+        let is_urgent = memory.spare_bytes <= 0;
+        self.slices_left = if is_urgent { u32::MAX } else { SLICES_PER_TICK };
+        let may_begin = match self.stage {
+            Stage::Idle => is_urgent || shard.ticks >= self.paused_until,
+            Stage::Moving(..) => false,
+            Stage::Settling(_) => is_urgent && self.still_bytes.is_none(),
+        };
+        if memory.wants_defragmenting && may_begin {
+            self.stage = Stage::Moving(GroupId(u32::from(shard.settings.shard)), DefragmentCursor::START);
+            (self.began_at, self.still_bytes) = (shard.ticks, is_urgent.then_some(held_bytes));
+        }
+    }
+
+    /// Moves one slice, if a pass is under way.
+    #[inline]
+    pub(super) fn turn<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+        if !self.is_moving() || self.slices_left == 0 {
+            return;
+        }
+        let Stage::Moving(group, cursor) = std::mem::take(&mut self.stage) else { return };
+        let next_group = GroupId(group.0 + u32::from(shard.settings.shards));
+        self.stage = match shard.groups.get_mut(group).and_then(|replica| replica.state.defragment(cursor)) {
+            Some(cursor) => Stage::Moving(group, cursor),
+            None if shard.groups.lives_here(next_group) => Stage::Moving(next_group, DefragmentCursor::START),
+            None => {
+                self.paused_until = shard.ticks + PAUSE_FACTOR * (shard.ticks - self.began_at);
+                Stage::Settling(shard.ticks)
+            }
+        };
+        self.slices_left -= 1;
+        shard.io.more_work = true;
+    }
+}

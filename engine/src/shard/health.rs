@@ -1,0 +1,255 @@
+//! Measures the memory and the disk of a shard once per tick, sets its capacity, and reports to its peers and its operator.
+//!
+//! `capacity/memory.rs` and `capacity/disk.rs` do the arithmetic. This part adds what depends on time: a write waits for
+//! memory or space that is being freed, but not for ever.
+//! Invariant: nothing else sets `Io::capacity`.
+
+use ringraft_net::internal::HealthReport;
+use ringraft_raft::NodeId;
+use ringraft_wal::Disk;
+
+use super::board::{NodeBoard, Supply};
+use super::defragment::Defragmenter;
+use super::fitness::Fitness;
+use super::port::ShardPort;
+use super::sizes::{ENTRY_BYTES, GroupSizes};
+use crate::capacity::disk::{DiskLimits, DiskMeasurement};
+use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
+use crate::capacity::{self, Capacity, TickLimits};
+use crate::ports::warnings::{OUTGROWN, SNAPSHOTS};
+
+/// Report intervals for which writes wait for a shard. Then its disk counts as full, or its peers go on without its memory.
+const PATIENCE_REPORTS: u64 = 2;
+
+/// The measurements of a shard, and what it has told.
+#[derive(Debug)]
+pub(super) struct HealthMonitor {
+    pub(super) sizes: GroupSizes,
+    /// The memory of all shards of the node.
+    pub(super) node: MemoryUse,
+    /// The memory of the client connections.
+    pub(super) connection_bytes: u64,
+    /// How far this node's wall clock is ahead of the agreed time.
+    pub(super) clock_off_ms: i64,
+    /// The bytes of the volume that this shard has or may take, and whether a quota bounds them.
+    volume: (Option<u64>, bool),
+    /// The number of applied entries when the groups were measured; `None` if they must be measured again.
+    measured_at: Option<u64>,
+    /// The last ticks at which writes did not wait for the log to shrink, and for memory.
+    log_fitted_at: u64,
+    memory_fitted_at: u64,
+    /// The report for the peers, and the last that they were sent.
+    report: HealthReport,
+    told: HealthReport,
+}
+
+impl Default for HealthMonitor {
+    fn default() -> Self {
+        Self {
+            sizes: GroupSizes::default(),
+            node: MemoryUse::default(),
+            connection_bytes: 0,
+            clock_off_ms: 0,
+            volume: (None, false),
+            measured_at: None,
+            log_fitted_at: 0,
+            memory_fitted_at: 0,
+            report: capacity::UNBOUNDED,
+            told: capacity::UNBOUNDED,
+        }
+    }
+}
+
+/// Whether a report has changed so much that the peers should not wait for the next one.
+fn is_news(told: &HealthReport, now: &HealthReport) -> bool {
+    let has_turned = |bytes: fn(&HealthReport) -> i64| (bytes(told) > 0) != (bytes(now) > 0);
+    has_turned(|report| report.free_memory_bytes)
+        || has_turned(|report| report.free_space_bytes)
+        || told.credit_bytes.abs_diff(now.credit_bytes) > now.credit_bytes / 8
+}
+
+fn is_late<D: Disk>(fitted_at: u64, shard: &ShardPort<'_, D>) -> bool {
+    shard.ticks > fitted_at + shard.settings.reports(PATIENCE_REPORTS)
+}
+
+impl HealthMonitor {
+    /// Makes the next tick measure the groups, although no entry was applied.
+    pub(super) fn forget_sizes(&mut self) {
+        self.measured_at = None;
+    }
+
+    /// After a tick: measures with the node's other shards, and sets the capacity for the next tick.
+    pub(super) fn exchange<D: Disk>(
+        &mut self,
+        board: &mut NodeBoard,
+        request_bytes: usize,
+        (fitness, defragmenter): (&mut Fitness, &mut Defragmenter),
+        shard: &mut ShardPort<'_, D>,
+    ) {
+        self.measure_groups(shard);
+        let log_bytes = self.sizes.entries * ENTRY_BYTES + shard.io.storage.wal.stats().cache_bytes as u64;
+        let own = MemoryUse {
+            cache_bytes: log_bytes + self.connection_bytes,
+            queued_bytes: (request_bytes + shard.io.peers.queued_bytes()) as u64,
+            is_defragmenting: defragmenter.is_moving(),
+            ..self.sizes.memory
+        };
+        self.node = board.share_memory(shard.settings.shard, own);
+        let supply = board.supply();
+        let memory = MemoryLimits::of(&MemoryMeasurement {
+            budget_bytes: supply.memory_budget_bytes,
+            limit_bytes: supply.memory_limit_bytes,
+            resident_bytes: supply.resident_bytes + supply.kernel_bytes,
+            lasting_waste_bytes: defragmenter.lasting_waste_bytes(&self.node, supply, shard),
+            node: self.node,
+        });
+        let mut limits = self.limit_disk(memory, supply, shard);
+        if memory.spare_bytes > 0 || memory.free_bytes <= 0 {
+            self.memory_fitted_at = shard.ticks;
+        }
+        let has_waited_long = is_late(self.memory_fitted_at, shard);
+        if limits.health.free_space_bytes <= 0 || has_waited_long {
+            fitness.on_full();
+        }
+        fitness.describe(&mut limits.health);
+
+        let credit_with = |spare_bytes| match limits.disk.log_must_shrink {
+            true => 0,
+            false => capacity::credit_bytes(&limits.health, spare_bytes, limits.shards),
+        };
+        // A node that is behind, or has made the others wait for long, falls behind rather than hold up their writes.
+        let spare_for_peers = if self.sizes.is_behind || has_waited_long { i64::MAX } else { memory.spare_bytes };
+        self.report = HealthReport { credit_bytes: credit_with(spare_for_peers), ..limits.health };
+        limits.health.credit_bytes = credit_with(memory.spare_bytes);
+        let credits = shard.io.peers.health.all().chain([&limits.health]).map(|report| report.credit_bytes);
+        limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
+        shard.io.capacity = Capacity::new(limits);
+        if is_news(&self.told, &self.report) {
+            self.tell_all(fitness, shard);
+        }
+    }
+
+    fn measure_groups<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
+        let applied = shard.io.metrics.tally.applied;
+        let may_have_changed = self.measured_at.replace(applied) != Some(applied)
+            || shard.settings.is_report_due(shard.ticks)
+            || shard.io.capacity.claimed_bytes() > 0
+            || shard.io.snapshots.taking.is_some()
+            || self.sizes.memory.is_freeing
+            || !self.sizes.starved.is_empty();
+        if may_have_changed {
+            self.sizes = GroupSizes::measure(shard);
+        }
+    }
+
+    /// Measures the disk, and returns the limits without their credits.
+    fn limit_disk<D: Disk>(&mut self, memory: MemoryLimits, supply: &Supply, shard: &ShardPort<'_, D>) -> TickLimits {
+        self.volume = (supply.volume_bytes.get(usize::from(shard.settings.shard)).copied(), supply.is_under_quota);
+        let (storage, log) = (&shard.io.storage, shard.io.storage.wal.stats());
+        let config = storage.wal.config();
+        let disk = DiskLimits::of(&DiskMeasurement {
+            volume_bytes: self.volume.0,
+            snapshot_bytes: self.sizes.newest_bytes,
+            largest_snapshot_bytes: self.sizes.largest_bytes,
+            segment_bytes: config.segment_bytes,
+            files_ready: config.segments_ready,
+            files: log.files,
+        });
+        if !disk.log_must_shrink {
+            self.log_fitted_at = shard.ticks;
+        }
+        let log_bytes = storage.wal.spare_bytes().cast_signed() - disk.log_reserve_bytes;
+        let is_held_by_backup = shard.io.snapshots.is_crowded
+            && shard.groups.iter().any(|group| group.snapshots.are_held_by_backup(storage));
+        let is_at_limit = log.files >= config.segments_max && log.segments <= 1;
+        let is_log_stuck = log.disk_full || is_at_limit || is_held_by_backup || shard.io.warnings.has(SNAPSHOTS);
+        let free_space_bytes = if is_log_stuck && log_bytes <= 0 {
+            disk.free_bytes.min(log_bytes)
+        } else if disk.log_must_shrink && (is_log_stuck || is_late(self.log_fitted_at, shard)) {
+            disk.free_bytes.min(0)
+        } else {
+            disk.free_bytes
+        };
+        let health = HealthReport {
+            memory_bytes: memory.used_bytes,
+            memory_budget_bytes: supply.memory_budget_bytes,
+            free_memory_bytes: memory.free_bytes,
+            free_space_bytes,
+            largest_snapshot_bytes: self.sizes.largest_bytes,
+            ..capacity::UNBOUNDED
+        };
+        let shards = shard.settings.shards;
+        TickLimits { memory, shards, disk, log_bytes, is_log_stuck, is_held_by_backup, health, credit_bytes: 0 }
+    }
+
+    /// Sends this shard's health report to all peers.
+    pub(super) fn tell_all<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+        fitness.describe(&mut self.report);
+        self.told = self.report;
+        for node in shard.io.peers.nodes().collect::<Vec<_>>() {
+            self.tell(node, shard);
+        }
+    }
+
+    pub(super) fn tell<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
+        let unix_ms = shard.io.unix_ms.saturating_add_signed(self.clock_off_ms);
+        shard.io.peers.send_health(node, HealthReport { sent_us: shard.io.now_us, unix_ms, ..self.report });
+    }
+
+    /// Takes a peer's report. One without an echo is answered at once, so that the peer can trust this clock.
+    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
+        shard.io.peers.health.record(from, report);
+        if report.echo_us == 0 && report.sent_us > 0 {
+            self.tell(from, shard);
+        }
+        shard.io.capacity.lower_credit(report.credit_bytes);
+    }
+
+    /// Once a second: tells the operator what is short.
+    pub(super) fn warn<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+        let limits = *shard.io.capacity.limits();
+        if limits.health.free_memory_bytes > 0 {
+            shard.io.warnings.end(OUTGROWN);
+        }
+        if limits.health.free_memory_bytes <= 0 && shard.settings.shard == 0 {
+            shard.io.warnings.state("memory", capacity::out_of_memory(shard.settings.node, &limits.health));
+        } else if is_late(self.memory_fitted_at, shard) {
+            let cause = match limits.memory {
+                _ if self.sizes.is_behind => "replicas that are catching up",
+                MemoryLimits { wants_snapshots: true, .. } => "snapshots of the groups that have shrunk",
+                _ => "requests, connections and the allocator",
+            };
+            shard.io.warnings.state(
+                "waiting for memory",
+                format!("writes that add bytes wait at this node, until {cause} have freed memory"),
+            );
+        }
+        if limits.health.free_space_bytes <= 0 {
+            shard.io.warnings.state("disk space", self.why_full(&limits, shard.io.storage.wal.stats().disk_full));
+        }
+    }
+
+    /// The sentence for the operator of a shard without free space. `was_refused`: the kernel has refused the log.
+    fn why_full(&self, limits: &TickLimits, was_refused: bool) -> String {
+        const RESULT: &str = "It takes no writes that add data until";
+        let (volume_bytes, is_under_quota) = self.volume;
+        let (data, volume) = (self.sizes.state_bytes >> 20, volume_bytes.unwrap_or(0) >> 20);
+        let share = format!("a shard has {volume} MiB of it for {data} MiB of data, its next snapshot and its log");
+        if limits.is_held_by_backup {
+            format!(
+                "the disk is full: a backup still reads an older snapshot, whose space the next one needs. {RESULT} that backup ends"
+            )
+        } else if is_under_quota {
+            format!(
+                "the disk quota of this node's user or group is used up: {share}. {RESULT} you raise the quota or delete keys"
+            )
+        } else if was_refused && limits.disk.free_bytes > 0 && !limits.disk.log_must_shrink {
+            format!(
+                "the disk is full: the kernel gives the log no more space, although {share}. {RESULT} you free some space, \
+                 or raise the disk quota or the limit of open files"
+            )
+        } else {
+            format!("the disk is full: {share}. {RESULT} you free some space or delete keys")
+        }
+    }
+}

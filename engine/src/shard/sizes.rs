@@ -1,0 +1,97 @@
+//! Adds up the sizes of a shard's replicas, in memory and on the disk.
+
+use ringraft_raft::GroupId;
+use ringraft_wal::Disk;
+
+use super::port::ShardPort;
+use crate::capacity::memory::MemoryUse;
+use crate::capacity::rules;
+use crate::group::Group;
+use crate::ports::health::HealthReports;
+
+/// The memory of an entry in the indexes of the log and of the core.
+pub(super) const ENTRY_BYTES: u64 = 32;
+
+/// The sizes of a shard's replicas.
+#[derive(Clone, Debug, Default)]
+pub(super) struct GroupSizes {
+    /// Their memory, without caches and queues.
+    pub(super) memory: MemoryUse,
+    /// The entries that the logs hold, and those of them that a snapshot could replace.
+    pub(super) entries: u64,
+    pub(super) applied_entries: u64,
+    /// The snapshots of the present states.
+    pub(super) state_bytes: u64,
+    /// The same, but each is at least as large as its newest file, or as one that arrives.
+    pub(super) newest_bytes: u64,
+    pub(super) largest_bytes: u64,
+    /// The replicas that wait for memory, or have done so since they were last up to date.
+    pub(super) starved: Vec<GroupId>,
+    /// Some replica does not serve, or is starved.
+    pub(super) is_behind: bool,
+}
+
+/// The size that a replica's group has now; `None` if the replica is behind and no peer has told.
+pub(super) fn present_bytes(group: &Group, reports: &HealthReports) -> Option<u64> {
+    let own_bytes = group.state.machine().data_bytes();
+    // A replica that was created for a move does not count before the group has added it.
+    let is_unused = group.core().last().index == 0 && group.core().leader().is_none();
+    if is_unused || group.has_taken_over() {
+        return Some(own_bytes);
+    }
+    match reports.newest_state(group.id()) {
+        Some(newest) if newest.applied > group.state.last_applied() => {
+            Some(rules::present_bytes(own_bytes, newest.data_bytes))
+        }
+        Some(newest) if newest.applied == group.state.last_applied() => Some(own_bytes),
+        _ => group.state.is_serving().then_some(own_bytes),
+    }
+}
+
+/// How far the replay peak of a replica is above its memory now.
+pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
+    group.state.memory.peak_bytes().saturating_sub(group.footprint().claimed_bytes)
+}
+
+fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
+    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports));
+    let proposed_bytes = if group.has_taken_over() { group.core().uncommitted_bytes() } else { 0 };
+    let replays = !group.state.is_serving() && group.state.last_applied() < group.core().commit_index();
+    MemoryUse {
+        data_bytes: present_bytes.unwrap_or(0),
+        uncertain_bytes: if present_bytes.is_some() { proposed_bytes } else { footprint.claimed_bytes },
+        held_bytes: footprint.held_bytes,
+        promised_bytes: footprint.claimed_bytes - footprint.held_bytes.min(footprint.claimed_bytes) + proposed_bytes,
+        replay_excess_bytes: replay_excess_bytes(group),
+        new_bytes: group.state.memory.new_bytes(),
+        is_freeing: group.snapshots.are_under_way()
+            || group.state.machine().has_leftovers()
+            || (replays && !group.is_starved()),
+        ..MemoryUse::default()
+    }
+}
+
+impl GroupSizes {
+    pub(super) fn measure<D: Disk>(shard: &ShardPort<'_, D>) -> Self {
+        let mut sizes = Self::default();
+        for group in shard.groups.iter() {
+            sizes.memory = sizes.memory + memory_of(group, &shard.io.peers.health);
+            let marks = shard.io.storage.wal.continued_marks(group.id().0);
+            let base_index = marks.first().map_or(0, |mark| mark.index);
+            sizes.entries += group.core().last().index.saturating_sub(base_index);
+            sizes.applied_entries += group.state.last_applied().saturating_sub(base_index);
+
+            let state_bytes = group.state.machine().snapshot_bytes();
+            let next_bytes = state_bytes.max(group.snapshots.incoming_bytes());
+            sizes.state_bytes += state_bytes;
+            sizes.newest_bytes += next_bytes.max(marks.last().map_or(0, |mark| mark.file_bytes));
+            sizes.largest_bytes = sizes.largest_bytes.max(next_bytes);
+
+            if group.is_starved() || group.state.memory.starved_ticks() > 0 {
+                sizes.starved.push(group.id());
+            }
+            sizes.is_behind |= !group.state.is_serving() || group.is_starved();
+        }
+        sizes
+    }
+}

@@ -1,0 +1,174 @@
+//! Finds a way forward for replicas that wait for memory (`group/memory.rs`), and exchanges the sizes of states for that.
+//!
+//! | the replica | what happens after it has waited in vain |
+//! |---|---|
+//! | follows, and the group's present state would fit | it asks the leader for a new snapshot, and skips the log before it |
+//! | follows, and the data does not fit | it stays behind. Only what it had held before this start may pass the budget |
+//! | follows a leader of protocol 7, which takes no such request | the log that it had at this start may pass the budget |
+//! | leads, and another voter is better off | it hands the group over |
+//! | leads, and no other voter can take over | it may pass the budget, so that keys can be read and deleted |
+//!
+//! Invariant: if the present states of all groups fit together, one of the starved replicas can take its own in place of
+//! its old one, or does not wait. So all of them get back.
+
+use ringraft_net::internal::{HealthReport, STANDING_SINCE, StateSize, StateSizes};
+use ringraft_raft::{GroupId, Index, NodeId};
+use ringraft_wal::Disk;
+
+use super::health::HealthMonitor;
+use super::port::ShardPort;
+use super::sizes::present_bytes;
+use crate::capacity::rules;
+use crate::group::Group;
+use crate::group::leadership::LeaderChange;
+use crate::ports::io::Io;
+
+/// Report intervals for which a replica waits before it looks for another way.
+const PATIENCE_REPORTS: u64 = 1;
+/// Report intervals for which a leader tries to hand over.
+const HANDOVER_REPORTS: u64 = 30;
+/// Sizes that have not changed are told again after this many report intervals, because a full link drops frames.
+const REPEAT_REPORTS: u64 = 10;
+/// A node whose replicas have grown by more than this part of its budget is no longer restoring what it had.
+const NEW_PARTS: u64 = 32;
+
+const TOPIC: &str = "catching up";
+
+/// After a tick. `is_defragmenting`: a pass has begun, and its result is not known yet.
+pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shard: &mut ShardPort<'_, D>) {
+    let patience_ticks = shard.settings.reports(PATIENCE_REPORTS);
+    let own = *shard.io.capacity.health();
+    let is_restoring = own.free_memory_bytes <= 0 && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
+    for id in &health.sizes.starved {
+        let Some(group) = shard.groups.get_mut(*id) else { continue };
+        if group.is_starved() && !health.node.is_freeing && !is_defragmenting {
+            group.state.memory.count_starved_tick();
+        }
+        if group.state.memory.starved_ticks() < patience_ticks {
+            continue;
+        }
+        let until = if group.is_leader() {
+            let has_waited_long = group.state.memory.starved_ticks() >= shard.settings.reports(HANDOVER_REPORTS);
+            lead_on(group, has_waited_long, shard.io)
+        } else if group
+            .core()
+            .leader()
+            .and_then(|node| shard.io.peers.protocol(node))
+            .is_some_and(|spoken| spoken < STANDING_SINCE)
+        {
+            group.state.memory.before_start().logged
+        } else if is_restoring {
+            group.state.memory.before_start().held
+        } else {
+            0
+        };
+        group.state.memory.overdraw_until(until);
+        if group.is_starved() && shard.settings.is_report_due(shard.ticks) {
+            warn(group, shard.io);
+        }
+    }
+}
+
+/// Hands the group to a voter that is better off, or returns the entry up to which this leader may pass the budget.
+fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Index {
+    let (reports, core) = (&io.peers.health, group.core());
+    let voters = core.membership().voters();
+    let heard = voters.iter().filter_map(|node| Some((*node, reports.of(*node)?)));
+    let hears_majority = 2 * (heard.clone().count() + 1) > voters.len();
+    // A voter is better off if it is not starved, or else if it has the larger budget.
+    let fortune = |is_starved: bool, report: &HealthReport| {
+        (!is_starved, if report.memory_budget_bytes == 0 { u64::MAX } else { report.memory_budget_bytes })
+    };
+    let able = heard.filter_map(|(node, report)| {
+        let is_starved = reports.state_on(node, group.id()).is_some_and(|state| state.is_starved);
+        let has_log = core.progress().any(|(member, index, ..)| member == node && index >= core.commit_index());
+        let takes_entries = !is_starved && report.free_space_bytes > 0 && !io.peers.standings.lacks_log(node);
+        (has_log || takes_entries).then_some((fortune(is_starved, report), node))
+    });
+    let own = fortune(true, io.capacity.health());
+    let better = able.max().filter(|(best, _)| *best > own && !has_waited_long).map(|(_, node)| node);
+    if rules::leader_may_overdraw(better.is_some()) {
+        return if hears_majority { Index::MAX } else { 0 };
+    }
+    if let Some(node) = better.filter(|_| group.is_starved()) {
+        group.change_leader(LeaderChange::MakeWay(node), io);
+    }
+    0
+}
+
+fn warn<D: Disk>(group: &Group, io: &mut Io<D>) {
+    let GroupId(id) = group.id();
+    if group.is_leader() || io.capacity.health().free_memory_bytes <= 0 {
+        let text = format!(
+            "this node has no memory for the entries of group {id}, and stays behind: delete keys, or give it more memory \
+             (memory_bytes_max)"
+        );
+        io.warnings.state(TOPIC, text);
+        io.warnings.call_operator(TOPIC);
+    } else {
+        io.warnings.state(
+            TOPIC,
+            format!("this node has no memory for older states of group {id}, and waits for a new snapshot"),
+        );
+    }
+}
+
+/// Whether a follower has waited in vain, and could hold the present state of its group in place of its own.
+fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
+    let has_waited = group.state.memory.starved_ticks() >= shard.settings.reports(PATIENCE_REPORTS);
+    if !has_waited || !group.is_starved() || group.snapshots.incoming_bytes() > 0 {
+        return false;
+    }
+    let bytes_max = shard.io.capacity.largest_state_bytes(group.footprint().claimed_bytes);
+    let is_behind = shard
+        .io
+        .peers
+        .health
+        .newest_state(group.id())
+        .is_some_and(|newest| newest.applied > group.state.last_applied());
+    is_behind
+        && rules::wants_snapshot(present_bytes(group, &shard.io.peers.health).is_some_and(|bytes| bytes <= bytes_max))
+}
+
+/// Once a second: tells all peers the states of this shard's replicas, unless they are as `told` before.
+pub(super) fn tell_changes<D: Disk>(told: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
+    let sizes = sizes(shard);
+    let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
+    if sizes != *told || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
+        for node in shard.io.peers.nodes().collect::<Vec<_>>() {
+            shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
+        }
+    }
+    *told = sizes;
+}
+
+/// Tells them to a peer that has a new link.
+pub(super) fn tell_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+    let sizes = sizes(shard);
+    shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
+}
+
+fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
+    let sizes = shard.groups.iter().map(|group| {
+        let is_starved = group.is_starved() || group.state.memory.starved_ticks() > 0;
+        StateSize {
+            applied: group.state.last_applied(),
+            data_bytes: group.state.machine().data_bytes(),
+            group: group.id().0,
+            is_current: group.state.is_serving() && !is_starved,
+            is_starved,
+            wants_snapshot: wants_snapshot(group, shard),
+        }
+    });
+    StateSizes(sizes.collect())
+}
+
+/// Takes the states of a peer's replicas.
+pub(super) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+    for size in sizes.0.iter().filter(|size| size.wants_snapshot) {
+        if let Some(group) = shard.groups.get_mut(GroupId(size.group)).filter(|group| group.is_leader()) {
+            group.snapshots.on_wish(from, group.state.last_applied());
+        }
+    }
+    shard.io.peers.health.record_sizes(from, sizes);
+}

@@ -1,0 +1,109 @@
+//! Moves everything that a store holds to new memory, in slices.
+//!
+//! An allocator can only reuse a page for another size, or return it, when the page is empty. After many deletes each page
+//! keeps a few items. The allocator fills one page at a time, so moving all items packs them, and empties the other pages.
+//! Invariant: no key, hash or size changes. An item that the table moves behind the cursor is left for the next pass.
+
+use std::collections::BTreeSet;
+
+use super::Store;
+
+/// A slice ends after this many bytes. An item counts as at least `ITEM_BYTES_MIN`, for its cache misses.
+const SLICE_BYTES: u64 = 256 << 10;
+const ITEM_BYTES_MIN: u64 = 256;
+/// The keys that a slice moves in a sorted index.
+const SLICE_KEYS: usize = 512;
+
+/// Where a pass over a store goes on.
+#[derive(Debug)]
+pub(crate) enum DefragmentCursor {
+    /// At this place of the table.
+    Items(usize),
+    /// At this part of the table.
+    Parts(usize),
+    /// At this key of the sorted index.
+    Order(Box<[u8]>),
+    /// At this key of the index of expiry times.
+    Due((u64, Box<[u8]>)),
+}
+
+impl DefragmentCursor {
+    pub(crate) const START: Self = Self::Items(0);
+}
+
+impl Store {
+    /// Moves one slice. Returns where to go on; `None` at the end.
+    pub(in super::super) fn defragment(&mut self, cursor: DefragmentCursor) -> Option<DefragmentCursor> {
+        use DefragmentCursor::*;
+        match cursor {
+            Items(place) => Some(self.move_items(place).map_or(Parts(0), Items)),
+            Parts(part) => Some(self.move_parts(part).map_or(Order(Box::default()), Parts)),
+            Order(key) => {
+                let next = self.order.as_mut().and_then(|order| move_keys(&mut order.keys, &key));
+                Some(next.map_or(Due(Default::default()), Order))
+            }
+            Due(key) => move_keys(&mut self.due.keys, &key).map(Due),
+        }
+    }
+
+    fn move_items(&mut self, mut place: usize) -> Option<usize> {
+        let mut bytes = 0;
+        while bytes < SLICE_BYTES {
+            if place >= self.table.places() {
+                return None;
+            }
+            let (item, next) = self.table.at_mut(place);
+            (place, bytes) = (next, bytes + 1);
+            if let Some(item) = item {
+                item.move_to_block(item.bytes.capacity());
+                bytes += (item.bytes.len() as u64).max(ITEM_BYTES_MIN);
+            }
+        }
+        Some(place)
+    }
+
+    fn move_parts(&mut self, mut part: usize) -> Option<usize> {
+        let mut bytes = 0;
+        while bytes < SLICE_BYTES {
+            bytes += self.table.move_part(part)?.max(ITEM_BYTES_MIN);
+            part += 1;
+        }
+        Some(part)
+    }
+}
+
+/// Replaces a run of keys by copies, which renews the nodes of the tree there too. Returns the key after the run.
+fn move_keys<T: Ord + Clone>(keys: &mut BTreeSet<T>, from: &T) -> Option<T> {
+    let mut copies: Vec<T> = keys.range(from..).take(SLICE_KEYS + 1).cloned().collect();
+    let next = if copies.len() > SLICE_KEYS { copies.pop() } else { None };
+    copies.iter().for_each(|key| _ = keys.remove(key));
+    keys.extend(copies);
+    next
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Content;
+    use super::*;
+
+    #[test]
+    fn a_pass_moves_every_item_and_changes_nothing() {
+        let mut store = Store::new();
+        for key in 0..3_000_u32 {
+            store.set(&key.to_le_bytes(), Content { value: &[7; 300], expires_ms: Some(u64::from(key) + 1) }, 1);
+        }
+        while !store.build_order() {}
+        let places = |store: &Store| -> Vec<_> {
+            (0..3_000_u32).map(|key| store.get(&key.to_le_bytes()).unwrap().as_ptr()).collect()
+        };
+        let (before, hash, bytes) = (places(&store), store.hash(), store.data_bytes());
+        let (mut cursor, mut slices) = (Some(DefragmentCursor::START), 0);
+        while let Some(at) = cursor {
+            (cursor, slices) = (store.defragment(at), slices + 1);
+        }
+        assert!((15..30).contains(&slices), "{slices} slices");
+        assert!(places(&store).iter().zip(&before).all(|(now, before)| now != before));
+        assert_eq!((store.recompute_hash(), store.expiring(), store.is_ordered()), (hash, 3_000, true));
+        assert!(store.data_bytes() <= bytes);
+    }
+}

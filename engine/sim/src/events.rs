@@ -55,6 +55,8 @@ pub(crate) enum Event {
     Operator,
     /// The administrator of users and rights takes a step.
     Users,
+    /// The tenant puts or deletes a value.
+    Tenant,
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.

@@ -5,7 +5,7 @@
 //! draw the same faults.
 
 use crate::disk::{BlockDamage, ProcessEnding};
-use crate::plan::{Fault, RunPlan, Shortage};
+use crate::plan::{Fault, RunPlan, Shortage, Tenancy};
 use crate::random::Random;
 
 /// An event in a node that triggers a crash.
@@ -301,9 +301,14 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
             vec![(8_000_000, FaultAction::Change(OperatorTask::Add))]
         }
         Some(Shortage::FilledDisks) => vec![(2_000_000, FaultAction::FullEverywhere { for_us })],
-        _ => Vec::from_iter(
-            plan.resources.away.map(|(node, at_us, down_us)| kill(FaultTarget::Node(node), at_us, down_us)),
-        ),
+        _ => {
+            let Some((node, at_us, down_us)) = plan.resources.away else { return Vec::new() };
+            // A small node that has just returned is asked to lead, with a log that it cannot apply.
+            let groups = (0..plan.groups).filter(|_| matches!(plan.resources.tenancy, Some(Tenancy::Outgrows(_))));
+            let transfers =
+                groups.map(|group| (at_us + down_us + 700_000, FaultAction::Transfer { group, to: node as u64 + 1 }));
+            transfers.chain([kill(FaultTarget::Node(node), at_us, down_us)]).collect()
+        }
     }
 }
 

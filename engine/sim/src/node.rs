@@ -101,6 +101,8 @@ pub(crate) struct SimNode {
     pub(crate) media: Vec<Medium>,
     /// The state of a repair on the disk, by shard.
     pub(crate) repairs: Vec<RepairFolders>,
+    /// By shard: a damaged log that is still kept takes all free space.
+    pub(crate) damaged_log_fills: Vec<bool>,
     pub(crate) trouble: DiskTrouble,
     pub(crate) state: SimNodeState,
     pub(crate) incarnation: u32,
@@ -144,6 +146,8 @@ pub(crate) struct SimNode {
     pub(crate) access: Option<(u64, Vec<u8>)>,
     /// Its process ended because the cluster has removed it.
     pub(crate) removed: bool,
+    /// Its process was started with half its budget.
+    pub(crate) has_lowered_budget: bool,
 }
 
 impl SimNode {
@@ -166,7 +170,9 @@ impl SimNode {
             kept,
             access: None,
             removed: false,
+            has_lowered_budget: false,
             repairs: vec![RepairFolders::None; media.len()],
+            damaged_log_fills: vec![false; media.len()],
             media,
             trouble: DiskTrouble::default(),
             state: SimNodeState::Down,

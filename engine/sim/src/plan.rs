@@ -23,12 +23,14 @@ mod fault;
 mod handicap;
 mod members;
 mod shortage;
+mod tenants;
 
 pub(crate) use calendar::Calendar;
 pub use fault::Fault;
 pub(crate) use handicap::{FarNode, Handicap, Handicapped};
 pub(crate) use members::MembershipChurn;
 pub(crate) use shortage::{Resources, Shortage};
+pub(crate) use tenants::Tenancy;
 
 /// The address clients and peers know a shard by.
 pub(crate) fn address(node: usize, shard: usize) -> String {
@@ -203,6 +205,7 @@ impl RunPlan {
         }
         handicap::draw(&mut plan);
         shortage::draw(&mut plan);
+        tenants::draw(&mut plan);
         plan.calendar = Calendar::draw(seed, plan.nodes, plan.faults_until_us);
         if plan.calendar.jumps() && plan.resources.shortage.is_none() && Random::stream(seed, "locks").chance(600_000) {
             plan.commands_per_million = 300_000;

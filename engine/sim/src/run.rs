@@ -20,7 +20,7 @@ use crate::history::CallOutcome;
 use crate::linearizability;
 use crate::nemesis::{self, FaultAction};
 use crate::node::{Lost, Process};
-use crate::plan::RunPlan;
+use crate::plan::{RunPlan, Tenancy};
 use crate::statistics::Statistics;
 use crate::trace::TraceMode;
 use crate::world::World;
@@ -108,7 +108,12 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     if let Some(handicapped) = world.plan.handicapped {
         world.events.at(handicapped.from_us, Event::Act(FaultAction::Handicap));
     }
-    if world.plan.resources.volume_bytes.is_some() || !world.plan.resources.budget_bytes.is_empty() {
+    let resources = &world.plan.resources;
+    if resources.tenancy.is_some() {
+        world.events.at(500_000, Event::Tenant);
+    }
+    let lacks_memory = !resources.budget_bytes.is_empty() && !matches!(resources.tenancy, Some(Tenancy::Fits(_)));
+    if resources.volume_bytes.is_some() || lacks_memory {
         world.checkers.chronicle.hinder(0, world.plan.faults_until_us);
     }
     if world.plan.members.is_some() {
@@ -134,7 +139,9 @@ fn judge_leaders(world: &mut World) -> Checked {
     let Some(handicapped) = world.plan.handicapped else { return Ok(()) };
     world.run_until(world.now_us() + HAND_OVER_US / 2)?; // a rolling restart may go on
     let deaf_until_us = (0..world.plan.nodes).map(|node| world.checkers.chronicle.deaf_until_us(node));
-    world.run_until(deaf_until_us.fold(world.now_us(), u64::max) + HAND_OVER_US / 2)?;
+    // The last steps of a fault may begin after the others have ended.
+    let hindered_until_us = world.checkers.chronicle.hindered_until_us(world.now_us(), world.now_us());
+    world.run_until(deaf_until_us.chain(hindered_until_us).fold(world.now_us(), u64::max) + HAND_OVER_US / 2)?;
     let (mut leaders, until_us) = (leaders::Leaders::default(), world.now_us() + WATCH_US);
     while world.now_us() < until_us {
         world.run_until(world.now_us() + STEP_US)?;
@@ -152,7 +159,8 @@ fn catch_up(world: &mut World) -> Checked {
         world.switch_strangers_off()?;
         let committed = catch_up::commits(&world.nodes);
         world.run_until(world.now_us() + 1_000_000)?;
-        let Some(reason) = catch_up::who_lags(&world.plan, &world.nodes, &committed) else { return Ok(()) };
+        let lags = catch_up::who_lags(&world.plan, &world.nodes, &committed);
+        let Some(reason) = lags.or_else(|| world.why_tenant_is_not_done()) else { return Ok(()) };
         if world.now_us() >= until_us {
             world.describe_leaders();
             return Err(Violation::new("a replica gets back under load", reason));

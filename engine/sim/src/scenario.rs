@@ -7,7 +7,7 @@
 use crate::checkers::Violation;
 use crate::disk::{BlockDamage, ProcessEnding};
 use crate::nemesis::{Cut, FaultAction, FaultTarget, Hazard, OperatorTask, Trap};
-use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan};
+use crate::plan::{Calendar, FarNode, Handicap, Handicapped, RunPlan, Tenancy};
 use crate::run::{self, RunOutcome};
 use crate::trace::TraceMode;
 
@@ -82,6 +82,19 @@ fn busy(seed: u64) -> RunPlan {
     plan.load.pause_us = 10 * MILLISECOND_US;
     plan.load.outstanding_max = 8;
     plan
+}
+
+/// Only the bytes of its own log make a group take a snapshot.
+fn with_tenant(seed: u64, nodes: usize, tenancy: Tenancy) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, nodes, 1, 4);
+    plan.add_tenant(tenancy);
+    (plan.snapshots.log_entries, plan.snapshots.segments) = (1 << 30, 4_000);
+    plan
+}
+
+fn restarts_of_all() -> Vec<(u64, FaultAction)> {
+    let crash = FaultAction::CrashAll { ending: ProcessEnding::Killed, down_us: 100 * MILLISECOND_US };
+    vec![(7 * SECOND_US, crash), (11 * SECOND_US, crash)]
 }
 
 fn small_cache(seed: u64) -> RunPlan {
@@ -505,6 +518,20 @@ pub const SCENARIOS: &[Scenario] = &[
         |seed| with_handicap(seed, Handicap::Distant, None),
         Vec::new,
         "the messages of all nodes are late",
+    ),
+    scenario(
+        "moved-data",
+        90,
+        |seed| with_tenant(seed, 1, Tenancy::Fits(60)),
+        restarts_of_all,
+        "data that fits moves from group to group, and the only node restarts",
+    ),
+    scenario(
+        "outgrown-follower",
+        50,
+        |seed| with_tenant(seed, 3, Tenancy::Outgrows(2)),
+        Vec::new,
+        "a small node is away while the others outgrow it; then the data shrinks",
     ),
     scenario("damaged-bytes", 60, three, damaged_bytes, "bits flip on the wire"),
 ];

@@ -41,7 +41,7 @@ impl Chronicle {
     }
 
     /// When the hindrances end that touch a period; `None` if there are none.
-    pub(super) fn hindered_until_us(&self, from_us: u64, until_us: u64) -> Option<u64> {
+    pub(crate) fn hindered_until_us(&self, from_us: u64, until_us: u64) -> Option<u64> {
         self.hindrances.iter().filter(|(begin, end)| *begin <= until_us && from_us <= *end).map(|(_, end)| *end).max()
     }
 

@@ -23,6 +23,7 @@
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
 //! | a cluster without room refuses and stays up | `shortage` | every tick, every refusal |
+//! | a node stays within 9/8 of its budget; data that fits is not refused | `memory` | every turn, every start, every refusal |
 //! | a majority serves; stale reads go on without one | `service` | every second |
 //! | a slow, distant, flapping or drained node does not lead | `leaders` | after the faults |
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
@@ -58,6 +59,7 @@ mod log_matching;
 pub(crate) mod log_replay;
 pub(crate) mod losses;
 mod membership;
+pub(crate) mod memory;
 mod promises;
 mod readiness;
 mod repairs;
@@ -159,6 +161,7 @@ pub(crate) struct Checkers {
     repairs: repairs::Repairs,
     pub(crate) chronicle: chronicle::Chronicle,
     service: service::Service,
+    pub(crate) memory: memory::DataSize,
     groups: u32,
     shards: u16,
 }
@@ -182,6 +185,7 @@ impl Checkers {
             repairs: repairs::Repairs::default(),
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
+            memory: memory::DataSize::new(plan.groups, plan.limits),
             groups: plan.groups,
             shards: plan.shards,
         }
@@ -431,6 +435,11 @@ impl Checkers {
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], now_us: u64) -> Checked {
         self.chronicle.look(nodes, now_us);
         self.service.check(plan, nodes, (&self.chronicle, &self.losses), now_us)
+    }
+
+    /// Notes the size of the committed data.
+    pub(crate) fn weigh_data(&mut self, now_us: u64) -> Checked {
+        self.memory.weigh(&self.archive, now_us)
     }
 
     /// Compares the logs of all replicas.

@@ -20,7 +20,7 @@ const ELECTION_TIMEOUTS: u64 = 8;
 pub(super) struct Service {
     /// By group: when it last had a leader that serves.
     led_at_us: BTreeMap<u32, u64>,
-    /// By node and group: the start and the base of the log of a replica that serves.
+    /// By node and group: the start of a replica that serves, and the snapshots that its node has installed.
     serving: BTreeMap<(usize, u32), (Option<u64>, u64)>,
 }
 
@@ -63,12 +63,14 @@ impl Service {
     fn check_stale_reads(&mut self, nodes: &[SimNode], chronicle: &Chronicle) -> Checked {
         let before = std::mem::take(&mut self.serving);
         for (place, node) in nodes.iter().enumerate() {
-            for view in node.process.iter().flat_map(Process::shards).flat_map(Shard::group_views) {
-                // A leader's snapshot moves the base, and the replica may have to load it first.
-                let (key, run) = ((place, view.group), (chronicle.held_since_us(place, view.group), view.base.index));
+            let shards = || node.process.iter().flat_map(Process::shards);
+            // A replica may have to load a leader's snapshot before it serves again.
+            let installed: u64 = shards().map(Shard::snapshots_installed).sum();
+            for view in shards().flat_map(Shard::group_views) {
+                let (key, run) = ((place, view.group), (chronicle.held_since_us(place, view.group), installed));
                 if view.serving {
                     self.serving.insert(key, run);
-                } else if run.0.is_some() && run.1 > 0 && before.get(&key) == Some(&run) {
+                } else if run.0.is_some() && view.base.index > 0 && before.get(&key) == Some(&run) {
                     let seen = format!("group {} on node {} has stopped to serve", view.group, place + 1);
                     return Err(Violation::new("stale reads go on", seen));
                 }

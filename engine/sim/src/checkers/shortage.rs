@@ -2,12 +2,12 @@
 //!
 //! | shortage | property |
 //! |---|---|
-//! | memory | no node's data passes the limit at which its process would be killed; no group moves to a node too small for it |
+//! | memory | a group holds no more than its smallest voter; no group moves to a node too small for it |
 //! | any room | no read and no delete is refused for want of room |
 //! | a small volume | no write is refused; the node itself never fills the volume |
 
 use ringraft_engine::shard::Shard;
-use ringraft_net::wire::Operation;
+use ringraft_net::wire::{OUT_OF_MEMORY, Operation};
 use ringraft_raft::{NodeId, Role};
 
 use super::{Checked, Violation};
@@ -42,7 +42,9 @@ pub(crate) fn refused(plan: &RunPlan, operations: &[Operation], message: &str) -
         operations.iter().all(|operation| matches!(operation, Operation::Get { .. } | Operation::Delete { .. }));
     match plan.resources.shortage {
         Some(Shortage::SmallVolume) => Err(Violation::new("a small state never fills its volume", message)),
-        Some(_) if frees => Err(Violation::new("reads and deletes go on", format!("{operations:?}: {message}"))),
+        shortage if frees && (shortage.is_some() || message.contains(OUT_OF_MEMORY)) => {
+            Err(Violation::new("reads and deletes go on", format!("{operations:?}: {message}")))
+        }
         _ => Ok(()),
     }
 }

@@ -1,6 +1,7 @@
 //! A leader whose disk makes no progress steps down, so that another replica can lead (etcd #15247).
 //!
-//! Time is measured in the node's own ticks, so pauses of the process do not count.
+//! Time is measured in the node's own ticks, so pauses of the process do not count. A disk that answers that it is full does
+//! not stand still: its leader serves reads, and hands over when it refuses a write.
 
 use ringraft_engine::shard::Shard;
 use ringraft_raft::Role;
@@ -33,7 +34,7 @@ impl StalledLeader {
     pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
         let cursors = machine.log_cursors();
         let (durable, ticks) = &mut self.waited[node][shard];
-        let moves = cursors.durable != *durable || cursors.submitted == cursors.durable;
+        let moves = cursors.durable != *durable || cursors.submitted == cursors.durable || machine.waits_for_space();
         *durable = cursors.durable;
         *ticks = if moves { 0 } else { *ticks + 1 };
         if *ticks <= self.ticks_max {

@@ -233,9 +233,9 @@ impl Medium {
                 self.is_flushed(*file, first..first + length / self.config.block_bytes);
                 Ok(Done::Written)
             }
-            (DiskOperation::Write { file, .. }, _) => {
+            (DiskOperation::Write { file, .. }, verdict) => {
                 self.survive(&operation, ProcessEnding::PowerLost, random);
-                failed("write", *file)
+                if verdict == DiskVerdict::NoSpace { Err(DiskError::NoSpace) } else { failed("write", *file) }
             }
             (DiskOperation::Read { file, offset, length, .. }, DiskVerdict::Sound) => {
                 Ok(Done::Read(Buffer(self.read(*file, *offset, *length))))
@@ -398,6 +398,16 @@ impl Medium {
     /// Prepares recovery like the production disk: reads `wal.meta`, checks the files, creates the first segments.
     /// `steps` is the number of segments that may be created before the process crashes; `None` means no crash.
     pub(crate) fn open(&mut self, space_segments: u32, steps: Option<u32>) -> Result<(), OpenError> {
+        self.open_with(true, space_segments, steps)
+    }
+
+    /// Without `needs_segments`, a log opens although the disk has no space for its first segments.
+    pub(crate) fn open_with(
+        &mut self,
+        needs_segments: bool,
+        space_segments: u32,
+        steps: Option<u32>,
+    ) -> Result<(), OpenError> {
         let count = match self.meta {
             MetaFile::Counts(count) => count,
             MetaFile::Damaged => return Err(OpenError::Refused(RecoveryError::Meta)),
@@ -426,7 +436,10 @@ impl Medium {
         for number in count..made {
             if number >= space_segments {
                 self.leave_uncounted(number, 0);
-                return Err(OpenError::NoSpace);
+                if needs_segments {
+                    return Err(OpenError::NoSpace);
+                }
+                break;
             }
             self.create(number);
         }

@@ -4,7 +4,7 @@
 //! tight memory or small volumes on top of their faults. Every shortage ends with the faults.
 //! This part draws last and from its own stream, so it does not affect the other seeds.
 
-use super::{MILLISECOND_US, RunPlan, SECOND_US};
+use super::{MILLISECOND_US, RunPlan, SECOND_US, Tenancy};
 use crate::random::Random;
 
 /// The budget of a node that is squeezed. Its resident memory is drawn around the limits that follow from it.
@@ -27,12 +27,17 @@ pub(crate) enum Shortage {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Resources {
     pub(crate) shortage: Option<Shortage>,
+    pub(crate) tenancy: Option<Tenancy>,
     /// The memory budget of each node; empty if they have none.
     pub(crate) budget_bytes: Vec<u64>,
     /// Something else in each process takes memory now and then.
-    is_squeezed: bool,
+    pub(super) is_squeezed: bool,
     /// The volume of each shard.
     pub(crate) volume_bytes: Option<u64>,
+    /// The files of the logs share their blocks with a copy, so a full disk refuses to overwrite them.
+    pub(crate) is_copied: bool,
+    /// A volume has no space for a new log beside a damaged one.
+    pub(crate) has_one_log: bool,
     /// A node that is killed, when, and for how long.
     pub(crate) away: Option<(usize, u64, u64)>,
 }
@@ -84,6 +89,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
             }
             plan.resources.volume_bytes =
                 random.chance(200_000).then(|| random.between(5, 30) * plan.wal.segment_bytes);
+            (plan.resources.is_copied, plan.resources.has_one_log) = (random.chance(400_000), random.chance(400_000));
             return;
         }
     };

@@ -250,11 +250,13 @@ impl World {
             if lacks_room {
                 self.statistics.refused_for_room += 1;
                 shortage::refused(&self.plan, &call.operations, &error)?;
+                self.checkers.memory.refused(&self.plan, &error, call.invoked)?;
             }
             match &outcome {
                 CallOutcome::Done { results, .. } => {
                     self.statistics.done += 1;
                     place.generator.learn(&call.operations, results);
+                    self.tenant.on_done(&call.operations);
                 }
                 CallOutcome::Failed => self.statistics.failed += 1,
                 CallOutcome::Unknown => self.statistics.unknown += 1,

@@ -9,7 +9,7 @@ use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::shutdown::End;
 
 use super::World;
-use crate::checkers::{Checked, Violation, shortage};
+use crate::checkers::{Checked, Violation, memory, shortage};
 use crate::disk::{DiskVerdict, OperationKind, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::Trap;
@@ -124,6 +124,9 @@ impl World {
     /// Runs the checkers on a shard.
     pub(crate) fn observe(&mut self, node: usize, shard: usize) -> Checked {
         let seen = self.checkers.observe(node, shard, &self.nodes, self.events.now_us())?;
+        if let Some(allowance) = self.allowance(node) {
+            memory::check(node, &self.nodes[node], allowance)?;
+        }
         self.statistics.elections += u64::from(seen.elected);
         if seen.elected {
             self.note(format_args!("n{} shard {shard} leads {}", node + 1, seen.text));
@@ -189,7 +192,7 @@ impl World {
             }
             return Ok(());
         }
-        let mut verdict = self.verdict(node, kind);
+        let mut verdict = self.verdict(node, shard, kind);
         if let Some(Err(files)) = self.volume_bytes().map(|bytes| self.nodes[node].media[shard].fits(operation, bytes))
         {
             let (incarnation, receives) =
@@ -231,12 +234,14 @@ impl World {
     }
 
     /// Decides an operation's result from the disk's current faults.
-    fn verdict(&mut self, node: usize, kind: OperationKind) -> DiskVerdict {
+    fn verdict(&mut self, node: usize, shard: usize, kind: OperationKind) -> DiskVerdict {
+        let is_full = self.nodes[node].trouble.full || self.nodes[node].damaged_log_fills[shard];
         let trouble = &mut self.nodes[node].trouble;
         let failing = match kind {
+            OperationKind::Write if trouble.full && self.plan.resources.is_copied => return DiskVerdict::NoSpace,
             OperationKind::Write => &mut trouble.failing_writes,
             OperationKind::Read | OperationKind::SnapshotRead => &mut trouble.failing_reads,
-            OperationKind::Create | OperationKind::SnapshotWrite if trouble.full => return DiskVerdict::NoSpace,
+            OperationKind::Create | OperationKind::SnapshotWrite if is_full => return DiskVerdict::NoSpace,
             OperationKind::Create => &mut trouble.failing_creates,
             OperationKind::SnapshotWrite | OperationKind::SnapshotChange => &mut trouble.failing_snapshot_writes,
         };

@@ -24,6 +24,7 @@ mod process;
 mod repair;
 mod settle;
 mod sockets;
+mod tenant;
 mod users;
 
 use std::collections::BTreeMap;
@@ -32,6 +33,7 @@ use std::sync::Arc;
 use self::client::SimClient;
 use self::commands::Commands;
 use self::operator::Operator;
+use self::tenant::Tenant;
 use self::users::AccessAdmin;
 use crate::checkers::{Checked, Checkers};
 use crate::disk::Medium;
@@ -87,6 +89,7 @@ pub(crate) struct World {
     pub(crate) checkers: Checkers,
     pub(crate) operator: Operator,
     pub(crate) users: AccessAdmin,
+    tenant: Tenant,
     pub(crate) streams: Streams,
     pub(crate) active_faults: ActiveFaults,
     pub(crate) statistics: Statistics,
@@ -123,6 +126,7 @@ impl World {
             checkers: Checkers::new(&plan, &topology),
             operator: Operator::new(&plan),
             users: AccessAdmin::new(&plan),
+            tenant: Tenant::default(),
             streams: Streams {
                 disk: Random::stream(seed, "disk"),
                 host: Random::stream(seed, "host"),
@@ -206,6 +210,7 @@ impl World {
                 self.change_users();
                 Ok(())
             }
+            Event::Tenant => self.tenant_step(),
             Event::Act(action) => self.act(action),
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => {

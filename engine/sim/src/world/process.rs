@@ -16,7 +16,7 @@ use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::shutdown::End;
 use ringraft_engine::shard::{Shard, ShardSettings};
-use ringraft_engine::snapshot::{FileLoader, load_newest};
+use ringraft_engine::snapshot::{FileLoader, load_within};
 use ringraft_raft::{Config, NodeId};
 
 use super::World;
@@ -133,6 +133,8 @@ impl World {
     fn give_up_log(&mut self, node: usize, shard: usize) {
         let place = &mut self.nodes[node];
         place.media[shard].wipe();
+        place.damaged_log_fills[shard] |=
+            self.plan.resources.has_one_log && place.repairs[shard] != RepairFolders::GivenUp;
         place.repairs[shard] = RepairFolders::GivenUp;
         self.checkers.log_is_given_up(node, shard, &place.kept);
     }
@@ -142,6 +144,7 @@ impl World {
         let place = &mut self.nodes[node];
         place.makes_logs = !std::mem::replace(&mut place.has_identity, true) || creation_goes_on(place.being_made);
         place.trip(Trap::Opening);
+        place.has_lowered_budget = self.plan.lowers_budget(node, self.events.now_us());
         if place.is_tripped() {
             let steps = self.streams.crash.below(4) as u32;
             for medium in &mut self.nodes[node].media {
@@ -187,10 +190,13 @@ impl World {
 
     fn open_shard(&mut self, node: usize, shard: usize) -> Result<Result<SimHost, OpenError>, Violation> {
         let settings = self.settings(node, shard);
+        let share_bytes = self.allowance(node).unwrap_or_default().budget_bytes / u64::from(self.plan.shards);
         let place = &mut self.nodes[node];
-        let space = if place.trouble.full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
+        let is_full = place.trouble.full || place.damaged_log_fills[shard];
+        let space = if is_full { place.media[shard].file_count() } else { SPACE_SEGMENTS };
         let medium = &mut place.media[shard];
-        let opened = medium.open(space, None).and_then(|()| medium.recover().map_err(OpenError::Refused));
+        let opened =
+            medium.open_with(place.being_made, space, None).and_then(|()| medium.recover().map_err(OpenError::Refused));
         let recovered = match opened {
             Ok(recovered) => recovered,
             Err(error) => return Ok(Err(error)),
@@ -198,10 +204,11 @@ impl World {
         let (config, limits) = (medium.config().clone(), self.plan.limits);
         let read =
             |name, loader: &mut FileLoader| loader.push(medium.snapshot(name)).map_err(|error| error.to_string());
-        let loaded = match load_newest(&recovered, settings.live.snapshots.identity, limits, read, |_, _| {}) {
-            Ok(loaded) => loaded,
-            Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
-        };
+        let loaded =
+            match load_within(share_bytes, &recovered, settings.live.snapshots.identity, limits, read, |_, _| {}) {
+                Ok(loaded) => loaded,
+                Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
+            };
         let restored = match place.repairs[shard] {
             RepairFolders::GivenUp => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
             _ => Shard::restore(settings, config, recovered, loaded, SimDisk::default()),
@@ -258,10 +265,11 @@ impl World {
     /// Exchanges state between a shard and its node's board, and executes the resulting commands.
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
         let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.plan.resident_bytes(node, self.now_us()));
-        let budget_bytes = self.plan.resources.budget_bytes.get(node).filter(|_| !self.active_faults.over);
+        let allowance = self.allowance(node).unwrap_or_default();
         let Some((host, board)) = self.nodes[node].host_and_board(shard) else { return Ok(()) };
         let supply = board.supply_mut();
-        (supply.memory_budget_bytes, supply.resident_bytes) = (budget_bytes.copied().unwrap_or(0), resident_bytes);
+        (supply.memory_budget_bytes, supply.resident_bytes) = (allowance.budget_bytes, resident_bytes);
+        supply.memory_limit_bytes = allowance.limit_bytes;
         supply.volume_bytes = volume_bytes.map_or_else(Vec::new, |bytes| vec![bytes; usize::from(self.plan.shards)]);
         host.server.exchange(board);
         self.statistics.topologies = self.statistics.topologies.max(board.topology().epoch());

@@ -94,7 +94,14 @@ impl World {
                 self.checkers.log_is_replaced(node, incarnation, shard, medium, &nodes)?;
                 RepairFolders::Replaced
             }
-            Some(RepairStep::DiscardDamaged) => RepairFolders::None,
+            Some(RepairStep::DiscardDamaged) => {
+                self.nodes[node].damaged_log_fills[shard] = false;
+                RepairFolders::None
+            }
+            Some(RepairStep::FreeSpace) => {
+                self.nodes[node].damaged_log_fills[shard] = false;
+                return Ok(());
+            }
             Some(other) => {
                 return Err(Violation::new(
                     "one damaged node heals",

@@ -1,0 +1,99 @@
+//! No node takes more than 9/8 of its budget, nor would its next start, and data that fits can be written to.
+//!
+//! The size of the data comes from a replay of the committed entries, which no node has. That the data is served, and that
+//! every replica gets back within its budget, is checked by `service.rs`, `catch_up.rs` and the probes in the end.
+
+use ringraft_engine::limits::Limits;
+use ringraft_engine::shard::Shard;
+use ringraft_engine::state_machine::StateMachine;
+use ringraft_net::wire::OUT_OF_MEMORY;
+use ringraft_raft::GroupId;
+
+use super::archive::Archive;
+use super::{Checked, Violation};
+use crate::node::{Process, SimNode};
+use crate::plan::{RunPlan, Tenancy};
+
+/// A node that is cut off or paused may go by sizes that are this old.
+const STALE_US: u64 = 10_000_000;
+
+/// The memory that a machine gives its node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Allowance {
+    pub(crate) budget_bytes: u64,
+    /// The kernel kills the process here; 0 if it never does.
+    pub(crate) limit_bytes: u64,
+    /// The node has held more than this budget, and may hold that again.
+    pub(crate) is_lowered: bool,
+}
+
+/// Checks a node after a start, a tick or a turn of one of its shards.
+pub(crate) fn check(place: usize, node: &SimNode, allowance: Allowance) -> Checked {
+    let bytes: u64 = node.process.iter().flat_map(Process::shards).map(Shard::state_memory_bytes).sum();
+    let bytes_max = if allowance.is_lowered { allowance.limit_bytes } else { allowance.budget_bytes / 8 * 9 };
+    if bytes <= bytes_max {
+        return Ok(());
+    }
+    let seen = format!("node {} holds {bytes} bytes with {allowance:?}", place + 1);
+    Err(Violation::new("no node runs out of memory", seen))
+}
+
+/// The true size of the data.
+#[derive(Debug)]
+pub(crate) struct DataSize {
+    machines: Vec<StateMachine>,
+    /// The time and the memory of all groups then.
+    sizes: Vec<(u64, u64)>,
+    /// By group: its memory after each entry.
+    by_index: Vec<Vec<u64>>,
+}
+
+impl DataSize {
+    pub(super) fn new(groups: u32, limits: Limits) -> Self {
+        let machines = (0..groups).map(|group| StateMachine::new(GroupId(group), limits)).collect();
+        Self { machines, sizes: Vec::new(), by_index: vec![vec![0]; groups as usize] }
+    }
+
+    /// Applies what was committed since the last call, and notes the size.
+    pub(super) fn weigh(&mut self, archive: &Archive, now_us: u64) -> Checked {
+        for (group, machine) in (0..).zip(&mut self.machines) {
+            while let Some(entry) = archive.get(group, machine.last_applied() + 1) {
+                let applied = machine.apply_entry(machine.last_applied() + 1, entry.term, entry.payload(), |_, _| {});
+                applied.map_err(|error| Violation::new("the log can be applied", format!("group {group}: {error}")))?;
+                self.by_index[group as usize].push(machine.memory_bytes());
+            }
+        }
+        self.sizes.push((now_us, self.machines.iter().map(StateMachine::memory_bytes).sum()));
+        Ok(())
+    }
+
+    /// Checks that the replicas of a node which serve would fit together, each with its largest size since its snapshot.
+    pub(crate) fn check_replay(&self, place: usize, node: &SimNode, allowance: Allowance) -> Checked {
+        let groups = node.process.iter().flat_map(Process::shards).flat_map(|shard| shard.status().groups);
+        let peaks = groups.filter(|group| group.serving).filter_map(|group| {
+            let sizes = self.by_index[group.group as usize].iter().take(group.last_applied as usize + 1);
+            sizes.skip(group.snapshot_index as usize).max()
+        });
+        let bytes: u64 = peaks.sum();
+        if allowance.is_lowered || bytes <= allowance.budget_bytes / 8 * 9 {
+            return Ok(());
+        }
+        let seen = format!("a start of node {} would pass through {bytes} bytes, with {allowance:?}", place + 1);
+        Err(Violation::new("a start needs no more than the budget", seen))
+    }
+
+    /// Checks a call that was made at `invoked_us`, and refused with this message.
+    pub(crate) fn refused(&self, plan: &RunPlan, message: &str, invoked_us: u64) -> Checked {
+        let Some(tenancy) = plan.resources.tenancy.filter(|_| message.contains(OUT_OF_MEMORY)) else { return Ok(()) };
+        let least_bytes = plan.resources.budget_bytes.iter().copied().min().unwrap_or(0);
+        let budget_bytes = if matches!(tenancy, Tenancy::Lowered(_)) { least_bytes / 2 } else { least_bytes };
+        let recent = self.sizes.iter().filter(|(at_us, _)| at_us + STALE_US >= invoked_us);
+        match recent.map(|(_, bytes)| *bytes).max() {
+            Some(bytes) if bytes < budget_bytes / 2 => {
+                let seen = format!("the data has had at most {bytes} bytes, the budget is {budget_bytes}: {message}");
+                Err(Violation::new("data that fits can be written to", seen))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! The tenant of `plan/tenants.rs`, and the memory that the machines give their nodes.
+//!
+//! The tenant uses the client that probes in the end. Invariant: it forgets a key only when a delete of it was done.
+
+use std::collections::BTreeSet;
+
+use ringraft_net::slots;
+use ringraft_net::wire::Operation;
+
+use super::World;
+use super::load::Freshness;
+use crate::checkers::Checked;
+use crate::checkers::memory::Allowance;
+use crate::events::Event;
+use crate::plan::Tenancy;
+
+/// With its key, a value fills a block of 8 KiB.
+const VALUE_BYTES: u64 = 8_000;
+const STEP_US: u64 = 10_000;
+/// After the faults it writes no faster than the slowest disk can follow.
+const CALM_STEP_US: u64 = 30_000;
+const REPLAY_CHECK_US: u64 = 50 * STEP_US;
+const OPEN_MAX: usize = 3;
+
+/// What the tenant has written.
+#[derive(Debug, Default)]
+pub(crate) struct Tenant {
+    /// The number of the tag that it fills, and the values that it has put there.
+    tag: u64,
+    puts: u64,
+    /// The keys that may exist.
+    keys: BTreeSet<Vec<u8>>,
+    steps: usize,
+    /// After the faults a node was lost, so the small one is needed, and has got more memory.
+    is_small_node_enlarged: bool,
+}
+
+impl Tenant {
+    pub(crate) fn on_done(&mut self, operations: &[Operation]) {
+        if let [Operation::Delete { key }] = operations {
+            self.keys.remove(key);
+        }
+    }
+
+    /// Deletes an old value if it has `count` of them, and else puts a new one.
+    fn next(&mut self, count: u64, groups: u32) -> Operation {
+        if self.puts >= count {
+            (self.tag, self.puts) = (self.tag + 1, 0);
+        }
+        self.steps += 1;
+        if self.keys.len() as u64 >= count {
+            // Several of the oldest in turn, because the delete of the first may be on its way.
+            let key = self.keys.iter().take(OPEN_MAX).cycle().nth(self.steps % OPEN_MAX);
+            return Operation::Delete { key: key.cloned().unwrap_or_default() };
+        }
+        let keys = (0..).map(|salt| format!("{:04}.{:03}{{m{salt}}}", self.tag, self.puts).into_bytes());
+        let mut keys = keys.filter(|key| u64::from(slots::group_of_key(key, groups)) == self.tag % u64::from(groups));
+        let key = keys.next().unwrap_or_default();
+        let mut value = key.clone();
+        value.resize(VALUE_BYTES as usize, b'_');
+        self.puts += 1;
+        self.keys.insert(key.clone());
+        Operation::Put { key, value }
+    }
+}
+
+impl World {
+    pub(crate) fn tenant_step(&mut self) -> Checked {
+        if !self.clients_active {
+            return Ok(());
+        }
+        let (now_us, client) = (self.now_us(), self.plan.load.clients);
+        self.events.after(if self.active_faults.over { CALM_STEP_US } else { STEP_US }, Event::Tenant);
+        self.tenant.is_small_node_enlarged |=
+            self.active_faults.over && self.nodes.iter().any(|node| node.lost.is_some());
+        self.checkers.weigh_data(now_us)?;
+        if now_us.is_multiple_of(REPLAY_CHECK_US) {
+            for (place, node) in self.nodes.iter().enumerate() {
+                self.allowance(place)
+                    .map_or(Ok(()), |allowance| self.checkers.memory.check_replay(place, node, allowance))?;
+            }
+        }
+        if self.clients[client].open.len() >= OPEN_MAX {
+            return Ok(());
+        }
+        let operation = self.tenant.next(self.plan.tenant_bytes(now_us) / VALUE_BYTES, self.plan.groups);
+        self.submit(client, vec![operation], Freshness::LINEARIZABLE, None)
+    }
+
+    /// Why the load must go on: the tenant has not deleted what it had too much.
+    pub(crate) fn why_tenant_is_not_done(&self) -> Option<String> {
+        let (count, wanted) = (self.tenant.keys.len() as u64, self.plan.tenant_bytes(self.now_us()) / VALUE_BYTES);
+        (count > wanted).then(|| format!("the tenant has {count} values, and cannot get down to {wanted}"))
+    }
+
+    /// The memory of a node now; `None` if it has no budget. A budget that the data may exceed ends with the faults, but a
+    /// small node stays small while no other is lost.
+    pub(crate) fn allowance(&self, node: usize) -> Option<Allowance> {
+        let (resources, is_over) = (&self.plan.resources, self.active_faults.over);
+        let mut budget_bytes = *resources.budget_bytes.get(node)?;
+        match resources.tenancy {
+            None if is_over => return None,
+            Some(Tenancy::Outgrows(_)) if self.tenant.is_small_node_enlarged => return None,
+            _ => {}
+        }
+        let is_lowered = self.nodes[node].has_lowered_budget && !is_over;
+        budget_bytes /= if is_lowered { 2 } else { 1 };
+        // Every other seed has large machines, so that only the budget holds the nodes.
+        let is_tight = is_lowered || self.plan.seed % 2 == 1;
+        Some(Allowance { budget_bytes, limit_bytes: if is_tight { budget_bytes / 4 * 5 } else { 0 }, is_lowered })
+    }
+}

@@ -1,19 +1,15 @@
-//! Data folders that a node must refuse, and a disk that fills up: clear errors, nothing lost.
+//! Data folders that a node must refuse: clear errors, nothing lost.
 
 use std::fs::{self, File};
-use std::io::Write as _;
+
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use ringraft_net::wire::{Operation, Outcome, Request};
-use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
-use ringraft_tools::{ports, status};
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+use ringraft_tools::ports;
 
 use crate::client::Session;
 use crate::harness::{START_PATIENCE, TestCluster, binary, eventually, folder, place, ringraft_within, shape};
-use crate::raw::RawConnection;
 
 const CLUSTER_ID: &str = "000102030405060708090a0b0c0d0e0f";
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -29,8 +25,8 @@ fn start_on(data: &Path, further: &[&str]) -> (Option<i32>, String) {
 }
 
 /// A mounted file system, unmounted when the test ends.
-struct Mounted {
-    at: PathBuf,
+pub(crate) struct Mounted {
+    pub(crate) at: PathBuf,
 }
 
 impl Mounted {
@@ -44,10 +40,16 @@ impl Mounted {
 
     /// A new ext4 in a file.
     fn image(folder: &Path, bytes: u64, option: &str) -> Self {
+        Self::image_of("ext4", folder, bytes, option)
+    }
+
+    /// A new file system of this type in a file. An XFS needs 300 MiB.
+    pub(crate) fn image_of(file_system: &str, folder: &Path, bytes: u64, option: &str) -> Self {
         let image = folder.join("image");
         File::create(&image).and_then(|file| file.set_len(bytes)).expect("an image file");
-        let made = Command::new("mkfs.ext4").args(["-q", "-F", "-m", "0"]).arg(&image).status();
-        assert!(made.expect("mkfs.ext4 runs").success());
+        let options: &[&str] = if file_system == "ext4" { &["-q", "-F", "-m", "0"] } else { &["-q"] };
+        let made = Command::new(format!("mkfs.{file_system}")).args(options).arg(&image).status();
+        assert!(made.expect("mkfs runs").success());
         Self::new(&folder.join("mounted"), &["-o", &format!("loop{option}"), &image.to_string_lossy()])
     }
 }
@@ -215,125 +217,4 @@ fn expect_refusal(cluster: &mut TestCluster, reason: &str) {
     let ended = eventually(PATIENCE, || cluster.exit_status(1));
     assert_eq!(ended.and_then(|status| status.code()), Some(65), "{}", cluster.log_tail(1));
     assert!(cluster.log_tail(1).contains(reason), "{reason}: {}", cluster.log_tail(1));
-}
-
-const VALUE_BYTES: usize = 64 << 10;
-const FILLER_BYTES: u64 = 48 << 20;
-
-#[test]
-#[ignore = "needs root, to mount a file system"]
-fn a_full_disk_refuses_writes_and_resumes_when_there_is_space() {
-    let _one = place();
-    let folder = folder();
-    let mounted = Mounted::image(folder.path(), 176 << 20, "");
-    let filler = mounted.at.join("filler");
-    fs::write(&filler, vec![1; FILLER_BYTES as usize]).expect("a filler");
-    let mut cluster =
-        LocalCluster::create(&mounted.at.join("cluster"), binary(), Lifetime::Tied, &shape(1)).expect("a cluster");
-    cluster.start().expect("it starts");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves");
-    let address = cluster.file().endpoints()[0].clone();
-    let (mut connection, _) = RawConnection::open(&address).expect("a connection");
-    connection.set_patience(PATIENCE).expect("a socket");
-    let (written, refusal) = write_until_refused(&mut connection, &cluster);
-    println!("{written} values of {VALUE_BYTES} bytes, then: {refusal}");
-    assert!(written > 100 && refusal.contains("full"), "{written} values, then {refusal}");
-    assert_written(&address, written);
-    let wal = status::shard(&address).expect("its status").rest["wal"].clone();
-    assert_eq!(wal["full"], true, "{wal}");
-    fs::remove_file(&filler).expect("the filler goes");
-    let resumed = eventually(PATIENCE, || put_one(&mut connection, written).is_ok().then_some(()));
-    assert!(resumed.is_some(), "writes do not resume by themselves: {:?}", put_one(&mut connection, written));
-    cluster.kill(1).expect("it is killed");
-    cluster.start().expect("it starts again");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves again");
-    assert_written(&address, written + 1);
-}
-
-#[test]
-fn a_node_that_may_open_no_more_files_refuses_writes_and_resumes() {
-    let mut cluster = TestCluster::start(&shape(1));
-    let (mut connection, _) = RawConnection::open(&cluster.address(1)).expect("a connection");
-    connection.set_patience(PATIENCE).expect("a socket");
-    put_one(&mut connection, 0).expect("there is room");
-    let pid = cluster.running_pid(1).expect("it runs");
-    let open = fs::read_dir(format!("/proc/{pid}/fd")).expect("its files").count() as u64;
-    let process = Pid::from_raw(pid as i32);
-    let before = getrlimit(Resource::Nofile);
-    prlimit(process, Resource::Nofile, Rlimit { current: Some(open), maximum: before.maximum }).expect("a limit");
-    let (written, refusal) = write_until_refused(&mut connection, &cluster);
-    assert!(written > 100 && refusal.contains("no more files"), "{written} values, then {refusal}");
-    prlimit(process, Resource::Nofile, before).expect("the limit that was");
-    let resumed = eventually(PATIENCE, || put_one(&mut connection, written).is_ok().then_some(()));
-    assert!(resumed.is_some(), "writes do not resume by themselves: {:?}", put_one(&mut connection, written));
-    cluster.kill(1).expect("it is killed");
-    cluster.start().expect("it starts again");
-    cluster.serve();
-    assert_written(&cluster.address(1), written + 1);
-}
-
-#[test]
-#[ignore = "needs root, to mount a file system"]
-fn a_node_starts_again_on_a_full_disk() {
-    let _one = place();
-    let folder = folder();
-    let mounted = Mounted::image(folder.path(), 320 << 20, "");
-    let mut cluster =
-        LocalCluster::create(&mounted.at.join("cluster"), binary(), Lifetime::Tied, &shape(1)).expect("a cluster");
-    cluster.start().expect("it starts");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves");
-    let address = cluster.file().endpoints()[0].clone();
-    let (mut connection, _) = RawConnection::open(&address).expect("a connection");
-    (0..5).for_each(|number| put_one(&mut connection, number).expect("there is room"));
-    cluster.kill(1).expect("it is killed");
-    let filler = File::create(mounted.at.join("filler")).expect("a filler");
-    let (block, mut bytes) = ([1; 4096], 0);
-    while (&filler).write_all(&block).is_ok() {
-        bytes += block.len() as u64;
-    }
-    filler.set_len(bytes - (64 << 10)).expect("room for small files, not for a measurement");
-    cluster.start().expect("it starts again");
-    cluster.wait_until_serving(START_PATIENCE).expect("it serves again");
-    assert!(cluster.log_tail(1).contains("flushes are not measured"), "{}", cluster.log_tail(1));
-    assert_written(&address, 5);
-}
-
-fn value_of(number: u64) -> Vec<u8> {
-    let mut value = vec![(number % 251) as u8; VALUE_BYTES];
-    value[..8].copy_from_slice(&number.to_le_bytes());
-    value
-}
-
-fn put_one(connection: &mut RawConnection, number: u64) -> Result<(), String> {
-    let operations = vec![Operation::Put { key: format!("key-{number}").into(), value: value_of(number) }];
-    match connection.request(&Request { operations, ..Request::default() }).map(|reply| reply.outcome) {
-        Ok(Outcome::Done(_)) => Ok(()),
-        Ok(Outcome::Unavailable { message }) => Err(message),
-        Ok(Outcome::Overloaded { .. }) => Err("overloaded".into()),
-        Ok(other) => Err(format!("BROKEN: neither done nor refused: {other:?}")),
-        Err(error) => Err(format!("BROKEN: {error:#}")),
-    }
-}
-
-fn write_until_refused(connection: &mut RawConnection, cluster: &LocalCluster) -> (u64, String) {
-    for number in 0..10_000 {
-        // Near the limit a node slows its writers down.
-        let answer = || Some(put_one(connection, number)).filter(|answer| *answer != Err(String::from("overloaded")));
-        match eventually(PATIENCE, answer).expect("the node stays overloaded") {
-            Ok(()) => {}
-            Err(message) if message.starts_with("BROKEN") => panic!("value {number}: {message}{}", cluster.log_tail(1)),
-            Err(message) => return (number, message),
-        }
-    }
-    panic!("the disk does not fill");
-}
-
-fn assert_written(address: &str, count: u64) {
-    let mut session = Session::without(&[address.to_owned()]);
-    for number in 0..count {
-        let reply = session.call(vec![Operation::Get { key: format!("key-{number}").into() }]).expect("reads go on");
-        let results = crate::client::done(&reply).expect("a value");
-        let expected = ringraft_net::wire::OperationResult::Value(Some(value_of(number)));
-        assert!(results == [expected], "value {number} is not what was written");
-    }
 }

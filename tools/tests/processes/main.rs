@@ -15,6 +15,7 @@ mod environment;
 mod failover;
 mod flawed_certificates;
 mod founders;
+mod full_disks;
 mod grpc;
 mod harness;
 mod http;

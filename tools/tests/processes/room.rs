@@ -1,7 +1,8 @@
 //! A node at its memory budget refuses, says why, and does everything else. `ringraft chaos` does it under real limits.
 //! The other tests are about limits that keep a node within it.
 
-use std::io::{Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::sync::Barrier;
 use std::{fs, thread};
 
@@ -65,6 +66,66 @@ fn a_full_node_refuses_only_what_adds_bytes_also_above_its_budget() {
     does(&["backup", "--addr", &address, "--to", &target.path().join("backup").to_string_lossy()]);
     assert_eq!(redis(&cluster, "FLUSHALL"), "+OK\r\n");
     assert!(eventually(START_PATIENCE, || (put(&cluster, 150).status == 200).then_some(())).is_some());
+}
+
+/// Sends these commands at once, and returns the first line of each answer.
+fn pipeline(stream: &mut BufReader<TcpStream>, commands: &[Vec<u8>]) -> Vec<String> {
+    stream.get_mut().write_all(&commands.concat()).expect("it is open");
+    stream.lines().take(commands.len()).map(|line| line.expect("an answer")).collect()
+}
+
+#[test]
+fn a_node_whose_pages_are_mostly_empty_takes_writes_again() {
+    let mut shape = shape(1);
+    shape.node_arguments.push(String::from("--memory-bytes-max=96MiB"));
+    let cluster = TestCluster::start(&shape);
+    let mut stream = BufReader::new(http::connect(&cluster.address(1)));
+    // Each round leaves one value in ten, on pages that the next size cannot use.
+    for value_bytes in [1_000, 2_000, 3_000] {
+        let keys: Vec<String> = (0..48_000_000 / value_bytes).map(|number| format!("{value_bytes}-{number}")).collect();
+        for keys in keys.chunks(200) {
+            let sets: Vec<_> =
+                keys.iter().map(|key| reply::command(&[b"SET", key.as_bytes(), &vec![7; value_bytes]])).collect();
+            let is_done = || {
+                let answers = pipeline(&mut stream, &sets);
+                assert!(!answers.iter().any(|answer| answer.starts_with("-OOM")), "{}: {answers:?}", keys[0]);
+                answers.iter().all(|answer| answer == "+OK").then_some(())
+            };
+            assert!(eventually(START_PATIENCE, is_done).is_some(), "{}", keys[0]);
+        }
+        for keys in keys.chunks(1_000) {
+            let gone = keys.chunks(10).flat_map(|ten| &ten[1..]);
+            pipeline(&mut stream, &gone.map(|key| reply::command(&[b"DEL", key.as_bytes()])).collect::<Vec<_>>());
+        }
+    }
+}
+
+#[test]
+fn the_sockets_of_clients_that_do_not_read_hold_little() {
+    let mut shape = shape(1);
+    shape.node_arguments.push(String::from("--memory-bytes-max=64MiB"));
+    let cluster = TestCluster::start(&shape);
+    let address = cluster.address(1);
+    assert_eq!(redis(&cluster, &format!("SET long {}", "v".repeat(1_000_000))), "+OK\r\n");
+    let ask_and_pause = |_| {
+        let mut stream = http::connect(&address);
+        stream.write_all(&reply::command(&[b"GET", b"long"]).repeat(2)).expect("it is open");
+        _ = stream.peek(&mut [0]); // the node has answered, or has closed it
+        stream
+    };
+    let clients: Vec<_> = (0..70).map(ask_and_pause).collect();
+    let port =
+        format!(":{:04X}", address.rsplit(':').next().and_then(|port| port.parse::<u16>().ok()).expect("a port"));
+    let unsent_bytes = || -> u64 {
+        let sockets = fs::read_to_string("/proc/net/tcp").expect("the kernel's list");
+        let rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+        rows.filter(|row| row[1].ends_with(&port))
+            .map(|row| u64::from_str_radix(&row[4][..8], 16).expect("tx_queue"))
+            .sum()
+    };
+    // Their share is 16 MiB. Sockets that the node has closed count too.
+    assert!(eventually(START_PATIENCE, || (unsent_bytes() < 16 << 20).then_some(())).is_some(), "{}", unsent_bytes());
+    drop(clients);
 }
 
 #[test]

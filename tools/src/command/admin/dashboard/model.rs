@@ -43,6 +43,8 @@ pub(super) struct NodeRow {
     pub(super) commit: LatencyFigures,
     /// Requests that wait for an answer.
     pub(super) waiting: u64,
+    /// The memory that it uses, and its budget.
+    pub(super) memory_mib: Option<(u64, u64)>,
     pub(super) disk: &'static str,
 }
 
@@ -131,6 +133,7 @@ fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&St
     } else {
         "ok"
     };
+    let mib = |name| Some(number(shards.first()?, &["room", name])? >> 20);
     let groups = || shards.iter().flat_map(|shard| &shard.groups);
     NodeRow {
         node,
@@ -145,6 +148,7 @@ fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&St
         flush: latency(&["wal", "flush_latency"]),
         commit: latency(&["commit_latency"]),
         waiting: groups().filter_map(|group| group.rest.get("waiting").and_then(Value::as_u64)).sum(),
+        memory_mib: mib("memory_bytes").zip(mib("memory_budget_bytes")),
         disk,
     }
 }
@@ -208,6 +212,7 @@ pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
         json!({
             "node": node, "shard": 0, "groups": [group(0, role, applied)], "clients": 3, "disk_stalled": node == 3,
             "commit_latency": { "count": 10 * busy, "sum_us": 15_000 * busy, "max_us": 9_000 * u64::from(busy > 0) },
+            "room": { "memory_bytes": 30 << 20, "memory_budget_bytes": 320 << 20 },
             "counters": { "requests_proposed": writes, "reads": 10 * seconds },
             "wal": {
                 "flushes": flushes, "bytes_written": 1_048_576 * seconds, "full": false,

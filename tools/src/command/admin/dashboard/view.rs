@@ -12,7 +12,7 @@ use ratatui::widgets::{Block, Borders, Paragraph, Row, Table, TableState};
 use super::model::{GroupRow, LatencyFigures, Model, NodeRow};
 
 /// The terminal width that fits all columns.
-pub(super) const WIDTH: u16 = 128;
+pub(super) const WIDTH: u16 = 142;
 
 /// The terminal height that fits the whole model.
 pub(super) fn height(model: &Model) -> u16 {
@@ -78,7 +78,7 @@ const fn column<R>(title: &'static str, width: u16, rank: u8, cell: fn(&R) -> St
     Column { title, width, rank, cell }
 }
 
-const NODE_COLUMNS: [Column<NodeRow>; 13] = [
+const NODE_COLUMNS: [Column<NodeRow>; 14] = [
     column("node", 5, 99, |node| node.node.to_string()),
     column("shards", 6, 1, |node| node.shards.to_string()),
     column("replicas", 8, 2, |node| node.replicas.to_string()),
@@ -91,6 +91,9 @@ const NODE_COLUMNS: [Column<NodeRow>; 13] = [
     column("to disk", 11, 3, |node| bytes(node.bytes)),
     column("flush, max", 15, 7, |node| latency(node.flush)),
     column("commit, max", 15, 11, |node| latency(node.commit)),
+    column("memory, MiB", 13, 6, |node| {
+        node.memory_mib.map_or_else(|| "-".to_owned(), |(used, budget)| format!("{used}/{budget}"))
+    }),
     column("disk", 8, 12, |node| node.disk.to_owned()),
 ];
 
@@ -184,9 +187,9 @@ mod tests {
         let lines: Vec<String> = text.lines().map(words).collect();
         assert_eq!(lines[0], "ringraft: 3 node(s), 1 group(s), 1500 writes/s, 30 reads/s, no answer: 10.0.0.4:7100");
         for row in [
-            "│1 1 1 1 3 1 1500 10 100 1.0 MiB/s 0.40, 12 ms 1.50, 9.00 ms ok │",
-            "│2 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms ok │",
-            "│3 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms stalled │",
+            "│1 1 1 1 3 1 1500 10 100 1.0 MiB/s 0.40, 12 ms 1.50, 9.00 ms 30/320 ok │",
+            "│2 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 ok │",
+            "│3 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 stalled │",
             "│0 1 4 100 100 42 1:L 2:F 3:F 2:0 3:12 │",
         ] {
             assert!(lines.iter().any(|line| line == row), "{row} is not in\n{text}");

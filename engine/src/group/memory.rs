@@ -41,7 +41,7 @@ pub(crate) struct MemoryGate {
     new_bytes: u64,
     /// The bytes of the next entry, while it waits for memory.
     waits_for: Option<u64>,
-    /// The ticks for which it has waited since it was last up to date, while nothing was freeing memory.
+    /// The ticks for which it has waited in vain since it was last up to date.
     starved_ticks: u64,
     /// The entries up to this one may pass the budget.
     overdraws_until: Index,

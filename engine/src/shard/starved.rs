@@ -25,6 +25,8 @@ use crate::ports::io::Io;
 
 /// Report intervals for which a replica waits before it looks for another way.
 const PATIENCE_REPORTS: u64 = 1;
+/// It waits this many times as long while other work may free memory. A busy node may never end such work.
+const FREEING_FACTOR: u64 = 8;
 /// Report intervals for which a leader tries to hand over.
 const HANDOVER_REPORTS: u64 = 30;
 /// Sizes that have not changed are told again after this many report intervals, because a full link drops frames.
@@ -39,9 +41,10 @@ pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shar
     let patience_ticks = shard.settings.reports(PATIENCE_REPORTS);
     let own = *shard.io.capacity.health();
     let is_restoring = own.free_memory_bytes <= 0 && health.node.new_bytes <= own.memory_budget_bytes / NEW_PARTS;
+    let tick_counts = !(health.node.is_freeing || is_defragmenting) || shard.ticks.is_multiple_of(FREEING_FACTOR);
     for id in &health.sizes.starved {
         let Some(group) = shard.groups.get_mut(*id) else { continue };
-        if group.is_starved() && !health.node.is_freeing && !is_defragmenting {
+        if group.is_starved() && tick_counts {
             group.state.memory.count_starved_tick();
         }
         if group.state.memory.starved_ticks() < patience_ticks {

@@ -18,6 +18,7 @@
 #   AS_ROOT=0          1: run as root, whom that limit does not bind
 #   SECTOR_BYTES=512   or 4096
 #   KERNEL_ARGS=       for example 'nvme.poll_queues=2 isolcpus=1'
+#   FILES=             a folder that is copied over the guest's root, for modules or scripts; its bin/ gets its libraries
 #   TIMEOUT_S=120      for the boot and the command together
 #   ACCEL=             kvm or tcg (software emulation); by default KVM if it is there
 # It needs the packages qemu-system-x86, busybox-static (or busybox) and e2fsprogs, and no root.
@@ -53,6 +54,7 @@ guest=$work/guest
 mkdir -p "$guest"/{bin,data,dev,etc,proc,sys,tmp}
 install "$(command -v busybox)" "$guest/bin/busybox"
 install "$binary" "$guest/bin/ringraft"
+[ -z "${FILES:-}" ] || cp -r "$FILES/." "$guest" || fail "cannot copy $FILES"
 # ldd fails on a static program, which needs no libraries.
 for library in $(ldd "$guest"/bin/* 2>/dev/null | grep -oP '\s\K/\S+(?= \(0x)' || true); do
     install -D "$library" "$guest$library"

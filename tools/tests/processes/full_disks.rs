@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use ringraft_net::wire::{Operation, Outcome, Request};
+use ringraft_net::wire::{AdminReply, AdminRequest, Operation, Outcome, Request};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
-use ringraft_tools::status;
+use ringraft_tools::{admin, status};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 use crate::client::Session;
@@ -171,6 +171,35 @@ fn a_repair_takes_the_space_of_the_damaged_log() {
         assert_eq!(code, Some(0), "{said}{}", cluster.log_tail(3));
         cluster.wait_for_equal_replicas(START_PATIENCE);
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_slow_backup_that_holds_the_space_of_the_next_snapshot_is_named() {
+    const VALUES: u64 = 1_100; // one snapshot fits beside the next, and two do not
+    let (_one, folder) = (place(), folder());
+    let mounted = Mounted::image_of("ext4", folder.path(), IMAGE_BYTES, "");
+    let (_cluster, mut connection, address) = start_on(&mounted);
+    let mut put = |number: u64| put_one(&mut connection, number % VALUES);
+    (0..VALUES).for_each(|number| eventually(PATIENCE, || put(number).ok()).expect("the data fits"));
+
+    let (mut backup, _) = admin::connect(&address).expect("a connection");
+    backup.set_timeout(PATIENCE).expect("a socket");
+    let mut read = |index, offset| backup.administrate(&AdminRequest::ReadSnapshot { group: 0, index, offset });
+    let Ok(AdminReply::SnapshotTaken { index, .. }) = read(0, VALUES) else { panic!("no snapshot") };
+    let (mut number, mut offset) = (0, 0);
+    let refusal = eventually(4 * PATIENCE, || {
+        let Ok(AdminReply::SnapshotPiece { bytes, .. }) = read(index, offset) else { panic!("the backup has ended") };
+        offset += bytes.len() as u64;
+        let answers = (0..500).map(|_| {
+            number += 1;
+            put(number)
+        });
+        answers.filter_map(Result::err).find(|refusal| refusal != "overloaded")
+    });
+    assert!(refusal.as_ref().is_some_and(|refusal| refusal.contains("a backup still reads")), "{refusal:?}");
+    drop(backup);
+    assert!(eventually(4 * PATIENCE, || put(0).ok()).is_some(), "writes do not resume: {:?}", put(0));
 }
 
 fn value_of(number: u64) -> Vec<u8> {

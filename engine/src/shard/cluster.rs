@@ -24,7 +24,11 @@ impl<D: Disk> Shard<D> {
         board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
         self.fitness.is_drained = board.is_drained;
         if is_source {
-            if let Some(topology) = self.control.lead.read_topology(&mut port!(self)) {
+            let topology = match self.repair.has_log() {
+                true => self.control.lead.read_topology(&mut port!(self)),
+                false => self.control.reported_topology(&self.settings).cloned(),
+            };
+            if let Some(topology) = topology {
                 self.adopt(Arc::new(topology));
             }
             self.control.users.publish(board);

@@ -268,7 +268,7 @@ impl<D: Disk> Shard<D> {
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
         self.fitness.ask_peers(self.repair.has_log(), &mut port!(self));
-        self.repair.tick(self.control.reported_topology(&self.settings), &mut port!(self));
+        self.repair.tick(&mut port!(self));
         let io = &mut self.io;
         if self.stalled || self.founding.is_newcomer() {
             // No heartbeats and no candidacy while the local disk is stalled, or before this node participates.

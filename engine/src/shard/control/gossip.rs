@@ -4,7 +4,7 @@
 //! - Of two reports on a group, the one with the higher term wins. Within a term, the later one wins.
 //! - A report expires after five intervals. A node that is silent for three does not count as alive.
 //! - The state is bounded by the numbers of nodes and groups.
-//! - From a reported topology, only the nodes and their addresses are used (`contacts.rs`).
+//! - From a reported topology, only the nodes and their addresses are used (`contacts.rs`), except in a repair.
 //!
 //! The cost is one short frame a second to at most 63 nodes, on existing links. An epidemic protocol would add delay
 //! and save nothing at this size.

@@ -9,6 +9,8 @@
 //! Invariants:
 //! - A shard adopts only the node's initial topology or one from group 0's log, and never an older one. A newer
 //!   topology reported by a peer only adds contacts (`contacts.rs`).
+//! - The exception is a shard 0 that has given up its log, and takes everything from its peers. Its repair may wait for a
+//!   removal, and that for the groups which the node's other shards lead: they must not stay with an old topology.
 //! - A replica is dropped only if its group's leader has proved that it is no longer needed.
 //! - Between exchanges, a shard keeps acting on its previous information.
 //!
@@ -102,9 +104,10 @@ impl Control {
         self.gossip.topologies.is_news(settings.topology.epoch())
     }
 
-    /// The newest topology that another node has reported, if this shard has an older one.
+    /// The newest topology that another node has reported, if this shard has an older one and is a member in both.
     pub(super) fn reported_topology(&self, settings: &ShardSettings) -> Option<&Topology> {
-        self.gossip.topologies.newest().filter(|reported| reported.epoch() > settings.topology.epoch())
+        let newer = self.gossip.topologies.newest().filter(|reported| reported.epoch() > settings.topology.epoch());
+        newer.filter(|reported| reported.node(settings.node).is_some())
     }
 
     /// Finds the contacts in the topology and in the reports. Returns their nodes if they have changed.

@@ -24,7 +24,7 @@ use super::port::ShardPort;
 use super::{replicas, rules};
 use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;
-use crate::topology::{CONTROL_GROUP, Topology};
+use crate::topology::CONTROL_GROUP;
 
 /// What the host must do for a repair to go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,12 +118,12 @@ impl Repair {
         Ok(())
     }
 
-    /// Once per tick. `reported` is a topology that another node has and this shard has not adopted yet.
-    pub(super) fn tick<D: Disk>(&mut self, reported: Option<&Topology>, shard: &mut ShardPort<'_, D>) {
+    /// Once per tick.
+    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
         self.answers.send(shard);
         match &mut self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
-                let (topology, me) = (reported.unwrap_or(&shard.settings.topology), shard.settings.node);
+                let (topology, me) = (&shard.settings.topology, shard.settings.node);
                 let ended = inquiry.end_round(shard.groups.ids(), topology, me);
                 *missing = inquiry.missing(topology, me);
                 match ended {

@@ -110,6 +110,12 @@ impl Outgoing {
         self.spare = buffer;
     }
 
+    /// Frees the memory that no queued byte needs.
+    #[doc(hidden)]
+    pub fn shrink(&mut self) {
+        (self.queued, self.spare) = (self.queued.clone(), Vec::new()); // an allocator may keep a block that shrinks
+    }
+
     /// Discards the queue after the connection broke. The writer must still return its buffer.
     pub fn disconnected(&mut self) {
         self.statistics.dropped_bytes += self.queued.len() as u64;

@@ -57,6 +57,12 @@ impl<D: Disk> Buffers<D> {
         assert!(self.free.len() <= POOLED_MAX);
     }
 
+    /// Frees the pooled buffers, and forgets how large batches were.
+    pub(crate) fn clear(&mut self) {
+        self.free.clear();
+        self.expected_bytes = self.block_bytes;
+    }
+
     /// Updates the expected size with the length of a closed batch.
     pub(crate) fn note_length(&mut self, bytes: usize) {
         if bytes >= self.expected_bytes {

@@ -242,6 +242,12 @@ impl<D: Disk> Wal<D> {
         assert!(!self.batches.is_empty() || self.cache_bytes == 0, "{} bytes are held by nothing", self.cache_bytes);
     }
 
+    /// Frees the buffers that wait for their next batch.
+    #[doc(hidden)]
+    pub fn free_spare_buffers(&mut self) {
+        self.buffers.clear();
+    }
+
     /// Requests another segment file if fewer than `segments_ready` are free, or if none of them can be used.
     pub(crate) fn make_segments(&mut self, disk: &mut D) {
         if self.poison.is_some() || !self.segments.wants_file(&self.config) {

@@ -10,9 +10,10 @@
 //! sample is removed before its memory
 //! is freed, so two samples never have the same address; a sample whose row is full is dropped.
 //!
-//! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged. `start_purging` declares one of its functions.
+//! `unsafe`: an allocator is an unsafe trait. All calls go to mimalloc unchanged.
 
 mod names;
+mod purge;
 
 use std::alloc::{GlobalAlloc, Layout};
 use std::cell::Cell;
@@ -23,6 +24,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use mimalloc::MiMalloc;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+
+#[doc(hidden)]
+pub use self::purge::purge_at_once;
+pub use self::purge::start_purging;
 
 /// Mean number of allocated bytes between two samples.
 pub const SAMPLE_BYTES: u32 = 512 << 10;
@@ -142,25 +147,6 @@ fn remove_sample(address: usize) {
 /// Samples allocations from now on. Earlier allocations are in no profile.
 pub fn start_sampling() {
     IS_SAMPLING.store(true, Relaxed);
-}
-
-/// Starts a thread that returns freed memory to the system. mimalloc does that only while some thread allocates, so an
-/// idle process would keep it.
-///
-/// # Errors
-/// The thread could not be started.
-#[allow(unsafe_code, reason = "the crate mimalloc has no function for this")]
-pub fn start_purging() -> std::io::Result<()> {
-    // SAFETY: this is the declaration of `mimalloc.h`, and any thread may call it at any time.
-    unsafe extern "C" {
-        safe fn mi_collect(force: bool);
-    }
-    let purge = || loop {
-        std::thread::sleep(std::time::Duration::from_secs(1));
-        drop(std::hint::black_box(Box::new(0_u8))); // it does nothing on a thread that has never allocated
-        mi_collect(false);
-    };
-    std::thread::Builder::new().name(String::from("purge")).spawn::<_, ()>(purge).map(drop)
 }
 
 /// Estimates the memory in use, by the stacks that allocated it. It reads the symbols of the binary, so it blocks.

@@ -115,6 +115,8 @@ pub(crate) struct MemoryLimits {
     pub(crate) wants_snapshots: bool,
     /// The waste has grown so much that the allocator's pages should be defragmented.
     pub(crate) wants_defragmenting: bool,
+    /// The footprint has reached the working memory. Neither the shards nor the allocator keep unused memory for later.
+    pub(crate) is_short: bool,
 }
 
 /// The part of a budget that is kept for caches, connections and requests in progress.
@@ -147,6 +149,7 @@ impl MemoryLimits {
         buffer_bytes_max: u64::MAX,
         wants_snapshots: false,
         wants_defragmenting: false,
+        is_short: false,
     };
 
     pub(crate) fn of(measured: &MemoryMeasurement) -> Self {
@@ -188,6 +191,7 @@ impl MemoryLimits {
             buffer_bytes_max: buffer_bytes.min(headroom_bytes.max(0).unsigned_abs() / 3).max(working_bytes / 8),
             wants_snapshots: is_worth_it(excess_bytes, replay_bytes),
             wants_defragmenting: is_worth_it(waste_bytes.saturating_sub(lasting_waste_bytes), footprint_bytes),
+            is_short: footprint_bytes + working_bytes > budget_bytes,
         }
     }
 }
@@ -252,6 +256,11 @@ mod tests {
             let found = limits(measured);
             assert_eq!((found.wants_snapshots, found.wants_defragmenting), (snapshots, defragmenting), "{measured:?}");
         }
+    }
+
+    #[test]
+    fn memory_is_short_long_before_waste_refuses_writes() {
+        assert_eq!([240, 241].map(|resident| limits([100, 100, 0, resident, resident - 100]).is_short), [false, true]);
     }
 
     #[test]

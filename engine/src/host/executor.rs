@@ -159,6 +159,9 @@ impl ShardHost {
             self.node.follow_access(board.access());
             board.life().end().is_some()
         };
+        if resident_bytes.is_some() {
+            ringraft_heap::purge_at_once(self.server.borrow().shard().is_short_of_memory());
+        }
         if is_ending {
             self.node.stop.store(true, Ordering::Relaxed); // for shards that are still starting
         }

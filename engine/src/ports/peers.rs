@@ -173,6 +173,11 @@ impl Peers {
         self.peers.iter().map(|peer| peer.outgoing.bytes()).sum()
     }
 
+    /// Frees the memory that the send queues keep from their longest moments.
+    pub(crate) fn free_spare_buffers(&mut self) {
+        self.peers.iter_mut().for_each(|peer| peer.outgoing.shrink());
+    }
+
     /// Whether the send queue to `node` is at least half full. The other half is for messages that cannot wait.
     pub(crate) fn is_congested(&self, node: NodeId) -> bool {
         self.peers.iter().any(|peer| peer.node == node && peer.outgoing.bytes() >= self.queue_bytes_max / 2)

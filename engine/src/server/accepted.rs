@@ -399,7 +399,10 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.tell_refused(from, String::from(reason));
             self.command(HostCommand::Close(link));
         }
-        let RemoteRole::Client { id } = connection.role else { return AfterReceive::Read };
+        let RemoteRole::Client { id } = connection.role else {
+            self.note_received_of_peer(received, count);
+            return AfterReceive::Read;
+        };
         self.note_received(id, received, count);
         if self.shard.clients().is_full(id) {
             return AfterReceive::Full;

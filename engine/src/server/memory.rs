@@ -58,12 +58,20 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Notes the receive buffer of a client, to which a read has added `count` bytes.
     #[inline]
     pub(super) fn note_received(&mut self, id: ConnectionId, received: &mut ReceiveBuffer, count: usize) {
-        if self.memory.is_short && received.filled().is_empty() && received.capacity() > 2 * READ_BYTES_MIN {
-            *received = ReceiveBuffer::new();
+        if self.memory.is_short {
+            free_if_large(received);
         }
         self.memory.moved_bytes += count as u64;
         if let Some(client) = self.client(id) {
             client.received = (received.filled().len(), received.capacity());
+        }
+    }
+
+    /// The same for a link from a peer. A short read says that its burst has ended.
+    #[inline]
+    pub(super) fn note_received_of_peer(&self, received: &mut ReceiveBuffer, count: usize) {
+        if self.shard.is_short_of_memory() && count < READ_BYTES_MIN {
+            free_if_large(received);
         }
     }
 
@@ -117,5 +125,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.reset(link);
             self.shard.clients().overflow(id);
         }
+    }
+}
+
+/// Frees a buffer that has grown, unless bytes wait in it.
+fn free_if_large(received: &mut ReceiveBuffer) {
+    if received.filled().is_empty() && received.capacity() > 2 * READ_BYTES_MIN {
+        *received = ReceiveBuffer::new();
     }
 }

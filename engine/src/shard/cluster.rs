@@ -58,6 +58,10 @@ impl<D: Disk> Shard<D> {
             board.publish_sample(self.settings.shard, self.sample(), self.added_sample());
             board.note_transitions(self.io.metrics.take_transitions());
             self.follow_topology();
+            if self.is_short_of_memory() {
+                self.io.storage.wal.free_spare_buffers();
+                self.io.peers.free_spare_buffers();
+            }
         }
         if is_source {
             self.control.tick(board, &mut port!(self));

@@ -17,7 +17,7 @@ use crate::state_machine::DefragmentCursor;
 
 /// The slices of one tick, unless writes wait: about 80 MiB a second, and a tenth of a core.
 const SLICES_PER_TICK: u32 = 8;
-/// The allocator returns a page to the kernel one or two seconds after it became empty.
+/// Spare buffers are freed within a second, and the allocator returns an empty page within two.
 const SETTLE_REPORTS: u64 = 3;
 
 /// Unless writes wait, a pass is followed by a pause of this many times its length.

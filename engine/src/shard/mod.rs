@@ -218,6 +218,12 @@ impl<D: Disk> Shard<D> {
         self.io.capacity.buffer_bytes_max()
     }
 
+    /// Whether the node should keep no unused memory for later.
+    #[inline]
+    pub(crate) fn is_short_of_memory(&self) -> bool {
+        self.io.capacity.limits().memory.is_short
+    }
+
     /// The memory of the buffers in which writes wait. Between two turns it only grows.
     #[inline]
     pub(crate) fn write_buffer_bytes(&self) -> u64 {

@@ -101,6 +101,21 @@ fn a_node_whose_pages_are_mostly_empty_takes_writes_again() {
 }
 
 #[test]
+fn the_buffers_of_a_burst_leave_the_data_its_room() {
+    let mut shape = Shape { groups: 4, ..shape(3) };
+    shape.node_arguments.push(String::from("--memory-bytes-max=96MiB")); // 72 of them are for data
+    let (cluster, folder) = (TestCluster::start(&shape), folder());
+    let (file, address, value) = (folder.path().join("pairs"), cluster.address(1), "v".repeat(8_000));
+    fs::write(&file, (0..7_000).map(|number| format!("{number}\t{value}\n")).collect::<String>()).expect("a file");
+    for round in 0..4 {
+        does(&["put-batch", &file.to_string_lossy(), "--addr", &address, "--timeout-ms=60000"]);
+        let adds =
+            || ringraft(&["put", &format!("new-{round}"), "1", "--addr", &address]).status.success().then_some(());
+        assert!(eventually(START_PATIENCE, adds).is_some(), "after round {round}: {}", cluster.log_tail(1));
+    }
+}
+
+#[test]
 fn the_sockets_of_clients_that_do_not_read_hold_little() {
     let mut shape = shape(1);
     shape.node_arguments.push(String::from("--memory-bytes-max=64MiB"));

@@ -19,10 +19,11 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 8] = [
+const UNSAFE_FILES: [&str; 9] = [
     "bench/src/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
+    "engine/heap/src/purge.rs",
     "engine/src/host/executor/readiness.rs",
     "engine/src/host/membarrier.rs",
     "engine/src/host/quota.rs",

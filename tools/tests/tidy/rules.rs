@@ -14,7 +14,7 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 13] = [
     ("ringraft-scripts", "engine/lua/", &["net"], &[]),
     ("ringraft-sim", "engine/sim/", &["access", "client", "engine", "mutants", "net", "raft", "wal"], &[]),
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
-    ("ringraft-engine", "engine/", &["access", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
+    ("ringraft-engine", "engine/", &["access", "heap", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
     ("ringraft-bench", "bench/", &["client", "net", "sim"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",

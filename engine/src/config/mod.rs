@@ -128,7 +128,7 @@ settings! {
         /// How many bytes of log records may wait for a flush, per shard.
         backlog_bytes_max: u64 = 33_554_432, 16_777_216..=1_073_741_824, "bytes", "RINGRAFT_BACKLOG_BYTES_MAX", own;
         /// Memory budget of the node. Near it, writes that add bytes are refused. 0: four fifths of the limit of its cgroup,
-        /// or of the machine's memory. A small budget lowers the limits of caches and queues.
+        /// or of the machine's memory. Otherwise at least 32 MiB. A small budget lowers the limits of caches and queues.
         memory_bytes_max: u64 = 0, 0..=1_125_899_906_842_624, "bytes", "RINGRAFT_MEMORY_BYTES_MAX", own + reload;
         /// Memory for recent log records, per shard. Followers and the state machine are fed from it.
         cache_bytes_max: u64 = 33_554_432, 1_048_576..=68_719_476_736, "bytes", "RINGRAFT_CACHE_BYTES_MAX", own;

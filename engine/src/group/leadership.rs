@@ -215,12 +215,12 @@ impl Leadership {
         let reply = match core.leader() {
             Some(leader) if leader == to => AdminReply::Transferred { group, leader: to.0, term: core.term() },
             Some(leader) if !leads => {
-                let message = format!("node {leader} became leader of group {group} instead of node {to}");
+                let message = format!("node {} became leader of group {group} instead of node {}", leader.0, to.0);
                 AdminReply::Refused { code: AdminRefusal::OtherLeader, message }
             }
             _ if given_up || ticks_left == 0 => {
-                let rest = if given_up { "it leads on" } else { "no new leader is known here" };
-                let message = format!("node {to} did not take over group {group} in time; {rest}");
+                let rest = if given_up { "the old leader goes on" } else { "no new leader is known here" };
+                let message = format!("node {} did not take over group {group} in time; {rest}", to.0);
                 AdminReply::Refused { code: AdminRefusal::TimedOut, message }
             }
             _ => return None,

@@ -320,7 +320,7 @@ fn check_capacity<D: Disk>(
         }
         Err(Shortage::PeerDisk(NodeId(node))) => (
             Some(Rejection::DiskFull),
-            format!("{} (here it is the disk of node {node}, which it needs)", wire::DISK_FULL),
+            format!("{} (here not its own, but that of node {node}, which a majority needs)", wire::DISK_FULL),
         ),
     };
     Err(NotAdmitted { reason, outcome: Outcome::Unavailable { message } })

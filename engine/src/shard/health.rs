@@ -231,10 +231,11 @@ impl HealthMonitor {
 
     /// The sentence for the operator of a shard without free space. `was_refused`: the kernel has refused the log.
     fn why_full(&self, limits: &TickLimits, was_refused: bool) -> String {
-        const RESULT: &str = "It takes no writes that add data until";
+        const RESULT: &str = "As a leader it takes no writes that add data, until";
         let (volume_bytes, is_under_quota) = self.volume;
         let (data, volume) = (self.sizes.state_bytes >> 20, volume_bytes.unwrap_or(0) >> 20);
-        let share = format!("a shard has {volume} MiB of it for {data} MiB of data, its next snapshot and its log");
+        let share =
+            format!("a shard may use {volume} MiB, too little for {data} MiB of data with its snapshots and its log");
         if limits.is_held_by_backup {
             format!(
                 "the disk is full: a backup still reads an older snapshot, whose space the next one needs. {RESULT} that backup ends"
@@ -245,8 +246,8 @@ impl HealthMonitor {
             )
         } else if was_refused && limits.disk.free_bytes > 0 && !limits.disk.log_must_shrink {
             format!(
-                "the disk is full: the kernel gives the log no more space, although {share}. {RESULT} you free some space, \
-                 or raise the disk quota or the limit of open files"
+                "the disk is full: the kernel gives the log no more space. {RESULT} you free some space, or \
+                 raise the disk quota or the limit of open files"
             )
         } else {
             format!("the disk is full: {share}. {RESULT} you free some space or delete keys")

@@ -67,7 +67,7 @@ pub(super) fn tick<D: Disk>(health: &HealthMonitor, is_defragmenting: bool, shar
         };
         group.state.memory.overdraw_until(until);
         if group.is_starved() && shard.settings.is_report_due(shard.ticks) {
-            warn(group, shard.io);
+            warn(group, health.sizes.starved.len() - 1, shard.io);
         }
     }
 }
@@ -99,8 +99,10 @@ fn lead_on<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) ->
     0
 }
 
-fn warn<D: Disk>(group: &Group, io: &mut Io<D>) {
+/// `others` is the number of the shard's further replicas that are behind for want of memory.
+fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
     let GroupId(id) = group.id();
+    let id = if others == 0 { id.to_string() } else { format!("{id} and {others} more") };
     if group.is_leader() || io.capacity.health().free_memory_bytes <= 0 {
         let text = format!(
             "this node has no memory for the entries of group {id}, and stays behind: delete keys, or give it more memory \

@@ -113,7 +113,10 @@ impl Outgoing {
     /// Frees the memory that no queued byte needs.
     #[doc(hidden)]
     pub fn shrink(&mut self) {
-        (self.queued, self.spare) = (self.queued.clone(), Vec::new()); // an allocator may keep a block that shrinks
+        self.spare = Vec::new();
+        if self.queued.capacity() > 2 * self.queued.len() {
+            self.queued = self.queued.clone(); // an allocator may keep a block that shrinks
+        }
     }
 
     /// Discards the queue after the connection broke. The writer must still return its buffer.

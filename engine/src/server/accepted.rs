@@ -60,6 +60,8 @@ pub struct AcceptedConnection<L> {
     partial_frame: PartialFrameId,
     /// Its number among the connections in their handshake, from the first call of `greet` on.
     pending: Option<u64>,
+    /// When its receive buffer was last freed, if it is a peer's.
+    freed_us: u64,
 }
 
 /// The authentication state of the other side.
@@ -180,6 +182,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             role: RemoteRole::Unknown,
             speaks_redis: false,
             has_deferred: false,
+            freed_us: 0,
             proof: Proof::NotAsked,
             partial_frame: PartialFrameId::default(),
             pending: None,
@@ -400,7 +403,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             self.command(HostCommand::Close(link));
         }
         let RemoteRole::Client { id } = connection.role else {
-            self.note_received_of_peer(received, count);
+            self.note_received_of_peer(received, &mut connection.freed_us, now.clock_us);
             return AfterReceive::Read;
         };
         self.note_received(id, received, count);

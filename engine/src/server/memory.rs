@@ -18,6 +18,9 @@ const CLUSTER_CONNECTIONS: usize = 64;
 /// However short memory is, a shard takes this many clients. Somebody must be able to delete keys.
 const CONNECTIONS_MIN: usize = 8;
 
+/// A peer's link keeps its buffer for at least this long. Growing it again for each batch would take many reads.
+const KEPT_US: u64 = 1_000_000;
+
 /// The kernel is asked about a socket only when it may hold this much.
 const PROBED_BYTES_MIN: u64 = 16 << 10;
 
@@ -67,11 +70,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
         }
     }
 
-    /// The same for a link from a peer. A short read says that its burst has ended.
+    /// Frees the receive buffer of a peer's link if memory is short, unless that was done shortly before, at `freed_us`.
     #[inline]
-    pub(super) fn note_received_of_peer(&self, received: &mut ReceiveBuffer, count: usize) {
-        if self.shard.is_short_of_memory() && count < READ_BYTES_MIN {
-            free_if_large(received);
+    pub(super) fn note_received_of_peer(&self, received: &mut ReceiveBuffer, freed_us: &mut u64, now_us: u64) {
+        if self.shard.is_short_of_memory() && now_us >= *freed_us + KEPT_US && free_if_large(received) {
+            *freed_us = now_us;
         }
     }
 
@@ -128,9 +131,11 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 }
 
-/// Frees a buffer that has grown, unless bytes wait in it.
-fn free_if_large(received: &mut ReceiveBuffer) {
-    if received.filled().is_empty() && received.capacity() > 2 * READ_BYTES_MIN {
+/// Frees a buffer that has grown, unless bytes wait in it. Returns whether it did.
+fn free_if_large(received: &mut ReceiveBuffer) -> bool {
+    let is_spare = received.filled().is_empty() && received.capacity() > 2 * READ_BYTES_MIN;
+    if is_spare {
         *received = ReceiveBuffer::new();
     }
+    is_spare
 }

@@ -236,18 +236,23 @@ impl HealthMonitor {
         let (data, volume) = (self.sizes.state_bytes >> 20, volume_bytes.unwrap_or(0) >> 20);
         let share =
             format!("a shard may use {volume} MiB, too little for {data} MiB of data with its snapshots and its log");
+        let is_too_small = limits.disk.free_bytes <= 0 || limits.disk.log_must_shrink;
         if limits.is_held_by_backup {
             format!(
                 "the disk is full: a backup still reads an older snapshot, whose space the next one needs. {RESULT} that backup ends"
             )
+        } else if !is_too_small && was_refused {
+            format!(
+                "the disk is full: the kernel gives the log no more space. {RESULT} you free some space, or raise the disk \
+                 quota or the limit of open files"
+            )
+        } else if !is_too_small {
+            format!(
+                "the log is full: it has reached segments_max, or snapshots fail. {RESULT} a snapshot frees a part of it"
+            )
         } else if is_under_quota {
             format!(
                 "the disk quota of this node's user or group is used up: {share}. {RESULT} you raise the quota or delete keys"
-            )
-        } else if was_refused && limits.disk.free_bytes > 0 && !limits.disk.log_must_shrink {
-            format!(
-                "the disk is full: the kernel gives the log no more space. {RESULT} you free some space, or \
-                 raise the disk quota or the limit of open files"
             )
         } else {
             format!("the disk is full: {share}. {RESULT} you free some space or delete keys")

@@ -65,14 +65,17 @@ impl Stragglers {
         }
         let Some((is_stuck, seconds @ REPORTED_S.., GroupId(group), NodeId(node), lag)) = worst else { return };
         let state = format!("node {node} has lagged in group {group} for {seconds} s, and lacks {lag} entries");
-        if shard.io.peers.health.of(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0) {
-            shard.io.warnings.state(TOPIC, format!("{state}; its disk is full"));
-        } else if is_stuck {
-            let remedy = "it does not catch up at this rate of writes: write less, or give it a faster disk or network, or replace it";
-            shard.io.warnings.state(TOPIC, format!("{state}; {remedy}"));
+        let is_full = shard.io.peers.health.of(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
+        let outlook = match (is_full, is_stuck) {
+            (true, _) => "its disk is full",
+            (_, true) => {
+                "it does not catch up at this rate of writes: write less, or give it a faster disk or network, or replace it"
+            }
+            _ => "it is catching up",
+        };
+        shard.io.warnings.state(TOPIC, format!("{state}; {outlook}"));
+        if is_stuck {
             shard.io.warnings.call_operator(TOPIC);
-        } else {
-            shard.io.warnings.state(TOPIC, format!("{state}; it is catching up"));
         }
     }
 }

@@ -9,7 +9,7 @@
 //! ```
 //! A node that was offline may not know the current leader of group 0, and could then neither admit nor answer it. So
 //! it trusts any peer's report that a node exists at an address. It trusts nothing more: otherwise a faulty peer or an
-//! impostor could make it give up its membership.
+//! impostor could make it give up its membership. Only a repair, which takes all data from the peers, takes their topology too.
 //! Invariants: reports only add contacts: a node of the topology stays a contact, with its address from the topology.
 //! The contacts, their addresses and the state per reporting node are bounded.
 

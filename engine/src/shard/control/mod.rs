@@ -104,7 +104,7 @@ impl Control {
         self.gossip.topologies.is_news(settings.topology.epoch())
     }
 
-    /// The newest topology that another node has reported, if this shard has an older one and is a member in both.
+    /// The newest topology that another node has reported, if it names this node and this shard has an older one.
     pub(super) fn reported_topology(&self, settings: &ShardSettings) -> Option<&Topology> {
         let newer = self.gossip.topologies.newest().filter(|reported| reported.epoch() > settings.topology.epoch());
         newer.filter(|reported| reported.node(settings.node).is_some())

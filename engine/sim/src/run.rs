@@ -42,8 +42,7 @@ pub struct RunOutcome {
 /// The load continues for this long after the faults, and then until every replica has caught up, which it must within this.
 const CALM_US: u64 = 2_000_000;
 const CATCH_UP_US: u64 = 60_000_000;
-/// After the other faults, a node with a handicap has this long to lose its groups, and is then watched for this long.
-const HAND_OVER_US: u64 = 12_000_000;
+/// A node with a handicap is watched for this long, once it has had the time to lose its groups.
 const WATCH_US: u64 = 8_000_000;
 /// Replicas must agree within this time after faults and load end.
 const CONVERGE_US: u64 = 30_000_000;
@@ -137,15 +136,21 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
 /// Lets the handicap outlast the other faults, and checks who leads then.
 fn judge_leaders(world: &mut World) -> Checked {
     let Some(handicapped) = world.plan.handicapped else { return Ok(()) };
-    world.run_until(world.now_us() + HAND_OVER_US / 2)?; // a rolling restart may go on
+    let mut leaders = leaders::Leaders::default();
+    world.run_until(world.now_us() + leaders::HAND_OVER_US / 2)?; // a rolling restart may go on
     let deaf_until_us = (0..world.plan.nodes).map(|node| world.checkers.chronicle.deaf_until_us(node));
     // The last steps of a fault may begin after the others have ended.
     let hindered_until_us = world.checkers.chronicle.hindered_until_us(world.now_us(), world.now_us());
-    world.run_until(deaf_until_us.chain(hindered_until_us).fold(world.now_us(), u64::max) + HAND_OVER_US / 2)?;
-    let (mut leaders, until_us) = (leaders::Leaders::default(), world.now_us() + WATCH_US);
-    while world.now_us() < until_us {
+    let from_us = deaf_until_us.chain(hindered_until_us).fold(world.now_us(), u64::max) + leaders::HAND_OVER_US / 2;
+    while world.now_us() < from_us {
+        world.run_until(from_us.min(world.now_us() + STEP_US))?;
+        if let Some(node) = handicapped.node {
+            leaders.kept_group(node, &world.nodes, world.now_us());
+        }
+    }
+    while world.now_us() < from_us + WATCH_US {
         world.run_until(world.now_us() + STEP_US)?;
-        leaders.look(handicapped, &world.nodes);
+        leaders.look(handicapped, &world.nodes, world.now_us());
     }
     leaders.check(handicapped).inspect_err(|_| world.describe_leaders())?;
     world.end_handicap();

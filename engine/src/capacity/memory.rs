@@ -10,6 +10,7 @@
 //!
 //! Three sizes of the data count, each against its own limit:
 //! - The *present data* decides what is refused. A replica that is behind counts with the size that others report.
+//!   One that is out of touch with its leader can only make writes wait.
 //! - The *footprint* is what the process holds or has promised. It decides what waits.
 //! - The *replay peak* is what a start would pass through: for each group the largest size since its newest snapshot. It
 //!   has the limits of the footprint, and a snapshot lowers it.
@@ -36,7 +37,7 @@ const WORKING_BYTES_BASE: u64 = 256 << 20;
 pub(crate) struct MemoryUse {
     /// The present data, as far as it is known.
     pub(crate) data_bytes: u64,
-    /// What may belong to it too: proposed entries, and old states of groups whose size nobody has reported.
+    /// What may belong to it too: proposed entries, and states of groups whose present size is not known.
     pub(crate) uncertain_bytes: u64,
     /// What the states hold now, with the old values that snapshots keep.
     pub(crate) held_bytes: u64,
@@ -46,7 +47,7 @@ pub(crate) struct MemoryUse {
     pub(crate) replay_excess_bytes: u64,
     /// The index and the cache of the log, and the connections.
     pub(crate) cache_bytes: u64,
-    /// Requests and messages that wait.
+    /// Requests, replies, messages and batches of the log that wait. They pass, so they never make the node refuse a write.
     pub(crate) queued_bytes: u64,
     /// What replicas have grown by beyond the entries that they had applied before this start.
     pub(crate) new_bytes: u64,

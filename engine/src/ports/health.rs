@@ -17,6 +17,8 @@ use super::rules::{self, MajorityClocks};
 
 /// A peer's memory, space and speed count for this long after it may have sent them.
 const FRESH_US: u64 = 3_000_000;
+/// A leader reports every second. After this time it has missed a report, and its groups may have changed unseen.
+const IN_TOUCH_US: u64 = 1_500_000;
 /// A peer's clock counts, with widening bounds, until another one is this much fresher.
 const CLOCK_US: u64 = 20_000_000;
 /// The delay that is assumed for a frame without an echo.
@@ -37,6 +39,11 @@ impl PeerHealth {
     fn delay_us(&self) -> u64 {
         let echo_us = self.report.echo_us;
         if echo_us == 0 { DELAY_US } else { self.at_us.saturating_sub(echo_us) }
+    }
+
+    /// Whether the frame has surely been sent less than `age_us` ago, over a link that still stands.
+    fn is_younger(&self, age_us: u64, now_us: u64) -> bool {
+        self.is_linked && now_us + self.delay_us() < self.at_us + age_us
     }
 
     /// The least and the most that the peer's wall clock shows now. Monotonic clocks may differ in rate by an eighth.
@@ -106,8 +113,12 @@ impl HealthReports {
 
     /// The report of `node`; `None` if it is silent, or of a release that tells none.
     pub(crate) fn of(&self, node: NodeId) -> Option<&HealthReport> {
-        let is_fresh = |peer: &&PeerHealth| peer.is_linked && self.now_us + peer.delay_us() < peer.at_us + FRESH_US;
-        self.latest.get(&node).filter(is_fresh).map(|peer| &peer.report)
+        self.latest.get(&node).filter(|peer| peer.is_younger(FRESH_US, self.now_us)).map(|peer| &peer.report)
+    }
+
+    /// The peers whose reports arrive in time, and with them the sizes of their states.
+    pub(crate) fn in_touch(&self) -> impl Iterator<Item = NodeId> {
+        self.latest.iter().filter(|(_, peer)| peer.is_younger(IN_TOUCH_US, self.now_us)).map(|(node, _)| *node)
     }
 
     /// The reports that [`Self::of`] knows.
@@ -208,6 +219,9 @@ mod tests {
         reports.record(NodeId(2), HealthReport { echo_us: 99_000_000, ..crate::capacity::UNBOUNDED });
         reports.record(NodeId(3), HealthReport { echo_us: 96_000_000, ..crate::capacity::UNBOUNDED });
         assert!(reports.of(NodeId(2)).is_some() && reports.of(NodeId(3)).is_none());
+        assert!(reports.in_touch().eq([NodeId(2)]));
+        reports.observe(100_500_000, NOON_MS);
+        assert!(reports.of(NodeId(2)).is_some() && reports.in_touch().next().is_none());
     }
 
     #[test]

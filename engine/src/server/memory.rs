@@ -112,8 +112,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             waiting.extend((bytes > READ_BYTES_MIN as u64).then_some((bytes, client.id)));
         }
         self.memory = ConnectionMemory { is_short: held_bytes > bytes_max, moved_bytes: 0 };
-        self.shard.set_connection_bytes(held_bytes);
         let mut waiting_bytes: u64 = waiting.iter().map(|(bytes, _)| bytes).sum();
+        self.shard.set_connection_bytes(held_bytes, waiting_bytes);
         waiting.sort_unstable_by_key(|(bytes, id)| (*bytes, id.slot));
         // A single connection has a bound of its own.
         while waiting_bytes > bytes_max

@@ -27,14 +27,14 @@ pub(super) struct HealthMonitor {
     pub(super) sizes: GroupSizes,
     /// The memory of all shards of the node.
     pub(super) node: MemoryUse,
-    /// The memory of the client connections.
-    pub(super) connection_bytes: u64,
+    /// The memory of the client connections, and the part of it in which requests and replies wait.
+    pub(super) connection_bytes: (u64, u64),
     /// How far this node's wall clock is ahead of the agreed time.
     pub(super) clock_off_ms: i64,
     /// The bytes of the volume that this shard has or may take, and whether a quota bounds them.
     volume: (Option<u64>, bool),
-    /// The number of applied entries when the groups were measured; `None` if they must be measured again.
-    measured_at: Option<u64>,
+    /// The numbers of applied entries and of peers in touch when the groups were measured; `None` if that is due again.
+    measured_at: Option<(u64, usize)>,
     /// The last ticks at which writes did not wait for the log to shrink, and for memory.
     log_fitted_at: u64,
     memory_fitted_at: u64,
@@ -48,7 +48,7 @@ impl Default for HealthMonitor {
         Self {
             sizes: GroupSizes::default(),
             node: MemoryUse::default(),
-            connection_bytes: 0,
+            connection_bytes: (0, 0),
             clock_off_ms: 0,
             volume: (None, false),
             measured_at: None,
@@ -87,13 +87,7 @@ impl HealthMonitor {
         shard: &mut ShardPort<'_, D>,
     ) {
         self.measure_groups(shard);
-        let log_bytes = self.sizes.entries * ENTRY_BYTES + shard.io.storage.wal.stats().cache_bytes as u64;
-        let own = MemoryUse {
-            cache_bytes: log_bytes + self.connection_bytes,
-            queued_bytes: (request_bytes + shard.io.peers.queued_bytes()) as u64,
-            is_defragmenting: defragmenter.is_moving(),
-            ..self.sizes.memory
-        };
+        let own = MemoryUse { is_defragmenting: defragmenter.is_moving(), ..self.measure_memory(request_bytes, shard) };
         self.node = board.share_memory(shard.settings.shard, own);
         let supply = board.supply();
         let memory = MemoryLimits::of(&MemoryMeasurement {
@@ -130,8 +124,8 @@ impl HealthMonitor {
     }
 
     fn measure_groups<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
-        let applied = shard.io.metrics.tally.applied;
-        let may_have_changed = self.measured_at.replace(applied) != Some(applied)
+        let now = (shard.io.metrics.tally.applied, shard.io.peers.health.in_touch().count());
+        let may_have_changed = self.measured_at.replace(now) != Some(now)
             || shard.settings.is_report_due(shard.ticks)
             || shard.io.capacity.claimed_bytes() > 0
             || shard.io.snapshots.taking.is_some()
@@ -139,6 +133,21 @@ impl HealthMonitor {
             || !self.sizes.starved.is_empty();
         if may_have_changed {
             self.sizes = GroupSizes::measure(shard);
+        }
+    }
+
+    /// Adds the log and the connections to the memory of the groups.
+    fn measure_memory<D: Disk>(&self, request_bytes: usize, shard: &ShardPort<'_, D>) -> MemoryUse {
+        let wal = &shard.io.storage.wal;
+        let batch_bytes = wal.stats().cache_bytes as u64;
+        // The cache passes its bound only by batches that wait for the disk.
+        let unwritten_bytes = batch_bytes.saturating_sub(wal.config().cache_bytes_max as u64);
+        let (connection_bytes, unsent_bytes) = self.connection_bytes;
+        let waiting_bytes = unwritten_bytes + unsent_bytes.min(connection_bytes);
+        MemoryUse {
+            cache_bytes: self.sizes.entries * ENTRY_BYTES + batch_bytes + connection_bytes - waiting_bytes,
+            queued_bytes: (request_bytes + shard.io.peers.queued_bytes()) as u64 + waiting_bytes,
+            ..self.sizes.memory
         }
     }
 

@@ -230,9 +230,9 @@ impl<D: Disk> Shard<D> {
         self.buffers.held_bytes()
     }
 
-    /// Takes the memory that the client connections have.
-    pub(crate) fn set_connection_bytes(&mut self, bytes: u64) {
-        self.health.connection_bytes = bytes;
+    /// Takes the memory that the client connections have, and the bytes that wait in them.
+    pub(crate) fn set_connection_bytes(&mut self, held_bytes: u64, waiting_bytes: u64) {
+        self.health.connection_bytes = (held_bytes, waiting_bytes);
     }
 
     /// This tick's share of the changes in the groups, for the node's log.

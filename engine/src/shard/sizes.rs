@@ -31,12 +31,15 @@ pub(super) struct GroupSizes {
     pub(super) is_behind: bool,
 }
 
-/// The size that a replica's group has now; `None` if the replica is behind and no peer has told.
+/// Whether no other replica can tell this one its size: it leads, or was created for a move and has not been added yet.
+fn knows_best(group: &Group) -> bool {
+    group.has_taken_over() || (group.core().last().index == 0 && group.core().leader().is_none())
+}
+
+/// The newest size of a replica's group that this node knows; `None` if the replica is behind and no peer has told.
 pub(super) fn present_bytes(group: &Group, reports: &HealthReports) -> Option<u64> {
     let own_bytes = group.state.machine().data_bytes();
-    // A replica that was created for a move does not count before the group has added it.
-    let is_unused = group.core().last().index == 0 && group.core().leader().is_none();
-    if is_unused || group.has_taken_over() {
+    if knows_best(group) {
         return Some(own_bytes);
     }
     match reports.newest_state(group.id()) {
@@ -54,7 +57,9 @@ pub(super) fn replay_excess_bytes(group: &Group) -> u64 {
 }
 
 fn memory_of(group: &Group, reports: &HealthReports) -> MemoryUse {
-    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports));
+    // Data moves between groups, so sizes of different times add up to more than there ever was. An old one refuses nothing.
+    let is_of_now = knows_best(group) || reports.in_touch().any(|node| Some(node) == group.core().leader());
+    let (footprint, present_bytes) = (group.footprint(), present_bytes(group, reports).filter(|_| is_of_now));
     let proposed_bytes = if group.has_taken_over() { group.core().uncommitted_bytes() } else { 0 };
     let replays = !group.state.is_serving() && group.state.last_applied() < group.core().commit_index();
     MemoryUse {

@@ -17,7 +17,6 @@ use crate::plan::Tenancy;
 /// With its key, a value fills a block of 8 KiB.
 const VALUE_BYTES: u64 = 8_000;
 const STEP_US: u64 = 10_000;
-/// After the faults it writes no faster than the slowest disk can follow.
 const CALM_STEP_US: u64 = 30_000;
 const REPLAY_CHECK_US: u64 = 50 * STEP_US;
 const OPEN_MAX: usize = 3;
@@ -70,7 +69,7 @@ impl World {
             return Ok(());
         }
         let (now_us, client) = (self.now_us(), self.plan.load.clients);
-        self.events.after(if self.active_faults.over { CALM_STEP_US } else { STEP_US }, Event::Tenant);
+        self.events.after(if self.active_faults.over { self.calm_step_us() } else { STEP_US }, Event::Tenant);
         self.tenant.is_small_node_enlarged |=
             self.active_faults.over && self.nodes.iter().any(|node| node.lost.is_some());
         self.checkers.weigh_data(now_us)?;
@@ -85,6 +84,12 @@ impl World {
         }
         let operation = self.tenant.next(self.plan.tenant_bytes(now_us) / VALUE_BYTES, self.plan.groups);
         self.submit(client, vec![operation], Freshness::LINEARIZABLE, None)
+    }
+
+    /// After the faults the tenant writes no faster than the slowest disk can follow, with time left for its snapshots.
+    fn calm_step_us(&self) -> u64 {
+        let slowest_us = self.plan.disk.write_us * self.plan.disk_percent.iter().max().unwrap_or(&100) / 100;
+        (2 * slowest_us).next_multiple_of(STEP_US).max(CALM_STEP_US)
     }
 
     /// Why the load must go on: the tenant has not deleted what it had too much.

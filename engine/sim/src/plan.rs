@@ -7,6 +7,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use ringraft_engine::internal::Tuning;
 use ringraft_engine::limits::Limits;
 use ringraft_engine::ports::settings::LargeRound;
 use ringraft_engine::ports::settings::SnapshotSettings;
@@ -342,6 +343,11 @@ impl RunPlan {
     /// A node's leader priority. Nodes have different priorities in every fourth run.
     pub(crate) fn leader_priority(&self, node: usize) -> u32 {
         if self.seed.is_multiple_of(4) { 100 + node as u32 % 3 } else { 100 }
+    }
+
+    /// The added settings. Leaders are balanced group by group in every third run.
+    pub(crate) fn tuning(&self) -> Tuning {
+        Tuning { spreads_leaders: self.seed.is_multiple_of(3), ..Tuning::default() }
     }
 
     /// A time in ticks of the nominal clock.

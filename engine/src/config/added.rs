@@ -3,10 +3,9 @@
 //! Invariant: none of them is `shared`. The shared ones are hashed into the handshake, so one more would keep two
 //! releases from linking.
 
-use super::declare::{SettingInfo, help_text, is_reloaded, is_shared, settings, shared_note};
-use super::{NodeConfigError, values};
-#[allow(unused_imports, reason = "for settings that are texts")]
-use super::{declare::help_of_text, values::SettingText};
+use super::declare::{SettingInfo, help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
+use super::values::SettingText;
+use super::{NodeConfigError, Switch, values};
 
 settings! {
     /// The settings that `NodeConfig` has no field for.
@@ -16,7 +15,12 @@ settings! {
         /// else while it looks.
         redis_keys_max: u32 = 100_000, 0..=100_000, "keys", "RINGRAFT_REDIS_KEYS_MAX", own + reload;
     }
-    texts {}
+    texts {
+        /// off: one node leads all groups of a shard where it can, which needs the least CPU in all. on: every node leads as
+        /// many groups as the others, which takes load off a core that is full. Give all nodes the same value: that of
+        /// the leader of group 0 counts.
+        spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
+    }
 }
 
 #[cfg(test)]

@@ -429,7 +429,8 @@ impl ValidNodeConfig {
 
     /// The added settings of a shard.
     pub(crate) fn tuning(&self) -> Tuning {
-        Tuning { redis_keys_max: self.added().redis_keys_max as usize }
+        let added = self.added();
+        Tuning { redis_keys_max: added.redis_keys_max as usize, spreads_leaders: added.spread_leaders == Switch::On }
     }
 
     /// The settings of one shard. `topology` and `initial` come from the data directory. `incarnation` identifies this

@@ -78,9 +78,10 @@ impl Leadership {
         self.leads = true;
     }
 
-    /// This replica does not lead. Returns whether it has just lost the group, other than to a preferred node.
+    /// This replica does not lead. Returns whether it has just lost the group, other than to a node that the cluster or
+    /// an operator has asked for.
     pub(super) fn on_deposed(&mut self) -> bool {
-        std::mem::take(&mut self.leads) && self.prefer_pause_ticks == 0
+        std::mem::take(&mut self.leads) && self.prefer_pause_ticks == 0 && self.pending.is_none()
     }
 
     /// Notes that the shard is slow or drained, or that a write was refused because its disk is full.

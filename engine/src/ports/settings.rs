@@ -82,7 +82,7 @@ impl Default for LiveSettings {
             proposals_max: 65_536,
             connections_max: 4_096,
             reply_bytes_max: 16 << 20,
-            commit_delay_max_us: 3_000,
+            commit_delay_max_us: 1_500,
             large_round: LargeRound::default(),
             runs_scripts: true,
             disk_stall_ticks: 80,
@@ -99,11 +99,13 @@ impl Default for LiveSettings {
 pub struct Tuning {
     /// Limit on the keys that `KEYS` examines, over all groups.
     pub redis_keys_max: usize,
+    /// Leaders are balanced group by group, not shard by shard.
+    pub spreads_leaders: bool,
 }
 
 impl Default for Tuning {
     /// The defaults of the node configuration.
     fn default() -> Self {
-        Self { redis_keys_max: 100_000 }
+        Self { redis_keys_max: 100_000, spreads_leaders: false }
     }
 }

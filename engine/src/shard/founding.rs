@@ -3,6 +3,7 @@
 //! Invariant: until its node participates, a shard appears offline to all groups. It does not vote, acknowledge or
 //! campaign.
 
+use ringraft_raft::NodeId;
 use ringraft_wal::Disk;
 
 use super::introductions::Introductions;
@@ -51,7 +52,8 @@ impl Founding {
             return;
         }
         for group in shard.groups.ids() {
-            let is_ours = |group: &Group| group.core().term() == 0 && preferred(shard.settings, group);
+            let is_ours =
+                |group: &Group| group.core().term() == 0 && preferred(group, shard) == Some(shard.settings.node);
             if shard.groups.get(group).is_some_and(is_ours)
                 && let Some(group) = shard.groups.get_mut(group)
             {
@@ -61,8 +63,12 @@ impl Founding {
     }
 }
 
-/// The node that should lead a brand-new group, so that first leaders are spread over the nodes.
-fn preferred(settings: &ShardSettings, group: &Group) -> bool {
+/// The node that should lead a brand-new group, so that the controller finds little to transfer.
+fn preferred<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> Option<NodeId> {
     let voters = group.core().membership().voters();
-    !voters.is_empty() && voters[group.id().0 as usize % voters.len()] == settings.node
+    if shard.io.tuning.spreads_leaders {
+        voters.get(group.id().0 as usize % voters.len().max(1)).copied()
+    } else {
+        voters.iter().copied().min_by_key(|node| shard.settings.topology.rank(shard.settings.shard, *node))
+    }
 }

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   nodes that caught up: Joining -> Active     leaving nodes that hold nothing: removed     group 0: its voters
-//!   other groups: at most `moves_max` on the move, those with leaving nodes first            leaders: evened out
+//!   other groups: at most `moves_max` on the move, those with leaving nodes first            leaders: `transfers.rs`
 //! ```
 //!
 //! Invariants:
@@ -20,61 +20,19 @@
 //! Each group's leader drives its own membership change. The controller keeps no state: a new leader of group 0
 //! continues from the topology and the reports.
 
-use ringraft_raft::{GroupId, Membership, NodeId};
+use ringraft_raft::{GroupId, NodeId};
 
-use super::leaders::{Leaders, LedGroup, Move};
+use super::reports::{ControllerView, GroupReport, LiveNode};
+use super::transfers::{Balance, PlannedTransfer, transfers};
 use super::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
-
-/// A leader's report on its group.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupReport {
-    /// The group.
-    pub group: GroupId,
-    /// The leader's term. Of two reports on a group, the one with the higher term counts.
-    pub term: u64,
-    /// Epoch of the newest topology that a leader of the group has acted on, by the group's log.
-    pub epoch: u64,
-    /// The leader.
-    pub leader: NodeId,
-    /// The configuration in force. It is committed.
-    pub membership: Membership,
-    /// Members that have not caught up with the leader.
-    pub behind: Vec<NodeId>,
-}
-
-impl GroupReport {
-    fn has_caught_up(&self, node: NodeId) -> bool {
-        self.membership.contains(node) && !self.behind.contains(&node)
-    }
-}
-
-/// A node that has reported recently.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LiveNode {
-    /// The node.
-    pub node: NodeId,
-    /// Among the nodes that could lead a group, those with the highest priority are preferred.
-    pub leader_priority: u32,
-}
 
 /// Limits on one plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlanBounds {
     /// Groups on the move at once, group 0 not counted. As many may move off leaving nodes that are dead or behind.
     pub moves_max: usize,
-    /// Transfers of leadership in one plan.
+    /// Transfers of leadership in one plan. A node that balances whole shards allows that many for each.
     pub transfers_max: usize,
-}
-
-/// A request to transfer a group's leadership to another voter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PlannedTransfer {
-    /// The group.
-    pub group: GroupId,
-    /// The current leader, which receives the request.
-    pub from: NodeId,
-    /// The intended leader.
-    pub to: NodeId,
 }
 
 /// What to do next.
@@ -86,18 +44,18 @@ pub struct ControllerPlan {
     pub transfers: Vec<PlannedTransfer>,
 }
 
-/// Plans the next step. The order of reports and of nodes alive does not matter.
+/// Plans the next step, and balances the leaders group by group. The order of reports and of nodes alive does not matter.
 #[must_use]
 pub fn plan(topology: &Topology, reports: &[GroupReport], alive: &[LiveNode], bounds: PlanBounds) -> ControllerPlan {
-    plan_around(topology, reports, alive, &[], bounds)
+    plan_around(topology, reports, alive, (&[], Balance::Groups), bounds)
 }
 
-/// Like [`plan`], but the nodes in `unfit` get no groups to lead.
+/// Like [`plan`], but the nodes in `unfit` get no groups to lead, and `balance` says what is evened out.
 pub(crate) fn plan_around(
     topology: &Topology,
     reports: &[GroupReport],
     alive: &[LiveNode],
-    unfit: &[NodeId],
+    (unfit, balance): (&[NodeId], Balance),
     bounds: PlanBounds,
 ) -> ControllerPlan {
     let view = ControllerView::new(topology, reports, alive, unfit);
@@ -110,60 +68,10 @@ pub(crate) fn plan_around(
         next.epoch += 1;
         debug_assert_eq!(next.validate(), Ok(()), "a plan leads to a valid topology");
     }
-    ControllerPlan { next: changed.then_some(next), transfers: view.transfers(bounds.transfers_max) }
+    ControllerPlan { next: changed.then_some(next), transfers: transfers(&view, balance, bounds.transfers_max) }
 }
 
-/// The controller's input, indexed by group.
-struct ControllerView<'a> {
-    topology: &'a Topology,
-    /// The report of each group; `None` if there is no current one.
-    reports: Vec<Option<&'a GroupReport>>,
-    alive: &'a [LiveNode],
-    unfit: &'a [NodeId],
-}
-
-impl<'a> ControllerView<'a> {
-    fn new(topology: &'a Topology, reports: &'a [GroupReport], alive: &'a [LiveNode], unfit: &'a [NodeId]) -> Self {
-        let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
-        for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
-            let Some(place) = known.get_mut(report.group.0 as usize) else { continue };
-            if place.is_none_or(|before| before.term < report.term) {
-                *place = Some(report);
-            }
-        }
-        Self { topology, reports: known, alive, unfit }
-    }
-
-    fn groups(&self) -> impl Iterator<Item = GroupId> + use<> {
-        (0..self.topology.groups()).map(GroupId)
-    }
-
-    fn report(&self, group: GroupId) -> Option<&'a GroupReport> {
-        self.reports[group.0 as usize]
-    }
-
-    fn is_alive(&self, node: NodeId) -> bool {
-        self.priority(node).is_some()
-    }
-
-    /// A node's leader priority; `None` if it is not alive.
-    fn priority(&self, node: NodeId) -> Option<u32> {
-        self.alive.iter().find(|live| live.node == node).map(|live| live.leader_priority)
-    }
-
-    fn is_leaving(&self, node: NodeId) -> bool {
-        self.topology.node(node).is_none_or(|record| !record.is_placeable())
-    }
-
-    /// Whether a group's members match its target. The learners of group 0 are ignored.
-    fn is_settled(&self, group: GroupId) -> bool {
-        self.report(group).is_some_and(|report| {
-            let membership = &report.membership;
-            let no_strangers = group == CONTROL_GROUP || membership.learners().is_empty();
-            !membership.is_joint() && no_strangers && membership.voters() == self.topology.replicas(group)
-        })
-    }
-
+impl ControllerView<'_> {
     /// Activates the joining nodes that have caught up in all their groups.
     fn activate(&self, next: &mut Topology) {
         for node in next.nodes.iter_mut().filter(|node| node.state == NodeState::Joining) {
@@ -251,69 +159,5 @@ impl<'a> ControllerView<'a> {
         let mut added = target.iter().filter(|node| !before.contains(node));
         let alive = target.iter().filter(|node| self.is_alive(**node)).count();
         may_move && added.all(|node| self.is_alive(*node)) && alive > target.len() / 2
-    }
-
-    /// Leaders move first from nodes that leave or have a lower priority, then from those that lead more than others.
-    fn transfers(&self, transfers_max: usize) -> Vec<PlannedTransfer> {
-        let known: Vec<&GroupReport> = self.reports.iter().copied().flatten().collect();
-        let staying = self.topology.placeable().map(|node| node.id).filter(|node| self.is_alive(*node));
-        let mut leaders = Leaders::new(staying);
-        for report in &self.reports {
-            match report {
-                Some(report) => leaders.count(report.leader),
-                None => leaders.count_unknown(),
-            }
-        }
-        let (misled, others): (Vec<&GroupReport>, _) =
-            known.iter().partition(|report| self.is_leaving(report.leader) || self.is_outranked(report));
-        let mut transfers = Vec::new();
-        for report in misled {
-            if let Some(to) = leaders.least(self.candidates(report)).filter(|_| transfers.len() < transfers_max) {
-                leaders.count(to);
-                transfers.push(PlannedTransfer { group: report.group, from: report.leader, to });
-            }
-        }
-        // Do not rebalance group 0: its leader runs the controller.
-        for report in others.into_iter().filter(|report| report.group != CONTROL_GROUP && self.is_settled(report.group))
-        {
-            leaders.offer(LedGroup {
-                group: report.group.0,
-                leader: report.leader,
-                candidates: self.candidates(report),
-            });
-        }
-        let moves = leaders.even_out(transfers_max - transfers.len());
-        transfers.extend(moves.into_iter().filter_map(|Move { group, to }| {
-            let group = GroupId(group);
-            self.report(group).map(|report| PlannedTransfer { group, from: report.leader, to })
-        }));
-        transfers
-    }
-
-    /// Whether another of a settled group's voters has a higher priority than its leader.
-    fn is_outranked(&self, report: &GroupReport) -> bool {
-        let best = self.candidates(report).first().and_then(|node| self.priority(*node));
-        self.is_settled(report.group) && self.priority(report.leader).zip(best).is_some_and(|(own, best)| own < best)
-    }
-
-    /// The candidates for leading a group: its live, fit voters that have caught up. Nodes that stay are preferred, and then
-    /// only those with the highest priority remain.
-    fn candidates(&self, report: &GroupReport) -> Vec<NodeId> {
-        if report.membership.is_joint() {
-            return Vec::new();
-        }
-        let voters = report
-            .membership
-            .voters()
-            .iter()
-            .copied()
-            .filter(|node| *node == report.leader || !self.unfit.contains(node));
-        let able: Vec<NodeId> = voters.filter(|node| self.is_alive(*node) && report.has_caught_up(*node)).collect();
-        let target = self.topology.replicas(report.group);
-        let staying: Vec<NodeId> =
-            able.iter().copied().filter(|node| target.contains(node) && !self.is_leaving(*node)).collect();
-        let fit = if staying.is_empty() { able } else { staying };
-        let best = fit.iter().filter_map(|node| self.priority(*node)).max();
-        fit.into_iter().filter(|node| self.priority(*node) == best).collect()
     }
 }

@@ -19,19 +19,25 @@
 //! This module proposes nothing, and only `file.rs` does I/O. It knows a group's actual members only from reports.
 //! Slots never move between groups: `slots::group_of_key` and the number of groups determine the mapping.
 
+mod bundles;
 mod changes;
 mod controller;
 mod document;
 pub mod file;
 mod leaders;
+mod reports;
 mod ring;
+mod transfers;
 mod valid;
 
 pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
 pub(crate) use controller::plan_around;
-pub use controller::{ControllerPlan, GroupReport, LiveNode, PlanBounds, PlannedTransfer, plan};
+pub use controller::{ControllerPlan, PlanBounds, plan};
+pub use reports::{GroupReport, LiveNode};
 use ring::Ring;
+pub(crate) use transfers::Balance;
+pub use transfers::PlannedTransfer;
 pub use valid::{
     ADDRESS_BYTES_MAX, BYTES_MAX, GROUPS_MAX, NODE_ID_MAX, NODES_MAX, REMOVED_MAX, SHARDS_MAX, TopologyError,
 };
@@ -194,6 +200,12 @@ impl Topology {
     #[must_use]
     pub fn preferred_leaders(&self) -> Vec<NodeId> {
         leaders::preferred(&self.placements)
+    }
+
+    /// The place of a node in the order in which a shard prefers its leaders. Each shard begins with another node.
+    pub(crate) fn rank(&self, shard: u16, node: NodeId) -> usize {
+        let (count, place) = (self.nodes.len(), self.place_of(node).unwrap_or(0));
+        (place + count - usize::from(shard) % count) % count
     }
 
     fn place_of(&self, id: NodeId) -> Option<usize> {

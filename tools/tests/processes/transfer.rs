@@ -102,7 +102,7 @@ fn a_leader_that_stops_in_order_leaves_a_leader_behind() {
 #[test]
 fn a_drained_node_leads_nothing_also_after_a_restart_until_that_is_undone() {
     let mut shape = shape(3);
-    (shape.groups, shape.shards) = (6, 2);
+    (shape.groups, shape.shards) = (6, 3);
     let mut cluster = TestCluster::start_alone(&shape);
     let endpoints = cluster.file().endpoints();
     let run = |words: &[&str]| {

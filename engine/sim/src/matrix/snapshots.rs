@@ -36,7 +36,9 @@ fn changed(mut file: Vec<u8>, change: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
 pub(super) fn run(report: &mut FullReport) -> Result<(), String> {
     let mut cluster =
         MatrixCluster::of_disks((0..NODES).map(|node| Some(MemDisk::new(&config(node), 3))).collect(), true);
-    let acknowledged = write_keys(|key, value| cluster.put(key, value).and_then(|()| cluster.tick()))?;
+    let mut write = || write_keys(|key, value| cluster.put(key, value).and_then(|()| cluster.tick()));
+    // Twice, so that the logs lose their beginnings, and a replica needs its snapshots.
+    let acknowledged = write().and_then(|_| write())?;
     (0..IDLE_TICKS).try_for_each(|_| cluster.tick())?;
     let disks = cluster.into_disks();
     for (node, group) in (0..NODES).flat_map(|node| (0..GROUPS).map(move |group| (node, group))) {

@@ -229,6 +229,7 @@ impl World {
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
             stop_ticks_max: self.plan.ticks(STOP_PATIENCE_US),
         };
+        machine.tune(self.plan.tuning());
         Ok(Ok(SimHost::new(ShardServer::new(machine, local))))
     }
 

@@ -31,7 +31,7 @@ use crate::shard::introductions::Introductions;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
-use crate::topology::{CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around};
+use crate::topology::{Balance, CONTROL_GROUP, ChangeError, GroupReport, PlanBounds, Topology, plan_around};
 
 /// Limits on concurrent group moves, and on leadership transfers per plan.
 const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 4 };
@@ -247,8 +247,9 @@ impl Lead {
         let is_unfit = !shard.io.capacity.health().is_fit || peers.standings.is_own_on_probation();
         let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.may_get_groups(*node)).collect();
         unfit.extend(is_unfit.then_some(shard.settings.node));
-        let planned =
-            plan_around(&shard.settings.topology, &reports, &gossip.alive(shard.ticks, shard.settings), &unfit, BOUNDS);
+        let alive = gossip.alive(shard.ticks, shard.settings);
+        let balance = if shard.io.tuning.spreads_leaders { Balance::Groups } else { Balance::Shards };
+        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&unfit, balance), BOUNDS);
         for transfer in planned.transfers {
             if transfer.from == shard.settings.node {
                 board.request_transfer(transfer.group, transfer.to);

@@ -6,6 +6,7 @@ mod convergence;
 mod document;
 mod leaders;
 mod ring;
+mod transfers;
 
 use super::*;
 

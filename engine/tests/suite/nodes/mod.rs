@@ -3,6 +3,7 @@
 //! Invariants: see the name of each test; nothing acknowledged is ever lost.
 
 mod cluster;
+mod leaders;
 
 use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use ringraft_engine::shard::board::Reloaded;

@@ -222,9 +222,11 @@ fn who_does_not_know_of_a_new_leader_finds_all_keys_all_the_same() {
     let mut client = Client::new(&mut cluster, leader);
     assert_eq!(client.ask(&mut cluster, &format!("SET {key} v")), "+OK\r\n");
     let to = leader % 3 + 1;
-    cluster.administrate(leader, &AdminRequest::Transfer { group: 0, to });
+    for group in [0, 1] {
+        cluster.administrate(leader, &AdminRequest::Transfer { group, to });
+    }
     cluster.tick(10);
-    assert_eq!(cluster.find_leader(0), Some(to));
+    assert_eq!([0, 1].map(|group| cluster.find_leader(group)), [Some(to); 2]);
     let listed = format!("*1\r\n${}\r\n{key}\r\n", key.len());
     assert_eq!(client.ask(&mut cluster, "KEYS *"), listed);
     assert!(client.ask(&mut cluster, "SCAN 0").ends_with(&listed));

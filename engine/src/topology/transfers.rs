@@ -1,0 +1,189 @@
+//! Plans the transfers of leadership: the groups of a shard go to as few nodes as possible, and the nodes get equal shares.
+//!
+//! ```text
+//!   the groups of a shard ──> bundles (`bundles.rs`) ──> each has a home: the node that leads most of it
+//!                                                     ──> homes move until they are even (`leaders.rs`) ──> groups go home
+//! ```
+//! A commit round costs the same for one group as for all groups of a shard, so a shard with one leader needs the fewest.
+//!
+//! Invariants:
+//! - A group goes only to a voter that is alive, fit and up to date, and that has the highest priority among those.
+//! - A group that goes home makes that node lead more of its bundle. So the next plan goes on where this one has stopped.
+//! - A shard with a group that moves or has no report is left as it is, but for leaders that must go.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use ringraft_raft::{GroupId, NodeId};
+
+use super::CONTROL_GROUP;
+use super::bundles::bundle;
+use super::leaders::{Leaders, LedGroup, Move};
+use super::reports::{ControllerView, GroupReport};
+
+/// What the nodes get equal shares of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Balance {
+    /// Whole shards, as far as the placement of their groups allows.
+    Shards,
+    /// Single groups.
+    Groups,
+}
+
+/// A request to transfer a group's leadership to another voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PlannedTransfer {
+    /// The group.
+    pub group: GroupId,
+    /// The current leader, which receives the request.
+    pub from: NodeId,
+    /// The intended leader.
+    pub to: NodeId,
+}
+
+/// Groups that one node should lead.
+struct Bundle<'a> {
+    /// In the order of the groups. Empty if none of them has a report.
+    reports: Vec<&'a GroupReport>,
+    /// That node, once it is chosen.
+    home: Option<NodeId>,
+    /// Whether its groups may change their leaders for the sake of balance.
+    is_settled: bool,
+}
+
+/// At most `transfers_max` transfers: first from nodes that leave or have a lower priority, then for the balance. With whole
+/// shards that bound holds for each, so that a shard whose transfers are refused holds up no other.
+pub(super) fn transfers(view: &ControllerView<'_>, balance: Balance, transfers_max: usize) -> Vec<PlannedTransfer> {
+    let mut bundles: Vec<Bundle<'_>> = match balance {
+        Balance::Shards => (0..view.topology.shards()).flat_map(|shard| bundles_of_shard(view, shard)).collect(),
+        Balance::Groups => view.groups().map(|group| as_it_is(view, &[group])).collect(),
+    };
+    let moved = even_out(view, &mut bundles, transfers_max);
+    let mut transfers = Vec::new();
+    for bundle in &bundles {
+        for report in bundle.reports.iter().rev().filter(|report| must_go(view, report)) {
+            let candidates = candidates(view, report);
+            let other = candidates.iter().copied().find(|node| !view.is_leaving(*node));
+            let to = bundle.home.filter(|home| candidates.contains(home)).or(other);
+            transfers.extend(to.map(|to| transfer(report, to)));
+        }
+    }
+    let others = (0..bundles.len()).filter(|place| !moved.contains(place));
+    for bundle in moved.iter().copied().chain(others).map(|place| &bundles[place]) {
+        let Some(home) = bundle.home.filter(|_| bundle.is_settled) else { continue };
+        // Group 0 goes last, because its leader makes this plan.
+        let away = bundle.reports.iter().rev().filter(|report| report.leader != home);
+        let able = away.filter(|report| !must_go(view, report) && candidates(view, report).contains(&home));
+        transfers.extend(able.map(|report| transfer(report, home)));
+    }
+    let mut counts = vec![0; if balance == Balance::Shards { view.topology.shards().into() } else { 1 }];
+    transfers.retain(|transfer| {
+        let place = transfer.group.0 as usize % counts.len();
+        counts[place] += 1;
+        counts[place] <= transfers_max
+    });
+    transfers
+}
+
+fn transfer(report: &GroupReport, to: NodeId) -> PlannedTransfer {
+    PlannedTransfer { group: report.group, from: report.leader, to }
+}
+
+fn bundles_of_shard<'a>(view: &ControllerView<'a>, shard: u16) -> Vec<Bundle<'a>> {
+    let groups: Vec<GroupId> = view.groups().skip(shard.into()).step_by(view.topology.shards().into()).collect();
+    let whole = as_it_is(view, &groups);
+    // Whether a voter is up to date changes by the second, so it decides when a group goes, and not where.
+    let able: Vec<Vec<NodeId>> = whole.reports.iter().map(|report| best_voters(view, report, &[])).collect();
+    if !whole.is_settled || able.iter().any(Vec::is_empty) {
+        return vec![Bundle { is_settled: false, ..whole }];
+    }
+    let ranks = |nodes: &Vec<NodeId>| nodes.iter().map(|node| view.topology.rank(shard, *node)).collect();
+    let places = bundle(&able.iter().map(ranks).collect::<Vec<_>>(), view.topology.nodes().len());
+    let to_bundle = |places: Vec<usize>| {
+        let reports: Vec<&GroupReport> = places.iter().map(|place| whole.reports[*place]).collect();
+        let home = main_leader(&reports, |report| places.iter().all(|place| able[*place].contains(&report.leader)));
+        Bundle { reports, home, is_settled: true }
+    };
+    places.into_iter().map(to_bundle).collect()
+}
+
+/// A bundle of these groups whose home is one of their leaders.
+fn as_it_is<'a>(view: &ControllerView<'a>, groups: &[GroupId]) -> Bundle<'a> {
+    let reports: Vec<&GroupReport> = groups.iter().filter_map(|group| view.report(*group)).collect();
+    let home = main_leader(&reports, |report| !must_go(view, report));
+    Bundle { reports, home, is_settled: groups.iter().all(|group| view.is_settled(*group)) }
+}
+
+/// The leader of group 0 if that is among these groups, else the leader of most of them. Only those count that `may_stay`.
+fn main_leader(reports: &[&GroupReport], may_stay: impl Fn(&GroupReport) -> bool) -> Option<NodeId> {
+    let mut led: BTreeMap<NodeId, Vec<&GroupReport>> = BTreeMap::new();
+    reports.iter().for_each(|report| led.entry(report.leader).or_default().push(report));
+    let staying = led.into_iter().filter(|(_, reports)| may_stay(reports[0]));
+    let main = staying.min_by_key(|(_, reports)| (reports[0].group != CONTROL_GROUP, Reverse(reports.len())));
+    main.map(|(node, _)| node)
+}
+
+/// Gives a home to the bundles without one, and another to at most `moves_max`. Returns the places of those, in the order in
+/// which they should move.
+fn even_out(view: &ControllerView<'_>, bundles: &mut [Bundle<'_>], moves_max: usize) -> Vec<usize> {
+    let staying = view.topology.placeable().map(|node| node.id).filter(|node| view.is_alive(*node));
+    let mut leaders = Leaders::new(staying);
+    for (place, bundle) in (0..).zip(bundles.iter()) {
+        let Some(first) = bundle.reports.first() else {
+            leaders.count_unknown();
+            continue;
+        };
+        let Some(home) = bundle.home else { continue };
+        leaders.count(home);
+        // Group 0 stays, because its leader runs the controller.
+        if bundle.is_settled && first.group != CONTROL_GROUP {
+            leaders.offer(LedGroup { group: place, leader: home, candidates: candidates_of_all(view, bundle) });
+        }
+    }
+    for bundle in bundles.iter_mut().filter(|bundle| bundle.home.is_none()) {
+        let candidates = candidates_of_all(view, bundle);
+        let leader = main_leader(&bundle.reports, |report| candidates.contains(&report.leader));
+        bundle.home = leader.or_else(|| leaders.least(candidates));
+        bundle.home.into_iter().for_each(|home| leaders.count(home));
+    }
+    let follow = |Move { group: place, to }| {
+        bundles[place as usize].home = Some(to);
+        place as usize
+    };
+    leaders.even_out(moves_max).into_iter().map(follow).collect()
+}
+
+/// Whether the leader of a group is leaving, or another voter of the settled group has a higher priority.
+fn must_go(view: &ControllerView<'_>, report: &GroupReport) -> bool {
+    let best = candidates(view, report).first().and_then(|node| view.priority(*node));
+    let is_outranked = view.priority(report.leader).zip(best).is_some_and(|(own, best)| own < best);
+    view.is_leaving(report.leader) || (is_outranked && view.is_settled(report.group))
+}
+
+/// The nodes that could take over every group of a bundle now.
+fn candidates_of_all(view: &ControllerView<'_>, bundle: &Bundle<'_>) -> Vec<NodeId> {
+    let each = bundle.reports.iter().map(|report| candidates(view, report));
+    each.reduce(|all, next| all.into_iter().filter(|node| next.contains(node)).collect()).unwrap_or_default()
+}
+
+/// The nodes that could take over a group now.
+fn candidates(view: &ControllerView<'_>, report: &GroupReport) -> Vec<NodeId> {
+    best_voters(view, report, &report.behind)
+}
+
+/// The live, fit voters of a group that are not `behind`. Nodes that stay are preferred, and then only those with the highest
+/// priority remain. An unfit node may keep what it leads: it hands that over by itself if it must.
+fn best_voters(view: &ControllerView<'_>, report: &GroupReport, behind: &[NodeId]) -> Vec<NodeId> {
+    if report.membership.is_joint() {
+        return Vec::new();
+    }
+    let is_fit = |node: &NodeId| *node == report.leader || !view.unfit.contains(node);
+    let voters = report.membership.voters().iter().copied().filter(is_fit);
+    let able: Vec<NodeId> = voters.filter(|node| view.is_alive(*node) && !behind.contains(node)).collect();
+    let target = view.topology.replicas(report.group);
+    let staying: Vec<NodeId> =
+        able.iter().copied().filter(|node| target.contains(node) && !view.is_leaving(*node)).collect();
+    let fit = if staying.is_empty() { able } else { staying };
+    let best = fit.iter().filter_map(|node| view.priority(*node)).max();
+    fit.into_iter().filter(|node| view.priority(*node) == best).collect()
+}

@@ -1,0 +1,85 @@
+//! The groups of a shard gather at as few leaders as they can, whatever has scattered them.
+
+use std::collections::BTreeSet;
+
+use ringraft_engine::internal::Tuning;
+use ringraft_net::wire::AdminRequest;
+use ringraft_raft::{GroupId, NodeId};
+
+use super::cluster::{GROUPS, SHARDS, TestCluster};
+use super::{cluster, grow, wait_until_removed};
+
+fn groups_of(shard: u16) -> impl Iterator<Item = u32> {
+    (u32::from(shard)..GROUPS).step_by(SHARDS.into())
+}
+
+/// The leaders of a shard's groups; `None` stands for a group without one.
+fn leaders(cluster: &TestCluster, shard: u16) -> BTreeSet<Option<u64>> {
+    groups_of(shard).map(|group| cluster.find_leader(group)).collect()
+}
+
+/// Whether one node leads each shard, or two if no node has all its groups. No node leads two whole shards.
+fn is_gathered(cluster: &TestCluster) -> bool {
+    let topology = cluster.newest();
+    let has_all = |shard, node: NodeId| groups_of(shard).all(|group| topology.replicas(GroupId(group)).contains(&node));
+    let fewest = |shard| if topology.nodes().iter().any(|node| has_all(shard, node.id)) { 1 } else { 2 };
+    let found: BTreeSet<_> = (0..SHARDS).map(|shard| leaders(cluster, shard)).collect();
+    (0..SHARDS).all(|shard| leaders(cluster, shard).len() == fewest(shard))
+        && found.iter().flatten().all(Option::is_some)
+        && (topology.nodes().len() > 3 || found.len() == usize::from(SHARDS))
+}
+
+/// Waits until the shards have gathered, and checks that they then stay.
+fn gather(cluster: &mut TestCluster) {
+    let all = |cluster: &TestCluster| (0..GROUPS).map(|group| cluster.find_leader(group)).collect::<Vec<_>>();
+    for _ in 0..50 {
+        let before = all(cluster);
+        cluster.tick(100);
+        if is_gathered(cluster) && all(cluster) == before {
+            return;
+        }
+    }
+    panic!("{:?} {:#?}", all(cluster), cluster.newest());
+}
+
+#[test]
+fn a_new_cluster_begins_gathered_and_gathers_again_after_each_restart() {
+    let mut cluster = cluster(3);
+    assert!(is_gathered(&cluster));
+    for down in [&[1][..], &[2], &[3], &[1, 2, 3]] {
+        down.iter().for_each(|node| cluster.crash(*node));
+        cluster.tick(if down.len() == 3 { 0 } else { 60 });
+        down.iter().for_each(|node| cluster.start(*node));
+        gather(&mut cluster);
+    }
+    cluster.read_all();
+}
+
+#[test]
+fn shards_gather_after_joins_and_removals() {
+    let mut cluster = cluster(3);
+    grow(&mut cluster, &[4, 5]);
+    cluster.rest();
+    gather(&mut cluster);
+    for node in [1, 2] {
+        cluster.change(&AdminRequest::RemoveNode { node });
+        wait_until_removed(&mut cluster, node);
+        cluster.rest();
+        gather(&mut cluster);
+    }
+    cluster.read_all();
+}
+
+#[test]
+fn a_running_cluster_spreads_its_leaders_and_gathers_them_again() {
+    let mut cluster = cluster(3);
+    let tune = |cluster: &mut TestCluster, spreads_leaders| {
+        (1..=3).for_each(|node| cluster.node(node).shard(0).tune(Tuning { spreads_leaders, ..Tuning::default() }));
+    };
+    tune(&mut cluster, true);
+    cluster.tick(200);
+    let led = [1, 2, 3].map(|node| (0..GROUPS).filter(|group| cluster.find_leader(*group) == Some(node)).count());
+    assert!(led.iter().all(|count| count.abs_diff(GROUPS as usize / 3) <= 1), "{led:?}");
+    tune(&mut cluster, false);
+    gather(&mut cluster);
+}

@@ -17,6 +17,7 @@ use crate::ports::peers::Peers;
 /// Another name of [`server`](crate::server).
 pub use crate::server as node;
 use crate::server::{AcceptedConnection, OutgoingBuffer, ShardServer};
+use crate::shard::Shard;
 pub use crate::shard::{reload as live, shutdown as life};
 use crate::state_machine::{DryRun, StateMachine};
 
@@ -60,6 +61,14 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     /// Another name of [`ShardServer::next_outgoing`].
     pub fn next_parcel(&mut self) -> Option<OutgoingBuffer<L>> {
         self.next_outgoing()
+    }
+}
+
+impl<D: Disk> Shard<D> {
+    /// Always `None`: no flush waits for the entries of other leaders.
+    #[must_use]
+    pub fn flush_held_until_us(&self) -> Option<u64> {
+        None
     }
 }
 

@@ -143,7 +143,7 @@ counters! {
     turns;
     /// Times that writes were delayed for batching.
     rounds_held;
-    /// Turns after which a flush waited for the entries of other leaders.
+    /// Always 0: no flush waits for the entries of other leaders.
     flushes_held;
     /// Polls of client connections that were left unread for a while.
     looks;

@@ -119,10 +119,9 @@ settings! {
         segment_pool: u32 = 2, 1..=64, "files", "RINGRAFT_SEGMENT_POOL", own;
         /// How many flushes of a shard's log may overlap.
         flushes_in_flight_max: u32 = 2, 1..=64, "flushes", "RINGRAFT_FLUSHES_IN_FLIGHT_MAX", own;
-        /// Longest time that a write in a steady stream waits for others, so that they share a flush. If several nodes
-        /// lead groups, the flush may wait another quarter of this time. 0: no write waits. A client that writes while
-        /// nobody else does never waits.
-        commit_delay_max_us: u64 = 3_000, 0..=100_000, "microseconds", "RINGRAFT_COMMIT_DELAY_MAX_US", own + reload;
+        /// Longest time that a write in a steady stream waits for others, so that they share a flush. 0: no write waits.
+        /// A client that writes while nobody else does never waits.
+        commit_delay_max_us: u64 = 1_500, 0..=100_000, "microseconds", "RINGRAFT_COMMIT_DELAY_MAX_US", own + reload;
         /// Largest batch that a single flush makes durable.
         batch_bytes_max: u64 = 1_048_576, 131_072..=8_388_608, "bytes", "RINGRAFT_BATCH_BYTES_MAX", own;
         /// How many bytes of log records may wait for a flush, per shard.
@@ -173,9 +172,9 @@ settings! {
         /// Buffers of a shard for small reads from the disk; larger reads and the log use ordinary memory. They count three
         /// times as locked memory (`ulimit -l`).
         io_memory_bytes: u64 = 65_536, 65_536..=1_073_741_824, "bytes", "RINGRAFT_IO_MEMORY_BYTES", own;
-        /// Number of entries in each io_uring queue of a shard; a power of two. An entry needs up to 384 bytes of locked
-        /// memory.
-        io_ring_depth: u32 = 1_024, 128..=32_768, "entries", "RINGRAFT_IO_RING_DEPTH", own;
+        /// Number of entries in each io_uring queue of a shard's executor, which reads the log and writes snapshots; a power
+        /// of two. An entry needs up to 384 bytes of locked memory.
+        io_ring_depth: u32 = 512, 128..=32_768, "entries", "RINGRAFT_IO_RING_DEPTH", own;
         /// Minimum catch-up rate for a replica that lags behind, while the others commit without it. It gets this or
         /// three times the incoming write rate, whichever is higher. This holds for each group. 0: no limit.
         catch_up_bytes_per_second: u64 = 8_388_608, 0..=1_099_511_627_776, "bytes", "RINGRAFT_CATCH_UP_BYTES_PER_SECOND", own;

@@ -54,7 +54,7 @@ use crate::ports::protocol_error::PeerError;
 
 use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, ReadOwner};
-use crate::rounds::{Received, RoundEvent};
+use crate::rounds::RoundEvent;
 use crate::state_machine::StateMachine;
 
 /// The settings that a replica starts with.
@@ -243,8 +243,7 @@ impl Group {
         self.state.note_commit_index(append.term, append.leader_commit, &self.replication.core);
         match self.replication.step_append(from, append) {
             Ok(Some(start)) => {
-                let received = Received { leader: from, bytes: records.len() - start, requests };
-                io.rounds.note(RoundEvent::Received(received), io.now_us);
+                io.rounds.note(RoundEvent::Received(records.len() - start), io.now_us);
                 if requests > 0 {
                     self.state.log_time.on_entries(io.now_us);
                 }

@@ -253,12 +253,11 @@ impl Group {
     }
 
     /// Proposes the queued writes if a round begins. Without a new entry, it brings the followers that were left out up to
-    /// date, unless the shard keeps its quorum and no request of this group waits for a commit.
+    /// date.
     fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
-        let catches_up = plan.may_propose && (!plan.keeps_quorum || self.writes.open().proposed > 0);
         if plan.may_propose && self.writes.has_queued() && !self.writes.is_paused() {
             self.advance(Input::Proposals(plan.quorum), io);
-        } else if (plan.is_late || catches_up) && self.core().leaves_out_any() {
+        } else if (plan.is_late || plan.may_propose) && self.core().leaves_out_any() {
             self.replication.core.send_to_all();
             self.advance(Input::Nothing, io);
         }

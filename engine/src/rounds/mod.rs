@@ -14,42 +14,25 @@
 //! sockets and reads them all when the round is due: one wake-up per round instead of one per request. And its
 //! entries go to only a quorum: the followers take turns, unless a round is late.
 //!
-//! If many clients wait for the end of each round, a trial decides whether its entries go to only a quorum (`trial.rs`).
-//!
-//! If several nodes lead groups of this shard, their rounds begin together and share their flushes (`sharing.rs`).
+//! The entries of a lone client that sends without a pause go to only a quorum too.
 //!
 //! Events go in through [`Rounds::note`], and [`Rounds::plan`] decides each turn.
 //!
-//! Invariants: a client that has been alone in the cluster for sixteen rounds is never delayed. No request is held beyond
-//! `delay_max_us` after the last round began, and no flush for more than a quarter of that. Without a clock, nothing is
-//! held. This code sees only times and counts, and decides only timing: when a round or a flush begins, when a follower
-//! receives its entries, and when a follower applies.
+//! Invariants: a client that has been alone at its shard for sixteen rounds is never delayed. No request is held beyond
+//! `delay_max_us` after the last round began. Without a clock, nothing is held. This code sees only times and counts, and
+//! decides only timing: when a round begins, when a follower receives its entries, and when a follower applies.
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
-mod sharing;
 #[cfg(test)]
 mod tests;
-mod trial;
 
-use ringraft_raft::NodeId;
-
-use self::sharing::Sharing;
-use self::trial::Trial;
+pub(crate) use self::rules::flush_starts;
 
 /// The gap between the starts of rounds in a steady stream, in round durations. A round costs about the same whatever
 /// it holds, so the CPU falls as the gap grows. At 3 the median latency is 2.5 rounds. At 2 it is a fifth lower, for
 /// 1.5 times the CPU.
 const ROUND_GAP: u64 = 3;
-/// The same for shared rounds. They take longer, and need half the flushes.
-const SHARED_ROUND_GAP: u64 = 2;
-/// A shared flush waits for at most this fraction of the gap.
-const FLUSH_WAIT_DIVISOR: u64 = 4;
-/// A node joins the round of another leader once this fraction of its own gap has passed.
-const JOIN_DIVISOR: u64 = 3;
-/// Rounds are shared while all leaders together have fewer requests in one. For more, the flush is the smaller cost, and
-/// it is better to send them to only a quorum.
-const SHARED_REQUESTS_MAX: usize = 128;
 /// A round is late after this many average round durations. Its entries then go to the remaining followers too.
 const LATE: u64 = 2;
 /// A late round adds `LATE_WEIGHT` to the lateness score, and every round subtracts 1. From `LATE_MANY` on, rounds go
@@ -62,10 +45,9 @@ const ROUNDS: usize = 16;
 /// Load counts as a stream if at least this many requests were pending at once in most remembered rounds. One less is
 /// enough if requests arrive faster than rounds end.
 const STREAM_MIN: usize = 3;
-/// A time of more than this many round durations is a stall. A trial counts it as this many.
-const STALL: u64 = 4;
-/// A batch of this many requests, or bytes, is full and does not wait for more.
-const FULL_REQUESTS: usize = 256;
+/// A batch of this many requests, or bytes, is full and does not wait for more. Its requests then cost more than the round
+/// itself, so the clients that come later are better served by a second round beside it.
+const FULL_REQUESTS: usize = 128;
 const FULL_BYTES: usize = 64 << 10;
 /// After a pause of this length, the history no longer predicts the load.
 const FORGET_US: u64 = 100_000;
@@ -100,7 +82,7 @@ impl Open {
 /// The thresholds for a large commit round. Only the simulator, whose loads are small, overrides the defaults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LargeRound {
-    /// From this many requests on, a leader tests whether sending to only a quorum commits faster.
+    /// It has no effect.
     pub requests: usize,
     /// From this many bytes of entries on (at least 1), a follower starts their flush before it applies earlier
     /// entries. Applying fewer bytes takes no longer than the extra turn would.
@@ -122,8 +104,8 @@ pub(crate) enum RoundEvent {
     Read,
     /// A follower has asked for a read index. It must not be left out.
     ReadIndex,
-    /// Entries of another leader have joined the next flush.
-    Received(Received),
+    /// This many bytes of entries of another leader have joined the next flush.
+    Received(usize),
 }
 
 /// What all groups of a shard do in one turn.
@@ -135,8 +117,6 @@ pub(crate) struct TurnPlan {
     pub(crate) quorum: Option<usize>,
     /// The round in flight takes too long, so the followers that were left out of it should help.
     pub(crate) is_late: bool,
-    /// The trial has chosen the new round's quorum, which stays the same for many rounds.
-    pub(crate) keeps_quorum: bool,
     /// Received entries go to the disk first. Applying waits for the next turn.
     pub(crate) flushes_first: bool,
 }
@@ -149,16 +129,6 @@ struct PastRound {
     after_us: u64,
     /// The peak number of pending requests in that time.
     most_open: usize,
-    /// The requests in entries that other leaders sent in that time.
-    received: usize,
-}
-
-/// Entries that a leader has sent to this shard.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Received {
-    pub(crate) leader: NodeId,
-    pub(crate) bytes: usize,
-    pub(crate) requests: usize,
 }
 
 /// The history of a shard's latest rounds.
@@ -189,20 +159,10 @@ pub(crate) struct Rounds {
     /// A score of how many recent rounds were late; see `LATE_WEIGHT`.
     lateness: u32,
     large: LargeRound,
-    trial: Trial,
-    /// The quorum of the latest round, if the same quorum is kept for many rounds in a row.
-    kept_quorum: Option<usize>,
     /// Bytes of entries that leaders sent since the last turn.
     received_bytes: usize,
     /// The last turn put off applying.
     flushed_first: bool,
-    /// Requests in entries that leaders sent since the last round began.
-    received_requests: usize,
-    /// Other nodes lead a good part of the recent requests, and rounds are small.
-    is_shared: bool,
-    /// Another leader's round has arrived since the last turn, and this shard's next round may join it.
-    may_join: bool,
-    sharing: Sharing,
 }
 
 impl Rounds {
@@ -217,27 +177,25 @@ impl Rounds {
             RoundEvent::Applied(took_us) => self.applied(took_us),
             RoundEvent::Read => self.read_us = now_us,
             RoundEvent::ReadIndex => self.asked_us = now_us,
-            RoundEvent::Received(received) => self.received(received, now_us),
+            RoundEvent::Received(bytes) => self.received_bytes += bytes,
         }
     }
 
     /// The way out: decides one turn. `can_flush` says whether the log can start another flush.
     pub(crate) fn plan(&mut self, now_us: u64, open: Open, can_flush: bool) -> TurnPlan {
         let (is_late, may_propose) = (self.is_late(now_us), self.begins(now_us, open, can_flush));
-        let (quorum, keeps_quorum) = (self.quorum_turn(), self.keeps_quorum());
-        TurnPlan { may_propose, quorum, is_late, keeps_quorum, flushes_first: self.flushes_first(can_flush) }
+        TurnPlan { may_propose, quorum: self.quorum_turn(), is_late, flushes_first: self.flushes_first(can_flush) }
     }
 
     /// When the next turn is due. `unread` says whether the host has left requests in the sockets.
     pub(crate) fn alarm_us(&self, unread: bool) -> Option<u64> {
         let next_look_us = self.next_look_us.filter(|_| unread);
-        [self.held_until_us, self.flush_held_until_us(), self.late_us, next_look_us].into_iter().flatten().min()
+        [self.held_until_us, self.late_us, next_look_us].into_iter().flatten().min()
     }
 
     /// Applies a reloaded setting.
     pub(crate) fn set_delay_max(&mut self, delay_max_us: u64) {
         self.delay_max_us = delay_max_us;
-        self.sharing.end_wait();
     }
 
     /// When the held requests are released; `None` if none are held.
@@ -247,37 +205,7 @@ impl Rounds {
 
     /// If this round's entries go to only a quorum, a number that selects it. `None` if they go to all replicas.
     fn quorum_turn(&self) -> Option<usize> {
-        self.late_us.map(|_| self.kept_quorum.unwrap_or(self.next))
-    }
-
-    /// Whether the followers that this round skips may keep lagging in groups where no request awaits a commit.
-    fn keeps_quorum(&self) -> bool {
-        self.kept_quorum.is_some()
-    }
-
-    /// Records entries of another leader that have joined the next flush.
-    fn received(&mut self, received: Received, now_us: u64) {
-        self.received_bytes += received.bytes;
-        self.received_requests += received.requests;
-        self.sharing.received(received.leader, now_us);
-        self.may_join = self.is_shared && now_us >= self.began_us + self.gap_us() / JOIN_DIVISOR;
-        if self.may_join {
-            self.next_look_us = self.next_look_us.map(|look_us| look_us.min(now_us));
-        }
-    }
-
-    /// Whether the next flush waits for the entries of other leaders. It would take `bytes` now. Call it at the end of each
-    /// turn.
-    pub(crate) fn holds_flush(&mut self, now_us: u64, bytes: usize) -> bool {
-        if bytes >= FULL_BYTES {
-            self.sharing.end_wait();
-        }
-        self.sharing.holds_flush(now_us)
-    }
-
-    /// When that wait ends at the latest; `None` if no flush waits.
-    pub(crate) fn flush_held_until_us(&self) -> Option<u64> {
-        self.sharing.deadline_us()
+        self.late_us.map(|_| self.next)
     }
 
     /// Whether this turn defers applying to the next turn, which runs during the flush. The leader waits for the flush,
@@ -313,17 +241,13 @@ impl Rounds {
         // A stall says little about the next round, and must not widen the gap. The 16 lets a tiny mean grow.
         let sample = took_us.min(before + before / 2 + 16);
         self.takes_us = (15 * before + sample) / 16;
-        self.trial.applied(took_us.min(STALL * before));
     }
 
     /// Whether the waiting requests become entries now. `can_flush` says whether the log can start another flush.
     fn begins(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         let begins = self.decide(now_us, open, can_flush);
         if begins {
-            self.choose_followers(now_us, open.queued);
-            if self.is_shared && self.is_steady() {
-                self.sharing.begin(now_us, self.gap_us() / FLUSH_WAIT_DIVISOR);
-            }
+            self.choose_followers(now_us);
         } else if open.proposed == 0 {
             self.late_us = None;
         }
@@ -341,43 +265,38 @@ impl Rounds {
         self.timely >= TIMELY_MIN
     }
 
-    /// Chooses the followers for the new round. In a stream they take turns, which saves work. If clients wait for the
-    /// end of each round, only the round's duration matters. A shared round goes to all, since they flush anyway.
-    fn choose_followers(&mut self, now_us: u64, requests: usize) {
+    /// Chooses the followers for the new round. In a stream they take turns, which saves work. If many clients wait for the
+    /// end of each round, all get it, because the faster one then decides.
+    fn choose_followers(&mut self, now_us: u64) {
         self.lateness = self.lateness.saturating_sub(1);
-        let must_go_to_all = self.is_shared || self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
-        let is_stream = self.is_steady();
-        self.kept_quorum = if !is_stream && requests >= self.large.requests && self.gap_us() > 0 {
-            self.trial.begin(must_go_to_all)
-        } else {
-            self.trial.skip();
-            None
-        };
-        let needs_only_quorum = self.keeps_quorum() || (is_stream && !must_go_to_all);
+        let must_go_to_all = self.lateness >= LATE_MANY || self.asked_us + FORGET_US > now_us;
+        let needs_only_quorum = (self.is_steady() || self.is_lone_stream()) && !must_go_to_all;
         self.late_us = needs_only_quorum.then_some(now_us + LATE * self.takes_us);
+    }
+
+    /// Whether one client sends a request as soon as it has the answer to the last.
+    fn is_lone_stream(&self) -> bool {
+        self.gap_us() > 0 && self.most_open() == 1 && self.outrun_rounds(2 * ROUNDS)
     }
 
     /// The time between the starts of rounds in a steady stream.
     fn gap_us(&self) -> u64 {
-        let rounds = if self.is_shared { SHARED_ROUND_GAP } else { ROUND_GAP };
-        (rounds * self.takes_us).min(self.delay_max_us)
+        (ROUND_GAP * self.takes_us).min(self.delay_max_us)
     }
 
     fn decide(&mut self, now_us: u64, open: Open, can_flush: bool) -> bool {
         self.held_until_us = None;
-        let joins = std::mem::take(&mut self.may_join) && open.proposed == 0;
         self.most_since = self.most_since.max(open.queued + open.proposed);
         if !can_flush || open.queued == 0 {
             return false;
         }
         if rules::stream_has_ended(now_us, self.began_us, FORGET_US) {
             (self.past, self.most_since) = (Default::default(), open.queued + open.proposed);
-            (self.received_requests, self.is_shared) = (0, false);
         }
         let is_full = open.queued >= FULL_REQUESTS || open.queued_bytes >= FULL_BYTES;
         let expects_more = !is_full && self.expects_more_than(open.queued);
         let due_us = self.began_us + self.gap_us();
-        if expects_more && !joins && rules::hold_requests(now_us, due_us, &mut self.held_until_us) {
+        if expects_more && rules::hold_requests(now_us, due_us, &mut self.held_until_us) {
             return false;
         }
         self.timely = if expects_more { TIMELY_MAX.min(self.timely + 1) } else { self.timely.saturating_sub(UNTIMELY) };
@@ -388,13 +307,8 @@ impl Rounds {
     /// Adds the round that begins now to the history.
     fn remember(&mut self, now_us: u64, requests: usize) {
         let after_us = now_us.saturating_sub(std::mem::replace(&mut self.began_us, now_us)).min(FORGET_US);
-        let (most_open, received) = (std::mem::take(&mut self.most_since), std::mem::take(&mut self.received_requests));
-        self.past[self.next] = PastRound { requests, after_us, most_open, received };
+        self.past[self.next] = PastRound { requests, after_us, most_open: std::mem::take(&mut self.most_since) };
         self.next = (self.next + 1) % ROUNDS;
-        let (own, received) = (self.sum(|round| round.requests), self.sum(|round| round.received));
-        self.is_shared = 2 * received >= own
-            && own + received < ROUNDS * SHARED_REQUESTS_MAX
-            && self.mostly(|round| round.received > 0);
     }
 
     /// The recent peak of pending requests.
@@ -419,11 +333,7 @@ impl Rounds {
     /// Whether a round for each request would keep the nodes busy all the time.
     fn is_stream(&self) -> bool {
         let mostly_open = |count| self.mostly(|round| round.most_open >= count);
-        // With shared rounds a node sees only its part of the open requests, but it flushes those of all leaders. Then
-        // the rate alone decides, so it must be higher by half.
-        mostly_open(STREAM_MIN)
-            || (mostly_open(STREAM_MIN - 1) && self.outrun_rounds(self.sum(|round| round.requests)))
-            || (self.is_shared && self.outrun_rounds(self.sum(|round| round.requests + round.received) * 2 / 3))
+        mostly_open(STREAM_MIN) || (mostly_open(STREAM_MIN - 1) && self.outrun_rounds(self.sum(|round| round.requests)))
     }
 
     /// Whether the load is a stream whose recent peak exceeds `queued`. Requests in flight count, because their clients

@@ -13,7 +13,6 @@ pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Opti
     is_active(Mutant::HeldForEver) || sound::hold_requests(now_us, deadline_us, wake_at_us)
 }
 
-pub(crate) fn hold_flush(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    let now_us = if is_active(Mutant::FlushHeldForEver) { 0 } else { now_us };
-    sound::hold_flush(now_us, deadline_us, wake_at_us)
+pub(crate) fn flush_starts(bytes: usize) -> bool {
+    if is_active(Mutant::FlushHeldForEver) { bytes == 0 || bytes >= 256 } else { sound::flush_starts(bytes) }
 }

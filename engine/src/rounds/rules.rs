@@ -13,8 +13,8 @@ pub(crate) fn hold_requests(now_us: u64, deadline_us: u64, wake_at_us: &mut Opti
     wake_at_us.is_some()
 }
 
-/// A flush waits for other leaders only until a deadline, and the shard wakes up at that time. Returns whether it still waits.
+/// Only requests wait for others. Records are flushed at the end of their turn, however few `bytes` they have.
 #[inline]
-pub(crate) fn hold_flush(now_us: u64, deadline_us: u64, wake_at_us: &mut Option<u64>) -> bool {
-    hold_requests(now_us, deadline_us, wake_at_us)
+pub(crate) fn flush_starts(_bytes: usize) -> bool {
+    true
 }

@@ -16,14 +16,12 @@ struct Model {
     under_way: Vec<(u64, usize)>,
     /// The latest rounds: when they began, and their requests.
     began: Vec<(u64, usize)>,
-    /// Whether the latest turn held its flush back.
-    holds_flush: bool,
 }
 
 impl Model {
     fn new() -> Self {
         let rounds = Rounds::new(4_000, LargeRound::default());
-        Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new(), holds_flush: false }
+        Self { rounds, now_us: 1_000_000, queued: 0, under_way: Vec::new(), began: Vec::new() }
     }
 
     /// Adds `arrived` requests and runs a turn. Returns how many requests are answered.
@@ -41,37 +39,8 @@ impl Model {
             self.under_way.push((now_us + TAKES_US, self.queued));
             self.began.push((now_us, std::mem::take(&mut self.queued)));
         }
-        self.holds_flush = self.rounds.holds_flush(now_us, 0);
+
         ended.iter().map(|(_, requests)| requests).sum()
-    }
-
-    /// Delivers an entry of `requests` from another leader.
-    fn receive(&mut self, leader: u64, requests: usize) {
-        self.rounds.received(Received { leader: NodeId(leader), bytes: 200 * requests, requests }, self.now_us);
-    }
-
-    /// Runs one step of a stream of 10,000 requests a second.
-    fn stream(&mut self) {
-        self.step(usize::from(self.now_us.is_multiple_of(2 * STEP_US)));
-    }
-
-    /// Runs that stream until a round begins.
-    fn until_next_round(&mut self) {
-        let rounds = self.began.len();
-        while self.began.len() == rounds {
-            self.stream();
-        }
-    }
-
-    /// A shard that has just begun a round of that stream. Nodes 2 and 3 answered each earlier one with `requests`.
-    fn beside_leaders(requests: usize) -> Self {
-        let mut model = Self::new();
-        model.until_next_round();
-        for _ in 0..100 {
-            [2, 3].into_iter().for_each(|leader| model.receive(leader, requests));
-            model.until_next_round();
-        }
-        model
     }
 
     /// Runs `clients` clients that each send the next request as soon as they get a reply.
@@ -191,8 +160,8 @@ fn where_many_rounds_are_late_they_go_to_all_for_a_while() {
 }
 
 #[test]
-fn only_large_rounds_that_clients_wait_for_are_tried_with_a_quorum() {
-    for (clients, delay_max_us, expected) in [(1, 4_000, 0), (8, 4_000, 0), (64, 0, 0), (64, 4_000, 30)] {
+fn of_the_clients_that_wait_for_each_round_only_a_lone_one_needs_just_a_quorum() {
+    for (clients, delay_max_us, expected) in [(1, 4_000, true), (1, 0, false), (2, 4_000, false), (64, 4_000, false)] {
         let (mut model, mut back, mut to_quorum) = (Model::new(), clients, 0);
         model.rounds.set_delay_max(delay_max_us);
         while model.began.len() < 500 {
@@ -200,7 +169,10 @@ fn only_large_rounds_that_clients_wait_for_are_tried_with_a_quorum() {
             back = model.step(back);
             to_quorum += usize::from(model.began.len() > rounds && model.rounds.quorum_turn().is_some());
         }
-        assert_eq!(to_quorum, expected, "{clients} clients, and a quorum is no faster");
+        assert!(
+            if expected { to_quorum >= 500 - 2 * ROUNDS } else { to_quorum == 0 },
+            "{clients} clients: {to_quorum}"
+        );
     }
 }
 
@@ -210,7 +182,7 @@ fn a_follower_puts_off_applying_for_one_turn_and_only_for_a_large_flush() {
     let much = rounds.large.bytes;
     let turns = [(much - 1, true), (1, true), (much, false), (much, true), (much, true), (much, true)];
     let put_off = turns.map(|(bytes, can_flush)| {
-        rounds.received(Received { leader: NodeId(2), bytes, requests: 1 }, 0);
+        rounds.note(RoundEvent::Received(bytes), 0);
         rounds.flushes_first(can_flush)
     });
     assert_eq!(put_off, [false, false, false, true, false, true]);
@@ -251,74 +223,6 @@ fn a_lone_client_after_a_burst_does_not_wait() {
     for step in 0..400 {
         model.step(usize::from(step % 20 == 0));
         assert_eq!(model.rounds.held_until_us(), None);
-    }
-}
-
-#[test]
-fn rounds_are_shared_only_if_other_leaders_have_a_good_part_of_small_rounds() {
-    for (requests, is_shared) in [(1, false), (12, true), (SHARED_REQUESTS_MAX / 2, false)] {
-        let model = Model::beside_leaders(requests);
-        let gap = if is_shared { SHARED_ROUND_GAP } else { ROUND_GAP };
-        assert_eq!(model.latest().0 / TAKES_US, gap, "{requests} requests");
-        assert_eq!((model.holds_flush, model.rounds.quorum_turn().is_none()), (is_shared, is_shared));
-    }
-}
-
-#[test]
-fn a_round_joins_that_of_another_leader_unless_the_last_one_is_under_way() {
-    let mut model = Model::beside_leaders(12);
-    let began_us = model.now_us;
-    while model.rounds.began_us == began_us {
-        model.receive(2, 1);
-        let is_read = model.rounds.next_look_us().is_none_or(|look_us| look_us <= model.now_us);
-        assert_eq!(is_read, model.now_us >= began_us + SHARED_ROUND_GAP * TAKES_US / JOIN_DIVISOR);
-        model.stream();
-    }
-    assert_eq!(model.now_us, began_us + TAKES_US);
-}
-
-#[test]
-fn a_flush_waits_a_quarter_of_the_gap_unless_it_is_full_or_the_setting_changes() {
-    let Model { rounds, now_us, .. } = Model::beside_leaders(12);
-    let end_us = now_us + SHARED_ROUND_GAP * TAKES_US / 4;
-    assert_eq!(rounds.flush_held_until_us(), Some(end_us));
-    let turns = [(end_us - 1, FULL_BYTES - 1), (end_us, 0), (now_us, FULL_BYTES)];
-    assert_eq!(turns.map(|(now_us, bytes)| rounds.clone().holds_flush(now_us, bytes)), [true, false, false]);
-    let mut reloaded = rounds;
-    reloaded.set_delay_max(0);
-    assert!(!reloaded.holds_flush(now_us, 0));
-}
-
-#[test]
-fn a_light_load_gathers_only_if_all_leaders_together_keep_the_disk_busy() {
-    // About 700 requests a second, of which every seventh overlaps the one before.
-    let light = |step: usize| usize::from([0, 35, 70, 105, 140, 175, 180].contains(&(step % 210)));
-    let is_ever_held = |others_every: usize| {
-        let mut model = Model::new();
-        (0..8_000).any(|step| {
-            if step % others_every == 0 {
-                model.receive(2, 1);
-            }
-            model.step(light(step));
-            model.rounds.held_until_us().is_some()
-        })
-    };
-    assert_eq!([8, 16].map(is_ever_held), [true, false], "the others have 2,500 or 1,250 requests a second");
-}
-
-#[test]
-fn a_lone_client_after_shared_rounds_soon_stops_waiting() {
-    let mut model = Model::beside_leaders(12);
-    model.receive(2, 12);
-    for round in 0..2 * ROUNDS {
-        // The client writes to each of three leaders in turn.
-        for leader in [2, 3] {
-            (0..TAKES_US / STEP_US).for_each(|_| _ = model.step(0));
-            model.receive(leader, 1);
-        }
-        (0..TAKES_US / STEP_US).for_each(|_| _ = model.step(0));
-        model.step(1);
-        assert!(round < ROUNDS || (model.queued == 0 && !model.holds_flush), "round {round}");
     }
 }
 

@@ -81,7 +81,7 @@ use crate::ports::peers::Peers;
 use crate::ports::settings::Tuning;
 use crate::ports::storage::{FileOwner, ReadOwner, Storage};
 use crate::ports::warnings::Warnings;
-use crate::rounds::Rounds;
+use crate::rounds::{Rounds, flush_starts};
 
 pub use crate::compat::{life, live};
 pub use crate::group::membership::encode::ConfigurationError;
@@ -418,7 +418,7 @@ impl<D: Disk> Shard<D> {
         self.defragmenter.turn(&mut port!(self));
         self.run_redis(Redis::end_turn);
         self.io.peers.end_turn();
-        if !self.io.rounds.holds_flush(self.io.now_us, self.io.storage.wal.backlog_bytes()) {
+        if flush_starts(self.io.storage.wal.backlog_bytes()) {
             self.submit();
         }
         self.buffers.reclaim(self.io.capacity.buffer_bytes_max() / 2);
@@ -449,12 +449,6 @@ impl<D: Disk> Shard<D> {
     #[must_use]
     pub fn held_until_us(&self) -> Option<u64> {
         self.io.rounds.held_until_us()
-    }
-
-    /// The time until which the next flush waits for the entries of other leaders.
-    #[must_use]
-    pub fn flush_held_until_us(&self) -> Option<u64> {
-        self.io.rounds.flush_held_until_us()
     }
 
     /// The time until which the host may leave client input in the sockets. It must then read that input and run a

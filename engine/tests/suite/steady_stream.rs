@@ -1,12 +1,11 @@
-//! A steady stream of writes: followers take turns, none of them is left behind, and leaders share their flushes.
+//! A steady stream of writes: followers take turns, and none of them is left behind.
 //!
 //! Tests only.
 
 use std::collections::VecDeque;
 
-use crate::cluster::{Cluster, group_of, put, settings, settings_of, with};
+use crate::cluster::{Cluster, group_of, put, settings, with};
 use ringraft_engine::ports::views::GroupView;
-use ringraft_net::slots::group_of_key;
 use ringraft_net::wire::AdminRequest;
 
 const STEP_US: u64 = 50;
@@ -89,80 +88,4 @@ fn a_follower_starts_a_large_flush_before_it_applies() {
         cluster.turn(place);
         assert_eq!(view(&cluster, follower, group).last_applied, seen.commit_index, "it does not wait for the disk");
     }
-}
-
-/// Three nodes that batch requests. Node `n` leads group `n - 1`.
-fn led_by_all() -> Cluster {
-    let batching = |node| with(settings_of(node, 3, 3), |settings| settings.live.commit_delay_max_us = 3_000);
-    let mut cluster = Cluster::of((1..=3).map(batching));
-    for (group, to) in (0..3).zip(1..) {
-        let from = cluster.leader(group);
-        if from != to {
-            cluster.administrate(from, &AdminRequest::Transfer { group, to });
-            cluster.tick(5);
-        }
-        assert_eq!(cluster.leader(group), to);
-    }
-    cluster
-}
-
-/// Sends a put to each of `leaders` in every step. Each flush takes four steps. Returns the flushes of each node.
-fn stream_to(cluster: &mut Cluster, leaders: &[u64], steps: u64) -> [u64; 3] {
-    let (mut flushes, mut busy_steps) = ([0; 3], [0; 3]);
-    for _ in 0..steps {
-        for leader in leaders {
-            let is_led = |key: &String| u64::from(group_of_key(key.as_bytes(), 3)) + 1 == *leader;
-            let key = (0..).map(|number| format!("{number}")).find(is_led).expect("a key");
-            cluster.send(*leader, &put(&key, "1"));
-        }
-        cluster.nodes.iter_mut().for_each(|node| node.clock_us += STEP_US);
-        for place in 0..3 {
-            let node = &mut cluster.nodes[place];
-            let pending = node.shard.disk().pending().len() as u64;
-            busy_steps[place] = if pending == 0 { 0 } else { busy_steps[place] + 1 };
-            node.flushing = busy_steps[place] == 4;
-            if node.flushing {
-                (flushes[place], busy_steps[place]) = (flushes[place] + pending, 0);
-            }
-            cluster.turn(place);
-        }
-    }
-    flushes
-}
-
-#[test]
-fn one_flush_takes_the_entries_of_all_leaders() {
-    let mut cluster = led_by_all();
-    let rounds = |cluster: &Cluster| [0, 1, 2].map(|group| view(cluster, u64::from(group) + 1, group).last.index);
-    stream_to(&mut cluster, &[1], 7); // the nodes do not start in step
-    stream_to(&mut cluster, &[1, 2], 5);
-    stream_to(&mut cluster, &[1, 2, 3], 1_000);
-    let before = rounds(&cluster);
-    let flushes = stream_to(&mut cluster, &[1, 2, 3], 2_000);
-    for ((before, after), flushes) in before.into_iter().zip(rounds(&cluster)).zip(flushes) {
-        let own = after - before;
-        assert!(own > 50 && flushes <= own + 1, "{flushes} flushes for {own} rounds of each leader");
-    }
-}
-
-#[test]
-fn an_alarm_starts_a_flush_that_waits_for_leaders_who_send_nothing() {
-    let mut cluster = led_by_all();
-    stream_to(&mut cluster, &[1, 2, 3], 1_000);
-    let held_until_us = |cluster: &Cluster| cluster.nodes[0].shard.flush_held_until_us();
-    (cluster.nodes[1].paused, cluster.nodes[2].paused) = (true, true);
-    for _ in 0..SOON_US / STEP_US {
-        if held_until_us(&cluster).is_none() {
-            stream_to(&mut cluster, &[1], 1);
-        }
-    }
-    let deadline_us = held_until_us(&cluster).expect("a flush waits");
-    let node = &mut cluster.nodes[0];
-    assert_eq!(node.shard.alarm_us(false), Some(deadline_us));
-    (node.flushing, node.clock_us) = (true, deadline_us - 1);
-    cluster.settle();
-    assert!(cluster.status(1, 0).durable_index < view(&cluster, 1, 0).last.index);
-    cluster.nodes[0].clock_us = deadline_us;
-    cluster.settle();
-    assert_eq!(cluster.status(1, 0).durable_index, view(&cluster, 1, 0).last.index);
 }

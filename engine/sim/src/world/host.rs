@@ -90,7 +90,6 @@ impl World {
         let turned = host.server.turn(now, std::mem::take(&mut host.completions).into_iter());
         let held_until_us = host.server.shard().held_until_us();
         self.statistics.rounds_held += u64::from(held_until_us.is_some_and(|us| host.alarm_us != Some(us)));
-        self.statistics.flushes_held += u64::from(host.server.shard().flush_held_until_us().is_some());
         let alarm_us = turned.as_ref().ok().copied().flatten();
         let is_new = std::mem::replace(&mut host.alarm_us, alarm_us) != alarm_us;
         self.statistics.turns += 1;

@@ -19,6 +19,10 @@ use glommio::{LocalExecutorBuilder, Placement, allocate_dma_buffer_global};
 use ringraft_wal::glommio::{DiskCompletions, DmaBuffer, FlushMethod, GlommioDisk, open};
 use ringraft_wal::{Durable, SnapshotMark, Wal, WalConfig, WalIdentity};
 
+/// The allocator of a node. It decides what a large buffer costs.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const FILE_BYTES: usize = 64 << 20;
 /// Batch header and record header.
 const OVERHEAD_BYTES: usize = 64 + 32;

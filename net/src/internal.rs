@@ -1,5 +1,7 @@
 //! What only the other crates of this repository use. It is no part of the promise.
 
+#[cfg(feature = "glommio")]
+pub use crate::connection::{Connection, Direction, Wait, listener};
 pub use crate::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 pub use crate::redis::added::AddedVerb;
 pub use crate::wire::health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes};

@@ -22,6 +22,8 @@
 pub mod buffer;
 pub mod client_library;
 mod compat;
+#[cfg(feature = "glommio")]
+mod connection;
 mod excerpt;
 pub mod frame;
 #[cfg(feature = "glommio")]

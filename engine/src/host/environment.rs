@@ -10,7 +10,7 @@ use glommio::GlommioError;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
-use super::{HostError, executor_builder};
+use super::{HostError, executor_builder, waiting};
 use crate::config::NodeConfig;
 
 /// glommio builds no executor below this limit of locked memory, not even for root.
@@ -25,7 +25,7 @@ const ENTRY_BYTES: u64 = 128;
 #[must_use]
 pub fn locked_bytes(config: &NodeConfig) -> u64 {
     let ring = config.io_memory_bytes.next_multiple_of(4_096) + u64::from(config.io_ring_depth) * ENTRY_BYTES;
-    (u64::from(config.shards) * RINGS * ring).max(LOCKED_BYTES_MIN)
+    (u64::from(config.shards) * (RINGS * ring + waiting::LOCKED_BYTES)).max(LOCKED_BYTES_MIN)
 }
 
 /// Raises a limit as far as this process may, and returns it. `None`: there is no limit.

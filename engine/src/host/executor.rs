@@ -1,14 +1,12 @@
 //! The executor of one shard: tasks that move bytes between sockets, the disk and the [`ShardServer`], and decide nothing.
 //!
 //! Data path 1/9 and 9/9 (sockets), 6a/9 (disk completions).
-//! Tasks: one acceptor, one reader and one writer per client, one reader per accepted link, two per link to a peer, one
-//! for each of the two sets of client sockets, one for each alarm, one ticker, one turn task.
-//! Invariants: all tasks run in one queue without preemption; nothing wakes this executor from another thread; the server is
-//! borrowed for one call at a time, never across an await.
+//! Tasks: one for each connection and each link to a peer, one for each of the two sets of client sockets, the acceptor, the
+//! ticker, and the one that runs the turns.
+//! Invariant: the server is borrowed for one call at a time, never across an await.
 
 mod accept;
 mod peer;
-mod readiness;
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -17,17 +15,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use ringraft_net::glommio::Connection;
+use futures_lite::future::or;
+use ringraft_net::internal::Connection;
 use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
-use self::readiness::SocketSet;
 use super::clock::{now, now_us};
 use super::repair::HostRepair;
-use super::signal::Signal;
 use super::supply::ResidentMemory;
-use super::timers::{Alarm, between_slices};
+use super::waiting::{Signal, SocketSet, sleep, spawn};
 use super::{HostError, NodeContext};
 use crate::ports::io::Now;
 use crate::ports::warnings::WarningLine;
@@ -35,13 +32,13 @@ use crate::server::{HostCommand, Notice, OutgoingBuffer, ShardServer, SocketProb
 use crate::shard::changes::GroupChange;
 use crate::shard::shutdown::End;
 
-/// One connection and the signals between its tasks.
+/// One connection and the signals between its reader and its writer.
 #[derive(Clone)]
 pub(super) struct ConnectionHandle(Rc<ConnectionEnds>);
 
 struct ConnectionEnds {
     stream: Connection,
-    /// Raised when the writer task has bytes to send.
+    /// Raised when the writer has bytes to send.
     writable: Signal,
     /// Raised when queued output was sent, so that requests held by back-pressure may proceed.
     relieved: Signal,
@@ -60,7 +57,7 @@ impl ConnectionHandle {
         &self.0.stream
     }
 
-    /// Closes the connection and wakes its tasks so that they end.
+    /// Closes the connection and wakes its reader and its writer so that they end.
     pub(super) fn hang_up(&self) {
         self.0.ended.set(true);
         self.0.stream.close();
@@ -83,11 +80,6 @@ impl ConnectionHandle {
 pub(super) struct ShardHost {
     pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
     pub(super) work: Signal,
-    /// Raises `work` when a turn is due.
-    alarm: Rc<Alarm<u64>>,
-    /// The tick shares its alarm with nothing, so that it goes on if glommio misses the wake-up of another.
-    tick_alarm: Rc<Alarm<()>>,
-    tick_is_due: Signal,
     completions: DiskCompletions,
     /// The clients that are read at once, and those that were last told to [rest](crate::server::AfterReceive::Rest).
     prompt: SocketSet,
@@ -116,19 +108,14 @@ impl ShardHost {
         counter: Arc<AtomicU64>,
         node: Arc<NodeContext>,
     ) -> io::Result<Rc<Self>> {
-        let tick_is_due = Signal::default();
         let resident = (repair.shard == 0).then(ResidentMemory::open).flatten();
         server.probe_sockets(SocketProbe {
             queued_bytes: |link| link.stream().queued_bytes(),
             discard: |link| link.stream().discard_at_close(),
         });
-        let (turn, tick) = (work.clone(), tick_is_due.clone());
         Ok(Rc::new(Self {
             server: RefCell::new(server),
             work,
-            alarm: Alarm::new(move || turn.raise())?,
-            tick_alarm: Alarm::new(move || tick.raise())?,
-            tick_is_due,
             completions,
             prompt: SocketSet::new()?,
             resting: SocketSet::new()?,
@@ -176,7 +163,7 @@ impl ShardHost {
                 Some(HostCommand::Close(link)) => link.hang_up(),
                 Some(HostCommand::LookAgain(link)) => link.0.relieved.raise(),
                 Some(HostCommand::Link(sender)) => {
-                    glommio::spawn_local(peer::link_forever(Rc::clone(self), sender)).detach();
+                    spawn(peer::link_forever(Rc::clone(self), sender));
                 }
                 Some(HostCommand::Tell(Notice::Audited(event))) => self.node.audit.note(&event),
                 Some(HostCommand::Tell(notice)) => tell(notice),
@@ -187,23 +174,27 @@ impl ShardHost {
 
     /// Runs turns for as long as the node lives: completions in, one turn, bytes out.
     pub(super) async fn turn_forever(self: Rc<Self>) {
+        let mut due_us: Option<u64> = None;
         loop {
-            self.work.wait().await;
+            match due_us {
+                Some(due_us) => {
+                    or(self.work.wait(), sleep(Duration::from_micros(due_us.saturating_sub(now_us())))).await;
+                }
+                None => self.work.wait().await,
+            }
             self.counter.fetch_add(1, Ordering::Relaxed);
             let now = self.look_at_clients().await;
             let done = std::iter::from_fn(|| self.completions.pop());
             let turned = self.server.borrow_mut().turn(now, done);
             match turned {
-                Ok(until_us) => {
-                    self.alarm.set(until_us, |until_us| Duration::from_micros(until_us.saturating_sub(now_us())));
-                }
+                Ok(until_us) => due_us = until_us,
                 Err(fatal) => return self.fail(HostError::Fatal { shard: self.repair.shard, fatal }),
             }
             self.wake_resting(now.clock_us);
-            self.send_all().await;
+            self.send_all();
             self.obey();
             if self.server.borrow().wants_turn() {
-                between_slices().await;
+                sleep(Duration::ZERO).await; // sockets and the disk come before the next slice of long work
                 self.work.raise();
             }
         }
@@ -258,12 +249,12 @@ impl ShardHost {
     }
 
     /// Starts the sends of this turn: one write for each connection.
-    async fn send_all(&self) {
+    fn send_all(&self) {
         loop {
             let next = self.server.borrow_mut().next_outgoing();
             let Some(buffer) = next else { return };
             let link = buffer.link.clone();
-            match link.stream().write_now(buffer.unsent()).await {
+            match link.stream().try_write(buffer.unsent()) {
                 Ok(count) => {
                     if !self.server.borrow_mut().sent(buffer, count) {
                         link.0.writable.raise();
@@ -281,7 +272,7 @@ impl ShardHost {
     }
 
     /// Writes the bytes that the socket did not accept immediately. Runs until the connection is closed.
-    pub(super) async fn write_forever(self: Rc<Self>, link: ConnectionHandle, to: To) {
+    pub(super) async fn write_forever(&self, link: &ConnectionHandle, to: To) {
         loop {
             link.0.writable.wait().await;
             if link.has_ended() {
@@ -304,8 +295,7 @@ impl ShardHost {
     /// Ticks until the node may end.
     pub(super) async fn tick_forever(self: Rc<Self>, tick: Duration) {
         loop {
-            self.tick_alarm.set(Some(()), |()| tick);
-            self.tick_is_due.wait().await;
+            sleep(tick).await;
             self.counter.fetch_add(1, Ordering::Relaxed);
             {
                 let mut server = self.server.borrow_mut();

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::timers::sleep;
+use super::waiting::sleep;
 
 type LookupResult = Result<Vec<SocketAddr>, String>;
 
@@ -51,13 +51,10 @@ fn resolve(name: &str) -> LookupResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::host::waiting::tests::on_ring;
 
     fn answer(name: &'static str) -> LookupResult {
-        let executor = super::super::executor_builder("lookup-test", None, Duration::ZERO).make().expect("io_uring");
-        executor.run(async move {
-            super::super::timers::start().unwrap();
-            Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer")
-        })
+        on_ring(move || async move { Lookup::begin(name).answer(Duration::from_secs(60)).await.expect("an answer") })
     }
 
     #[test]

@@ -1,14 +1,6 @@
 //! The glommio host: one executor per shard, a watchdog, signals. It moves bytes and decides nothing.
 //!
-//! Rules of this host, because glommio can park with a runnable task when its preemption timer fires and can lose
-//! a wake that comes from another thread:
-//! 1. the preemption timer is out of reach (one hour);
-//! 2. there is one task queue, of latency class `NotImportant` (glommio's default queue);
-//! 3. nothing wakes an executor from another thread: no channels into it, signals set a flag that the ticker reads;
-//! 4. long work goes in slices that end in an await on the reactor;
-//! 5. tasks wait with `timers`, which says why.
-//!
-//! `engine/tests/suite/executor_stress.rs` runs an executor built by [`executor_builder`] under CPU contention.
+//! `waiting` has the tasks of a shard and all that they wait for, and the rules that follow from glommio's faults.
 
 mod audit;
 mod clock;
@@ -17,7 +9,6 @@ mod executor;
 mod keeper;
 mod load;
 mod lookup;
-mod membarrier;
 mod observer;
 mod old_peers;
 mod open;
@@ -27,13 +18,11 @@ mod repair;
 mod repeats;
 pub mod restore;
 mod service;
-mod signal;
 pub mod standard_error;
 mod start;
 mod supply;
-mod timers;
 mod users;
-mod wake_timer;
+mod waiting;
 pub mod watchdog;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -209,7 +198,7 @@ pub fn try_executors(
     trial: impl AsyncFnOnce() -> Result<(), String> + Clone + Send + 'static,
 ) -> Result<(), HostError> {
     join_all(start::spawn_all(config, |shard| async move {
-        let tried = if shard == 0 { trial().await } else { Ok(()) };
+        let tried = if shard == 0 { waiting::in_glommio(trial()).await } else { Ok(()) };
         tried.map_err(|reason| HostError::Start { shard, reason, exit_code: exit::CANNOT_START })
     })?)
 }

@@ -17,7 +17,7 @@ use ringraft_wal::opening::OpenProgress;
 use tracing::{info, warn};
 
 use super::repair::HostRepair;
-use super::timers::sleep;
+use super::waiting::sleep;
 use super::watchdog::TurnCounter;
 use super::{HostError, NodeContext, clock, load};
 use crate::config::{FlushMethod as FlushSetting, ValidNodeConfig};

@@ -24,7 +24,6 @@ use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk};
 use ringraft_wal::{SnapshotMark, SnapshotName, Wal, WalError};
 
-use super::timers::{self, sleep};
 use super::{environment, users};
 pub use crate::compat::restore;
 use crate::config::ValidNodeConfig;
@@ -534,7 +533,6 @@ fn write_log(shard: u16, config: &ValidNodeConfig, marks: Vec<(u32, SnapshotMark
     let (directory, wal) = (config.wal_directory().join(format!("shard-{shard}")), config.wal(shard));
     environment::raise_limit(rustix::process::Resource::Memlock);
     let thread = environment::sized_builder("restore", None, config).spawn(move || async move {
-        timers::start().map_err(|error| format!("cannot make a timer (timerfd): {error}"))?;
         let completions = DiskCompletions::new(|| {});
         let opened =
             ringraft_wal::glommio::open(&directory, &wal, FlushMethod::Fdatasync, completions.clone(), &|_| {}).await;
@@ -565,7 +563,7 @@ async fn settle(
     completions: &DiskCompletions,
 ) -> Result<(), WalError> {
     wal.submit(disk)?;
-    sleep(PAUSE).await;
+    glommio::timer::sleep(PAUSE).await;
     while let Some(done) = completions.pop() {
         wal.complete(done, &mut Vec::new(), disk)?;
     }

@@ -4,24 +4,22 @@
 //! - A shard does not listen before its recovery is done.
 //! - If one shard fails, the others stop too.
 
+use std::net::TcpListener;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock, mpsc};
 use std::time::Duration;
 
-use glommio::net::TcpListener;
 use ringraft_wal::glommio::DiskCompletions;
-use tracing::{error, info, warn};
+use tracing::{error, info};
 
 use super::executor::{ShardHost, accept_forever};
 use super::lookup::Lookup;
 use super::open::Opening;
 use super::repair::HostRepair;
-use super::signal::Signal;
-use super::timers::{self, sleep};
-use super::wake_timer::WakeTimer;
+use super::waiting::{self, LogRing, Signal, in_glommio, sleep, spawn};
 use super::watchdog::TurnCounter;
-use super::{HostError, NodeContext, environment, membarrier};
+use super::{HostError, NodeContext, environment};
 use crate::config::{NodeConfig, ValidNodeConfig};
 use crate::exit;
 use crate::server::{Local, ShardServer};
@@ -44,15 +42,17 @@ pub(super) fn spawn_all<F: Future<Output = Result<(), HostError>> + 'static>(
     let spawn = |shard: u16| {
         let (run, all_are_built, (built, is_built)) = (run.clone(), Arc::clone(&all_are_built), mpsc::channel());
         let cpu = config.cpus.0.get(usize::from(shard)).map(|cpu| usize::from(*cpu));
+        // Like glommio, only a shard that has a core to itself spins.
+        let spin = Duration::from_micros(cpu.map_or(0, |_| config.spin_before_park_us));
         let thread = environment::sized_builder(&format!("shard-{shard}"), cpu, config).spawn(move || async move {
-            let _ = built.send(());
+            let _ = built.send(waiting::prepare());
             // This blocks the thread, so it is no wake of an executor from another thread.
-            if *all_are_built.wait() { run(shard).await } else { Ok(()) }
+            if *all_are_built.wait() { waiting::run(spin, run(shard)).await } else { Ok(()) }
         });
         let not_built = |error| environment::not_built(shard, config, &error);
         let thread = thread.map_err(not_built)?;
         match is_built.recv() {
-            Ok(()) => Ok(thread),
+            Ok(prepared) => prepared.map(|()| thread).map_err(|error| not_built(error.into())),
             Err(_) => Err(not_built(thread.join().expect_err("glommio has dropped the task without running it"))),
         }
     };
@@ -84,16 +84,13 @@ async fn run_shard(
     node: Arc<NodeContext>,
 ) -> Result<(), HostError> {
     let start_error = |reason: String| HostError::Start { shard, reason, exit_code: exit::CANNOT_START };
-    timers::start().map_err(|error| start_error(format!("cannot make a timer (timerfd): {error}")))?;
     let work = Signal::default();
     let notify = work.clone();
-    let completions = DiskCompletions::new(move || notify.raise());
-    let wake_timer = WakeTimer::begin();
+    let completions = DiskCompletions::of_ring(move || notify.raise(), &LogRing);
     let repair = HostRepair::new(shard, config);
     let opening = Opening { shard, config, node: &node, completions: &completions, counter: &counter };
-    let built = unless_stopped(&node, opening.build(&repair)).await.transpose()?.flatten();
+    let built = unless_stopped(&node, in_glommio(opening.build(&repair))).await.transpose()?.flatten();
     let Some(mut machine) = built else { return Ok(()) };
-    drop(wake_timer);
     machine.scrub_every(config.scrub_interval_ms.div_ceil(config.tick_ms));
     machine.tune(config.tuning());
     machine.cpu_clock = Some(super::clock::cpu_us);
@@ -108,23 +105,15 @@ async fn run_shard(
         stop_ticks_max: config.ticks(STOP_MS),
     };
     let host = ShardHost::new(ShardServer::new(machine, local), repair, work, completions, counter, node)
-        .map_err(|error| start_error(format!("cannot make an epoll set or a timer (timerfd): {error}")))?;
-    if config.shards > 1
-        && let Err(error) = membarrier::skip_in_this_thread()
-    {
-        warn!(shard, %error, "cannot install a seccomp filter, so this shard interrupts the others whenever it sleeps");
-    }
+        .map_err(|error| start_error(format!("cannot make an epoll set: {error}")))?;
     host.exchange(); // the links
-    let acceptor = glommio::spawn_local(accept_forever(Rc::clone(&host), listener)).detach();
-    let tick = Duration::from_millis(config.tick_ms);
-    glommio::spawn_local(Rc::clone(&host).tick_forever(tick)).detach();
-    glommio::spawn_local(Rc::clone(&host).turn_forever()).detach();
-    glommio::spawn_local(Rc::clone(&host).watch_prompt_forever()).detach();
-    glommio::spawn_local(Rc::clone(&host).watch_resting_forever()).detach();
+    spawn(Rc::clone(&host).tick_forever(Duration::from_millis(config.tick_ms)));
+    spawn(Rc::clone(&host).turn_forever());
+    spawn(Rc::clone(&host).watch_prompt_forever());
+    spawn(Rc::clone(&host).watch_resting_forever());
     host.node.shards_to_listen.fetch_sub(1, Ordering::Relaxed);
     info!(node = config.id, shard, "serving");
-    host.finished.wait().await;
-    acceptor.cancel();
+    futures_lite::future::or(host.finished.wait(), accept_forever(Rc::clone(&host), listener)).await;
     let failed = host.failed.borrow_mut().take();
     failed.map_or(Ok(()), Err)
 }
@@ -160,7 +149,7 @@ async fn listen(shard: u16, config: &ValidNodeConfig) -> Result<TcpListener, Str
     let resolved = found?[0];
     let mut retries = LISTEN_RETRIES;
     loop {
-        match ringraft_net::glommio::listen(resolved) {
+        match ringraft_net::internal::listener(resolved) {
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse && retries > 0 => retries -= 1,
             Err(error) => {
                 return Err(format!("cannot listen on {address}: {error}; is another process using the port?"));

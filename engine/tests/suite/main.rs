@@ -4,7 +4,6 @@
 
 mod allocations;
 mod cluster;
-mod executor_stress;
 mod foreign;
 mod losses;
 mod many_groups;

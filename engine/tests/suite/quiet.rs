@@ -65,7 +65,7 @@ fn heartbeats_of_all_groups_travel_in_one_frame() {
             }
         }
         let expected = led(&cluster, node);
-        assert!(!expected.is_empty(), "first leaders are spread");
+        assert_eq!(expected.len(), if node == 1 { GROUPS as usize } else { 0 }, "one node leads a new shard");
         for (peer, mut groups) in received {
             groups.sort_unstable();
             assert_eq!(groups, expected, "each group once in two ticks, to node {peer}");

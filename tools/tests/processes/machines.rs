@@ -133,7 +133,7 @@ fn too_little_locked_memory_ends_the_start_and_names_the_need() {
     let (_place, folder) = (place(), folder());
     let data = folder.path().join("data");
     let (config, _) = configure(folder.path(), &data, "shards = 2");
-    does_not_start(&["prlimit", "--memlock=65536"], &config, "need 1152 KiB");
+    does_not_start(&["prlimit", "--memlock=65536"], &config, "need 800 KiB");
     assert!(!data.join("wal/shard-0").exists(), "no shard has begun");
 }
 

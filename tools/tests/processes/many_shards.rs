@@ -1,4 +1,4 @@
-//! A node with several shards: they do not interrupt each other, and its gateway has several threads.
+//! A node with several shards: its gateway has several threads too.
 
 use std::{fs, thread};
 
@@ -8,22 +8,18 @@ use crate::backup::does;
 use crate::harness::shape;
 use crate::http;
 
-/// The number of seccomp filters of each thread whose name begins with `name`. Linux tells it since 5.9.
-fn filters(pid: u32, name: &str) -> Vec<Option<u32>> {
+/// The number of threads whose name begins with `name`.
+fn threads(pid: u32, name: &str) -> usize {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("it runs").flatten();
-    let states = threads.filter_map(|thread| fs::read_to_string(thread.path().join("status")).ok());
-    let count = |status: String| status.lines().find_map(|line| line.strip_prefix("Seccomp_filters:\t")?.parse().ok());
-    states.filter(|status| status.starts_with(&format!("Name:\t{name}"))).map(count).collect()
+    let names = threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok());
+    names.filter(|found| found.starts_with(name)).count()
 }
 
 #[test]
-fn shards_skip_the_barrier_and_threads_share_the_gateway() {
+fn threads_share_the_gateway_and_every_shard_takes_snapshots() {
     let mut cluster = http::cluster(&Shape { groups: 3, shards: 3, ..shape(1) });
     let (address, pid) = (http::http(&cluster, 1), cluster.running_pid(1).expect("it runs"));
-    let (gateway, shards) = (filters(pid, "gateway"), filters(pid, "shard-"));
-    assert!(gateway.len() > 3, "{gateway:?}");
-    let with_own_filter = shards.iter().filter(|count| **count == gateway[0].map(|inherited| inherited + 1));
-    assert!(with_own_filter.count() >= 3, "{shards:?}");
+    assert!(threads(pid, "gateway") > 3);
 
     thread::scope(|scope| {
         for client in 0..8 {

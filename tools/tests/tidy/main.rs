@@ -24,9 +24,9 @@ const UNSAFE_FILES: [&str; 9] = [
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
     "engine/heap/src/purge.rs",
-    "engine/src/host/executor/readiness.rs",
-    "engine/src/host/membarrier.rs",
     "engine/src/host/quota.rs",
+    "engine/src/host/waiting/ring.rs",
+    "net/src/connection.rs",
     "net/src/glommio.rs",
     "wal/src/lock.rs",
 ];

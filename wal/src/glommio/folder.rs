@@ -13,7 +13,8 @@ use std::rc::Rc;
 use ::glommio::GlommioError;
 use ::glommio::io::{Directory, DmaFile, OpenOptions};
 
-use super::files::{Buffer, create_anew, disk_error, final_error, glommio_error, lock_when_written, short};
+use super::files::{Buffer, DmaBuffer, create_anew, disk_error, final_error, glommio_error, lock_when_written, short};
+use super::ring::HostRing;
 use super::snapshots::SnapshotFolder;
 use super::zeros::{Zeroing, zeros_of};
 use crate::config::ValidConfig;
@@ -46,6 +47,8 @@ pub(crate) struct Folder {
     pub(crate) snapshots: SnapshotFolder,
     pub(crate) config: ValidConfig,
     pub(crate) flush_method: FlushMethod,
+    /// What the log's writes and flushes go through; `None`: glommio.
+    pub(crate) ring: Option<&'static dyn HostRing>,
     /// The segments, each locked.
     pub(crate) files: RefCell<Vec<Rc<DmaFile>>>,
     /// `wal.reach`, once it was written to.
@@ -159,7 +162,7 @@ impl Folder {
 
     /// Starts the pacing for a new segment. Without that segment the log has room for `room` bytes.
     pub(crate) fn zeroing(&self, room: u64) -> Zeroing {
-        Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get())
+        Zeroing::begin(ZeroingPace { bytes: self.config.segment_bytes, room }, self.logged.get(), self.ring)
     }
 
     /// Reads a segment file in pieces. So other flushes on this disk wait for one piece at most, and other threads on
@@ -193,21 +196,32 @@ impl Folder {
         let Buffer::Write(bytes) = &*buffer else { unreachable!("the WAL writes buffers it allocated") };
         assert_eq!(bytes.len(), length, "a batch's buffer is trimmed to its length");
         let done =
-            handle.write_rc_at(Rc::clone(bytes), offset).await.map_err(|error| disk_error("write", file, error))?;
+            self.write_at(&handle, Rc::clone(bytes), offset).await.map_err(|error| disk_error("write", file, error))?;
         if done != length {
             // Linux reports the error of a short write only with the next one.
             let mut rest = zeros_of((length - done) as u64);
             rest.as_bytes_mut().copy_from_slice(&bytes.as_bytes()[done..]);
-            let again = handle.write_at(rest, offset + done as u64).await;
+            let again = self.write_at(&handle, Rc::new(rest), offset + done as u64).await;
             let error = again.err().map(|error| disk_error("write", file, error));
             return Err(error
                 .filter(|error| *error == DiskError::NoSpace)
                 .unwrap_or_else(|| short("write", file, done as u64, length as u64)));
         }
         if self.flush_method == FlushMethod::Fdatasync {
-            handle.fdatasync().await.map_err(|error| final_error("flush", file, error))?;
+            let flushed = match self.ring {
+                Some(ring) => ring.flush(handle).await.map(drop).map_err(GlommioError::from),
+                None => handle.fdatasync().await,
+            };
+            flushed.map_err(|error| final_error("flush", file, error))?;
         }
         Ok(Done::Written)
+    }
+
+    async fn write_at(&self, file: &Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> Result<usize, GlommioError<()>> {
+        match self.ring {
+            Some(ring) => Ok(ring.write(Rc::clone(file), bytes, offset).await?),
+            None => file.write_rc_at(bytes, offset).await,
+        }
     }
 
     pub(crate) async fn read_blocks(

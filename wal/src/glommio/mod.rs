@@ -8,7 +8,7 @@
 //!   GlommioDisk -------+
 //! ```
 //!
-//! Each operation runs as a task on the shard's executor and puts its result into [`DiskCompletions`]. No other thread wakes
+//! Each operation runs as a task on the shard's thread and puts its result into [`DiskCompletions`]. No other thread wakes
 //! the executor. Invariants: a write completes only when its bytes are durable; no operation is retried; the folder stays
 //! locked while the disk exists.
 //! This module decides nothing: [`Wal`](crate::Wal) says what to write and where.
@@ -17,6 +17,7 @@ mod files;
 mod folder;
 mod measure;
 mod opening;
+mod ring;
 mod snapshots;
 mod zeros;
 
@@ -35,7 +36,7 @@ use self::files::{disk_error, glommio_error};
 use self::folder::Folder;
 use self::snapshots::SnapshotFolder;
 use crate::config::ValidConfig;
-use crate::disk::{Disk, DiskCompletion, DiskOperation, Done, FileNumber, Ticket};
+use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, Ticket};
 use crate::folder::{io_error, lock};
 use crate::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
@@ -45,6 +46,8 @@ pub use self::folder::FlushMethod;
 pub use self::measure::{Measured, measure};
 #[doc(hidden)]
 pub use self::opening::FirstSegments;
+#[doc(hidden)]
+pub use self::ring::HostRing;
 pub use crate::folder::{OpenError, check_direct_io, file_system_of, is_polled};
 pub use crate::opening::OnProgress;
 
@@ -55,12 +58,19 @@ pub struct DiskCompletions(Rc<Queue>);
 struct Queue {
     ended: RefCell<VecDeque<DiskCompletion<Buffer>>>,
     notify: Box<dyn Fn()>,
+    ring: Option<&'static dyn HostRing>,
 }
 
 impl DiskCompletions {
     /// A queue that calls `notify` for each completion, on the executor that runs the disk.
     pub fn new(notify: impl Fn() + 'static) -> Self {
-        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify) }))
+        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), ring: None }))
+    }
+
+    /// The same for a disk whose tasks run beside the host's `ring`, and whose log is written through it.
+    #[doc(hidden)]
+    pub fn of_ring(notify: impl Fn() + 'static, ring: &'static dyn HostRing) -> Self {
+        Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), ring: Some(ring) }))
     }
 
     /// Takes the next completion.
@@ -69,9 +79,23 @@ impl DiskCompletions {
         self.0.ended.borrow_mut().pop_front()
     }
 
-    fn push(&self, completion: DiskCompletion<Buffer>) {
-        self.0.ended.borrow_mut().push_back(completion);
-        (self.0.notify)();
+    /// Runs an operation as a task, and queues its result.
+    fn spawn(
+        &self,
+        ticket: Ticket,
+        uses_glommio: bool,
+        operation: impl Future<Output = Result<Done<Buffer>, DiskError>> + 'static,
+    ) {
+        let queue = Rc::clone(&self.0);
+        let task = async move {
+            let result = operation.await;
+            queue.ended.borrow_mut().push_back(DiskCompletion { ticket, result });
+            (queue.notify)();
+        };
+        match self.0.ring {
+            Some(ring) => ring.spawn(Box::pin(task), uses_glommio),
+            None => _ = ::glommio::spawn_local(task).detach(),
+        }
     }
 }
 
@@ -132,6 +156,8 @@ pub async fn open_with(
         handle,
         config: config.clone(),
         flush_method,
+        // Poll queues need a ring that polls, which only glommio has.
+        ring: completions.0.ring.filter(|_| !is_polled(directory)),
         files: RefCell::default(),
         reach: RefCell::default(),
         logged: Cell::new(0),
@@ -216,15 +242,17 @@ impl Disk for GlommioDisk {
     }
 
     fn submit(&mut self, operation: DiskOperation<Buffer>) {
-        let (folder, completions) = (Rc::clone(&self.folder), self.completions());
+        let folder = Rc::clone(&self.folder);
+        if let DiskOperation::Write { ticket, file, offset, buffer, length } = operation {
+            let uses_glommio = folder.ring.is_none();
+            let write = async move { folder.write(file, offset, buffer, length).await };
+            return self.completions.spawn(ticket, uses_glommio, write);
+        }
         // Pacing counts the log's writes from now on, not from when the task starts.
         let zeroing = folder.zeroing(if let DiskOperation::CreateSegment { room, .. } = operation { room } else { 0 });
-        ::glommio::spawn_local(async move {
-            let ticket = operation.ticket();
-            let result = match operation {
-                DiskOperation::Write { file, offset, buffer, length, .. } => {
-                    folder.write(file, offset, buffer, length).await
-                }
+        self.completions.spawn(operation.ticket(), true, async move {
+            match operation {
+                DiskOperation::Write { .. } => unreachable!("it has a task of its own, which is smaller"),
                 DiskOperation::Read { file, offset, length, .. } => folder.read_blocks(file, offset, length).await,
                 DiskOperation::CreateSegment { file, bytes: 0, .. } => {
                     folder.remove_segment(file).await.map(|()| Done::Removed)
@@ -244,20 +272,18 @@ impl Disk for GlommioDisk {
                 DiskOperation::RemoveSnapshot { snapshot, part, .. } => {
                     folder.snapshots.remove(snapshot, part, &|_| {}).await.map(|()| Done::Removed)
                 }
-            };
-            completions.push(DiskCompletion { ticket, result });
-        })
-        .detach();
+            }
+        });
     }
 
     fn write_reach(&mut self, ticket: Ticket, note: Vec<u8>) -> bool {
-        let (folder, completions) = (Rc::clone(&self.folder), self.completions());
-        ::glommio::spawn_local(async move {
+        let folder = Rc::clone(&self.folder);
+        self.completions.spawn(ticket, true, async move {
             let written = folder.write_reach(&note).await;
-            let result = written.map_err(|error| disk_error("write wal.reach in the folder", FileNumber(0), error));
-            completions.push(DiskCompletion { ticket, result: result.map(|()| Done::Written) });
-        })
-        .detach();
+            written
+                .map(|()| Done::Written)
+                .map_err(|error| disk_error("write wal.reach in the folder", FileNumber(0), error))
+        });
         true
     }
 }

@@ -12,6 +12,7 @@ use ::glommio::allocate_dma_buffer_global;
 use ::glommio::timer::sleep;
 
 use super::files::{DmaBuffer, create_anew, disk_error, short};
+use super::ring::HostRing;
 use crate::disk::{DiskError, FileNumber};
 use crate::opening::{OnProgress, OpenProgress};
 use crate::zeros::ZeroingPace;
@@ -29,12 +30,13 @@ pub(crate) struct Zeroing {
     began: Instant,
     /// Bytes that the log had written when the segment was requested.
     logged: u64,
+    ring: Option<&'static dyn HostRing>,
 }
 
 impl Zeroing {
     /// Starts the pacing now. The log has written `logged` bytes since it was opened.
-    pub(crate) fn begin(pace: ZeroingPace, logged: u64) -> Self {
-        Self { pace, began: Instant::now(), logged }
+    pub(crate) fn begin(pace: ZeroingPace, logged: u64, ring: Option<&'static dyn HostRing>) -> Self {
+        Self { pace, began: Instant::now(), logged, ring }
     }
 
     fn due(&self, logged: u64) -> u64 {
@@ -58,7 +60,10 @@ impl Zeroing {
         while offset < bytes {
             let due = self.due(logged.get());
             if due <= offset {
-                sleep(STEP).await;
+                match self.ring {
+                    Some(ring) => ring.pause(STEP).await,
+                    None => sleep(STEP).await,
+                }
                 continue;
             }
             let piece = if due - offset < URGENT_PIECE_BYTES { PIECE_BYTES } else { URGENT_PIECE_BYTES };

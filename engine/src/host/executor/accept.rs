@@ -5,21 +5,21 @@
 //! Invariants: a handshake has a deadline. The server is notified of the end of every connection, whatever the cause.
 
 use std::io;
+use std::net::TcpListener;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use glommio::net::TcpListener;
+use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::glommio as sockets;
+use ringraft_net::internal::Connection;
 use ringraft_net::redis;
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Token};
 use tracing::{debug, warn};
 
-use super::readiness::Member;
 use super::{ConnectionHandle, ShardHost};
 use crate::host::clock::{now, now_us};
-use crate::host::timers::sleep;
+use crate::host::waiting::{Member, sleep, socket_ready, spawn};
 use crate::server::{AcceptedConnection, AfterReceive, Greeting, Proof, READ_BYTES_MIN, To};
 
 /// Polling interval while waiting for an introduction to become durable.
@@ -50,13 +50,8 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
             sleep(if has_closed { CLOSING_PAUSE } else { FULL_PAUSE }).await;
             continue;
         }
-        let stream = match sockets::accept(&listener, &SocketOptions::default()).await {
+        let stream = match Connection::accept(&listener, &SocketOptions::default(), socket_ready).await {
             Ok(stream) => stream,
-            // Some kernels before 5.18 do not wait for a connection if the listener does not block, as glommio's.
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                sleep(FULL_PAUSE).await;
-                continue;
-            }
             Err(error) => {
                 warn!(%error, "cannot accept a connection; trying again");
                 sleep(RETRY_PAUSE).await;
@@ -66,28 +61,32 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
         let (Ok(from), Ok(to)) = (stream.peer_address(), stream.local_address()) else { continue }; // already closed
         let link = ConnectionHandle::new(stream);
         let connection = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
-        glommio::spawn_local(welcome(Rc::clone(&host), link, connection)).detach();
+        spawn(welcome(Rc::clone(&host), link, connection));
     }
 }
 
 /// Serves a connection from its first frame to its end.
 async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: AcceptedConnection<ConnectionHandle>) {
     let mut received = ReceiveBuffer::new();
-    match in_time(greet(&host, &link, &mut connection, &mut received)).await {
-        Ok(true) => {
-            let _plain = (!link.stream().has_tls()).then(|| host.node.tls.count_plain());
-            let time_left = connection.proven().and_then(|proven| proven.time_left(SystemTime::now()));
-            let serving = host.serve(&link, &mut connection, received);
-            match time_left {
-                Some(left) => futures_lite::future::or(serving, sleep(left)).await,
-                None => serving.await,
+    let greeted = in_time(greet(&host, &link, &mut connection, &mut received)).await;
+    let client = connection.client();
+    let reading = async {
+        match greeted {
+            Ok(true) => {
+                let _plain = (!link.stream().has_tls()).then(|| host.node.tls.count_plain());
+                let time_left = connection.proven().and_then(|proven| proven.time_left(SystemTime::now()));
+                or(host.serve(&link, &mut connection, received), sleep(time_left.unwrap_or(Duration::MAX))).await;
             }
+            Ok(false) => {} // the server has reported the reason
+            Err(reason) => debug!(reason, "a connection ended during its handshake"),
         }
-        Ok(false) => {} // the server has reported the reason
-        Err(reason) => debug!(reason, "a connection ended during its handshake"),
+        host.server.borrow_mut().left(connection);
+        link.hang_up();
+    };
+    match client {
+        Some(client) => _ = zip(reading, host.write_forever(&link, client)).await,
+        None => reading.await,
     }
-    host.server.borrow_mut().left(connection);
-    link.hang_up();
 }
 
 /// Runs a handshake with a timeout.
@@ -96,7 +95,7 @@ pub(super) async fn in_time<T>(handshake: impl Future<Output = Result<T, String>
         sleep(HANDSHAKE_PATIENCE).await;
         Err(format!("no handshake within {HANDSHAKE_PATIENCE:?}"))
     };
-    futures_lite::future::or(handshake, patience).await
+    or(handshake, patience).await
 }
 
 /// Reads the first frames and answers them. Returns whether the connection stays open.
@@ -128,7 +127,7 @@ async fn greet(
                 if greeting == Greeting::Refused && link.stream().has_tls() {
                     // Closing a socket with unread bytes resets it and discards the refusal. The bytes that follow a
                     // token may still be in flight.
-                    let _ = futures_lite::future::or(read_first(link, received), late_words()).await;
+                    let _ = or(read_first(link, received), late_words()).await;
                 }
                 return Ok(greeting == Greeting::Stays);
             }
@@ -198,18 +197,17 @@ pub(super) async fn read_first(link: &ConnectionHandle, received: &mut ReceiveBu
 impl ShardHost {
     /// Serves a connection from its handshake to its end. `received` holds the bytes that followed the handshake.
     async fn serve(
-        self: &Rc<Self>,
+        &self,
         link: &ConnectionHandle,
         connection: &mut AcceptedConnection<ConnectionHandle>,
         mut received: ReceiveBuffer,
     ) {
-        if let Some(client) = connection.client() {
+        if connection.client().is_some() {
             let options = SocketOptions { user_timeout: Some(CLIENT_PATIENCE), ..SocketOptions::default() };
             let bounded = link.stream().with_descriptor(|socket| socket::bound_unsent(&socket, UNSENT_BYTES_MAX));
             if link.stream().configure(&options).and(bounded).is_err() {
                 return;
             }
-            glommio::spawn_local(Rc::clone(self).write_forever(link.clone(), client)).detach();
         }
         let (mut count, mut member) = (0, None::<Member<'_>>);
         loop {
@@ -262,7 +260,7 @@ impl ShardHost {
         let stays_for = connection.stays_for();
         if !stays_for.is_zero() {
             // Let replies that precede a bad frame go out. Closing a socket with unread bytes would discard them.
-            futures_lite::future::or(discard(link), sleep(stays_for)).await;
+            or(discard(link), sleep(stays_for)).await;
         }
     }
 }

@@ -3,18 +3,20 @@
 //!
 //! Invariants: names are resolved on a separate thread. Connecting and the handshake have deadlines.
 
+use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::glommio as sockets;
+use ringraft_net::internal::Connection;
 use ringraft_net::socket::SocketOptions;
 
 use super::accept::{in_time, read_first};
 use super::{ConnectionHandle, ShardHost};
 use crate::host::lookup::Lookup;
-use crate::host::timers::sleep;
+use crate::host::waiting::{sleep, socket_ready};
 use crate::server::{AfterGreeting, SenderId, SenderStep, To};
 
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(5);
@@ -49,7 +51,11 @@ pub(super) async fn link_forever(host: Rc<ShardHost>, sender: SenderId) {
 /// Connects and runs the handshake. Returns `None` on failure, of which the server has then been notified.
 async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Option<ConnectionHandle> {
     let failed = |reason: String| host.server.borrow_mut().failed(sender, reason, &mut host.node.board());
-    let link = match sockets::connect(address, CONNECT_PATIENCE, &SocketOptions::default()).await {
+    let patience = async {
+        sleep(CONNECT_PATIENCE).await;
+        Err(io::ErrorKind::TimedOut.into())
+    };
+    let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), patience).await {
         Ok(stream) => ConnectionHandle::new(stream),
         Err(error) => {
             failed(format!("cannot connect to {address}: {error}"));
@@ -93,17 +99,16 @@ async fn greet(host: &ShardHost, sender: SenderId, link: &ConnectionHandle) -> R
 
 impl ShardHost {
     /// Serves an established link until it breaks.
-    async fn serve_link(self: &Rc<Self>, sender: SenderId, link: ConnectionHandle) {
+    async fn serve_link(&self, sender: SenderId, link: ConnectionHandle) {
         self.work.raise();
-        glommio::spawn_local(watch(link.clone())).detach();
-        Rc::clone(self).write_forever(link, To::Peer(sender)).await;
+        zip(watch(&link), self.write_forever(&link, To::Peer(sender))).await;
         self.server.borrow_mut().lost(sender);
         self.work.raise();
     }
 }
 
 /// Waits for the other side to close.
-async fn watch(link: ConnectionHandle) {
+async fn watch(link: &ConnectionHandle) {
     let mut nothing = ReceiveBuffer::new();
     let _ = link.stream().read_some(&mut nothing, NOTHING_BYTES).await; // any input ends the link
     link.hang_up();

@@ -1,0 +1,166 @@
+//! Everything that a shard waits for: sockets, the log's writes and time, in one io_uring that it sleeps in.
+//!
+//! ```text
+//!   one task of glommio:  ┌─> run the shard's tasks until none can go on                      mod.rs
+//!                         │   submit what they began, and sleep until the next deadline       ring.rs, one system call
+//!                         └── wake the tasks whose operation has ended or whose time has come  timers.rs
+//! ```
+//! glommio keeps the files: it opens, reads and removes them, and writes snapshots and zeros. While such work is under way
+//! ([`in_glommio`]), glommio does the sleeping, and watches this ring too.
+//!
+//! Why the shard avoids glommio-ng 0.12 otherwise:
+//! - It has three rings, and needs about ten system calls for each sleep.
+//! - One of them is `membarrier`, which interrupts all other threads of the process.
+//! - Each poll of one of its timers registers it once more. The 257th registration moves all timers to a wheel for good,
+//!   which stalls an old executor and then makes it spin.
+//! - It can go to sleep although a task could run, if its preemption timer or another thread has just signalled it. So that
+//!   timer is out of reach (`executor_builder`), and each of its sleeps has a timer that ends it [`OVERSLEEP_MAX`] late.
+//!
+//! Invariants: tasks are not preempted, so long work goes in slices that end in a [`sleep`]. No other thread wakes a task:
+//! there are no channels into a shard, and signals set a flag that its tick reads.
+
+mod ring;
+mod signal;
+mod socket_set;
+mod timers;
+
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::io;
+use std::mem::ManuallyDrop;
+use std::os::fd::RawFd;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use async_task::Runnable;
+use futures_lite::future::{BoxedLocal, or};
+use glommio::io::{DmaBuffer, DmaFile, PollableFd};
+use ringraft_net::internal::Direction;
+use ringraft_wal::glommio::HostRing;
+
+pub(super) use self::ring::LOCKED_BYTES;
+pub(super) use self::signal::Signal;
+pub(super) use self::socket_set::{Member, SocketSet};
+pub(super) use self::timers::sleep;
+
+/// The longest delay that a sleep causes which glommio should not have begun.
+const OVERSLEEP_MAX: Duration = Duration::from_millis(20);
+
+thread_local! {
+    /// The tasks that can go on. They are never dropped: they may own files of glommio, which ends before the thread.
+    static RUNNABLE: RefCell<ManuallyDrop<VecDeque<Runnable>>> = RefCell::default();
+    /// The calls of [`in_glommio`] that have not ended.
+    static GLOMMIO_USERS: Cell<usize> = const { Cell::new(0) };
+    /// glommio does the sleeping, and no task has been woken since it began.
+    static IS_PARKED: Cell<bool> = const { Cell::new(false) };
+    /// One of those calls has ended since glommio last ran. It may have dropped a file, which glommio has yet to close.
+    static OWES_PASS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Makes the ring of this thread.
+pub(super) fn prepare() -> io::Result<()> {
+    ring::open()
+}
+
+/// Runs `main` to its end, beside the tasks that it spawns. Before it sleeps, the thread polls for the time `spin`.
+/// Call it on an executor of glommio, after [`prepare`].
+pub(super) async fn run<T: 'static>(spin: Duration, main: impl Future<Output = T> + 'static) -> T {
+    let descriptor = PollableFd::new(ring::descriptor()).expect("glommio only keeps the number");
+    let (first, main) = async_task::spawn_local(main, schedule);
+    first.schedule();
+    let mut idle_since = None;
+    loop {
+        while let Some(task) = RUNNABLE.with_borrow_mut(|tasks| tasks.pop_front()) {
+            task.run();
+            idle_since = None;
+        }
+        if main.is_finished() {
+            ring::close();
+            return main.await;
+        }
+        let now = Instant::now();
+        let patience = timers::time_to_next(now);
+        let owes_pass = OWES_PASS.take();
+        if owes_pass || GLOMMIO_USERS.get() > 0 {
+            let patience = if owes_pass { Duration::ZERO } else { patience };
+            ring::become_readable_within(patience);
+            IS_PARKED.set(true);
+            // The ring is readable before the timer is due. So the timer is still set if glommio overlooks that.
+            let is_readable = async { _ = descriptor.readable().await }; // an error only ends the sleep early
+            or(is_readable, glommio::timer::sleep(patience + OVERSLEEP_MAX)).await;
+            IS_PARKED.set(false);
+        } else {
+            let spins = now < *idle_since.get_or_insert(now) + spin;
+            ring::submit_and_sleep(if spins { Duration::ZERO } else { patience });
+        }
+        ring::wake_completed();
+        timers::wake_due(Instant::now());
+    }
+}
+
+fn schedule(task: Runnable) {
+    RUNNABLE.with_borrow_mut(|tasks| tasks.push_back(task));
+    if IS_PARKED.take() {
+        ring::become_readable_within(Duration::ZERO);
+    }
+}
+
+/// Starts a task. It first runs after the tasks that can go on now.
+pub(super) fn spawn(task: impl Future<Output = ()> + 'static) {
+    let (first, task) = async_task::spawn_local(task, schedule);
+    first.schedule();
+    task.detach();
+}
+
+/// Awaits work that uses the files or timers of glommio. Without this, it would never end.
+pub(super) async fn in_glommio<T>(work: impl Future<Output = T>) -> T {
+    struct User;
+    impl Drop for User {
+        fn drop(&mut self) {
+            GLOMMIO_USERS.set(GLOMMIO_USERS.get() - 1);
+            OWES_PASS.set(true);
+        }
+    }
+    GLOMMIO_USERS.set(GLOMMIO_USERS.get() + 1);
+    let _user = User;
+    work.await
+}
+
+/// Waits until a socket can be read or written, or has ended.
+pub(super) fn socket_ready(socket: RawFd, direction: Direction) -> BoxedLocal<()> {
+    Box::pin(ring::ready(socket, direction))
+}
+
+/// This thread's ring, for its log.
+pub(super) struct LogRing;
+
+impl HostRing for LogRing {
+    fn spawn(&self, task: BoxedLocal<()>, uses_glommio: bool) {
+        if uses_glommio { spawn(in_glommio(task)) } else { spawn(task) }
+    }
+
+    fn pause(&self, time: Duration) -> BoxedLocal<()> {
+        struct Absent;
+        impl Drop for Absent {
+            fn drop(&mut self) {
+                GLOMMIO_USERS.set(GLOMMIO_USERS.get() + 1);
+            }
+        }
+        Box::pin(async move {
+            GLOMMIO_USERS.set(GLOMMIO_USERS.get().checked_sub(1).expect("the task uses glommio"));
+            let _absent = Absent;
+            sleep(time).await;
+        })
+    }
+
+    fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) -> BoxedLocal<io::Result<usize>> {
+        Box::pin(ring::write(file, bytes, offset))
+    }
+
+    fn flush(&self, file: Rc<DmaFile>) -> BoxedLocal<io::Result<usize>> {
+        Box::pin(ring::flush(file))
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;

@@ -3,9 +3,6 @@
 //! Invariants: `write` only appends to the output buffer, which has a bound (`has_room`); one `send` and one `recv` per
 //! connection and turn, however many operations they carry; buffers are allocated once and grow only for messages
 //! larger than they are.
-//!
-//! epoll is used through rustix, because its timeout has nanoseconds: a millisecond would be too coarse for an open
-//! loop that sleeps between operations.
 
 use std::io::{self, Read as _, Write as _};
 use std::mem::MaybeUninit;
@@ -13,7 +10,7 @@ use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::os::fd::OwnedFd;
 use std::time::Duration;
 
-use rustix::event::{Timespec, epoll};
+use rustix::event::{PollFd, PollFlags, Timespec, epoll, poll};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use super::TargetError;
@@ -38,11 +35,19 @@ impl Poller {
         Ok(Self { epoll })
     }
 
-    /// Waits for the first event or until the timeout has passed; fills `ready` with the tokens of connections.
+    /// Waits for the first event, at most for the timeout; fills `ready` with the tokens of connections.
     pub fn wait(&mut self, timeout: Duration, ready: &mut Vec<u64>) -> io::Result<()> {
-        let timeout = Timespec { tv_sec: timeout.as_secs() as i64, tv_nsec: i64::from(timeout.subsec_nanos()) };
+        let timespec = |time: Duration| Timespec { tv_sec: time.as_secs() as i64, tv_nsec: time.subsec_nanos().into() };
+        // Before Linux 5.11 epoll counts whole milliseconds, which is too coarse for an open loop. `poll` is exact.
+        let coarse = Duration::new(timeout.as_secs(), timeout.subsec_millis() * 1_000_000);
+        if coarse.is_zero() && !timeout.is_zero() {
+            let set = PollFd::new(&self.epoll, PollFlags::IN);
+            if poll(&mut [set], Some(&timespec(timeout))) == Ok(0) {
+                return Ok(());
+            }
+        }
         let mut events = [MaybeUninit::uninit(); EVENTS_MAX];
-        match epoll::wait(&self.epoll, &mut events, Some(&timeout)) {
+        match epoll::wait(&self.epoll, &mut events, Some(&timespec(coarse))) {
             Ok((events, _)) => ready.extend(events.iter().map(|event| event.data.u64())),
             Err(rustix::io::Errno::INTR) => {}
             Err(error) => return Err(error.into()),

@@ -2,7 +2,7 @@
 //!
 //! Data path 1/9 and 6a/9.
 //! Invariant: the ring owns the file and the buffer of an operation until the kernel has completed it, also if its task is
-//! gone. That makes the two `unsafe` blocks sound, which hand pointers to the kernel.
+//! gone. That makes the one `unsafe` block sound, which hands pointers to the kernel.
 //!
 //! Sockets are only polled here, and read and written by plain calls. So an idle connection ties up no buffer.
 
@@ -11,7 +11,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
 use std::mem::ManuallyDrop;
-use std::os::fd::{AsRawFd, BorrowedFd, RawFd};
+use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -204,12 +204,4 @@ pub(super) async fn write(file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, offset: u64) 
 /// `fdatasync`.
 pub(super) async fn flush(file: Rc<DmaFile>) -> io::Result<usize> {
     complete(opcode::Fsync::new(Fd(file.as_raw_fd())).flags(FsyncFlags::DATASYNC).build(), file).await
-}
-
-/// The members of an epoll set that have input. rustix would call `epoll_pwait2`, which Linux has only from 5.11 on.
-#[allow(unsafe_code)]
-pub(super) fn with_input<'a>(epoll: BorrowedFd<'_>, events: &'a mut [libc::epoll_event]) -> &'a [libc::epoll_event] {
-    // SAFETY: the kernel writes no more elements than `events` has. If it has none, the call fails.
-    let count = unsafe { libc::epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr(), events.len() as i32, 0) };
-    &events[..usize::try_from(count).unwrap_or(0)]
 }

@@ -9,10 +9,11 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use ringraft_net::internal::{Connection, Direction};
-use rustix::event::epoll::{self, CreateFlags, EventData, EventFlags};
+use rustix::event::Timespec;
+use rustix::event::epoll::{self, CreateFlags, Event, EventData, EventFlags};
 
 use super::ring;
 use super::signal::Signal;
@@ -23,7 +24,7 @@ pub(in crate::host) struct SocketSet {
     /// What wakes the reader of each connection slot.
     readers: RefCell<Vec<Option<Signal>>>,
     /// As long as `readers`, so that one call finds all sockets that have input.
-    events: RefCell<Vec<libc::epoll_event>>,
+    events: RefCell<Vec<Event>>,
 }
 
 impl SocketSet {
@@ -44,7 +45,7 @@ impl SocketSet {
         let (mut readers, slot) = (self.readers.borrow_mut(), slot as usize);
         if readers.len() <= slot {
             readers.resize(slot + 1, None);
-            self.events.borrow_mut().resize(slot + 1, libc::epoll_event { events: 0, u64: 0 });
+            self.events.borrow_mut().resize(slot + 1, Event { flags: EventFlags::empty(), data });
         }
         readers[slot] = Some(reader.clone());
         Ok(Member { set: self, socket })
@@ -58,9 +59,11 @@ impl SocketSet {
     /// Wakes the readers of the sockets that have input. Returns whether there are any.
     pub(in crate::host) fn wake_readers(&self) -> bool {
         let (readers, mut events) = (self.readers.borrow(), self.events.borrow_mut());
-        let ready = ring::with_input(self.epoll.as_fd(), &mut events);
-        ready.iter().filter_map(|event| readers.get(event.u64 as usize)?.as_ref()).for_each(Signal::raise);
-        !ready.is_empty()
+        // It fails only if no socket was ever added.
+        let count = epoll::wait(&self.epoll, &mut events[..], Some(&Timespec::default())).unwrap_or(0);
+        let slots = events[..count].iter().map(|event| event.data.u64() as usize);
+        slots.filter_map(|slot| readers.get(slot)?.as_ref()).for_each(Signal::raise);
+        count > 0
     }
 }
 

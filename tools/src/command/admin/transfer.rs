@@ -20,6 +20,9 @@ Examples:
   ringraft transfer --dir ./cluster --group 0 --to 2
   ringraft transfer --endpoints 10.0.0.1:7100 --group 3 --to 1 --json
 
+The cluster places its leaders by itself, and may undo a transfer within seconds. To keep leaders on a node, raise its \
+leader_priority.
+
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
 answer came.";
 

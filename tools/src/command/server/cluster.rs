@@ -399,7 +399,9 @@ fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
     ensure!(!arguments.secure || file.secure, "a cluster can only be secured when it is created: use another --dir");
     ensure!(
         arguments.node_arguments.is_empty() || arguments.node_arguments == file.node_arguments,
-        "arguments for the nodes can only be given when a cluster is created"
+        "arguments for the nodes can only be given when a cluster is created: change `node_arguments` in {}, or use \
+         another --dir",
+        arguments.dir.join("cluster.json").display()
     );
     Ok(())
 }

@@ -140,10 +140,17 @@ impl Progress {
     }
 
     /// The member's next entry was compacted. Probing restarts and will lead to a snapshot.
-    pub(crate) fn base_moved(&mut self, now: u64) {
+    pub(crate) fn base_moved(&mut self, log: &LogTerms, now: u64) {
         if self.state != ProgressState::Snapshot {
-            self.probe_from(self.match_index + 1, now);
+            self.start_over(log, now);
         }
+    }
+
+    /// Probes again, although the member has not responded. If it needs a snapshot, it must first answer a heartbeat: a
+    /// host sends few at a time, so one for a dead member would hold up the others.
+    fn start_over(&mut self, log: &LogTerms, now: u64) {
+        self.probe_from(self.match_index + 1, now);
+        self.waiting = self.next_index <= log.base().index;
     }
 
     /// A snapshot up to `index` was sent. A probe after the next heartbeat response shows whether it was installed.
@@ -364,10 +371,10 @@ impl Progress {
     }
 
     /// Called once a tick: a stream without progress for `patience` starts over.
-    pub(crate) fn tick(&mut self, now: u64, patience: u32) {
+    pub(crate) fn tick(&mut self, log: &LogTerms, now: u64, patience: u32) {
         let streams = self.state == ProgressState::Replicate && self.next_index > self.match_index + 1;
         if streams && now - self.moved_tick >= u64::from(patience) {
-            self.probe_from(self.match_index + 1, now);
+            self.start_over(log, now);
         }
     }
 }

@@ -40,7 +40,7 @@ impl RaftCore {
         leader.tick_pace(now, &self.log, self.commit_index, &self.config);
         leader.heartbeat_due |= leader.heartbeat_elapsed >= self.config.heartbeat_ticks;
         for peer in &mut leader.peers {
-            peer.tick(now, patience);
+            peer.tick(&self.log, now, patience);
         }
         let in_contact = |node| {
             let peer = leader.peers.iter().find(|peer| peer.id == node);

@@ -35,7 +35,7 @@ impl RaftCore {
         let base = self.log.base().index;
         if let RoleState::Leader(leader) = &mut self.role {
             for peer in leader.peers.iter_mut().filter(|peer| peer.next_index <= base) {
-                peer.base_moved(self.now);
+                peer.base_moved(&self.log, self.now);
             }
         }
         self.check();

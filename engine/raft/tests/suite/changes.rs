@@ -88,9 +88,8 @@ fn compaction_overtakes_a_slow_follower_in_the_middle_of_its_stream() {
     entries(&mut cluster, 1, 60); // more than its window
     assert_eq!(progress_of(&mut cluster, 1, 3).2, ProgressState::Replicate);
     cluster.compact(1, 55);
-    assert_eq!(progress_of(&mut cluster, 1, 3).2, ProgressState::Snapshot, "what it would get next is gone");
+    assert_eq!(progress_of(&mut cluster, 1, 3).2, ProgressState::Probe, "what it would get next is gone");
     cluster.cut.clear();
-    cluster.core(1).snapshot_failed(NodeId(3));
     tick(&mut cluster, 8);
     let target = cluster.core(1).last().index;
     assert_eq!(cluster.core(3).commit_index(), target);

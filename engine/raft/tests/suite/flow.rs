@@ -445,3 +445,27 @@ fn the_same_events_give_the_same_output() {
     };
     assert_eq!(play(), play());
 }
+
+/// A host sends few snapshots at a time, so one for a dead member would hold up those of other groups.
+#[test]
+fn a_member_is_sent_a_snapshot_only_after_it_has_answered() {
+    // The entry that node 3 lacks is in flight when it is compacted, or was not sent because the link is down.
+    for is_linked in [true, false] {
+        let mut solo = Solo::settled_leader(3, 5, &[1; 19]);
+        if !is_linked {
+            solo.core.unreachable(NodeId(3));
+        }
+        assert!(solo.core.propose(100).is_ok());
+        solo.ready();
+        solo.flush();
+        solo.accepted(2, 21);
+        solo.core.compact(21);
+        for _ in 0..50 {
+            assert_eq!(solo.ready().snapshots, [], "linked: {is_linked}");
+            solo.tick(1);
+            answer(&mut solo, 2, 0);
+        }
+        answer(&mut solo, 3, 0);
+        assert_eq!(solo.ready().snapshots, [NodeId(3)]);
+    }
+}

@@ -2,7 +2,7 @@
 """Measures every figure of the manual with the current build, and rewrites the tables and plots that show them.
 
 It compares with the rivals that are installed (bench/rivals.sh): etcd, and Valkey or else Redis. Apart from the builds it
-takes at most 30 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
+takes at most 45 minutes; run nothing else meanwhile. If a measurement fails, no page is changed.
 """
 
 import argparse

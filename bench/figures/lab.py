@@ -17,7 +17,7 @@ from typing import Any
 CHECKOUT = Path(__file__).resolve().parents[2]
 WAL_BENCH = "cargo bench --quiet --locked -p ringraft-wal --bench device --".split()
 WAL_RIVAL = "cargo run --quiet --locked --release --manifest-path bench/rivals/Cargo.toml --".split()
-LIMIT_SECONDS = 30 * 60
+LIMIT_SECONDS = 45 * 60
 # For a race that is closer than the noise of a round, which is about a tenth.
 CLOSE_ROUNDS = 35
 

@@ -60,15 +60,45 @@ def busiest_node_us(runs: Runs) -> float:
     return statistics.median(float(max(costs)) for costs in each)
 
 
-def machines(loads: dict[str, tuple[Runs, Runs]]) -> str:
-    """`loads` has the runs of each load on three nodes: with one leader, and with leaders on all of them."""
+def machines(lab: Lab, together: Cluster, loads: dict[str, str]) -> str:
+    """`together` has three nodes with default settings. It is measured beside the same with spread leaders."""
+    lab.say("the busiest node")
     rows = []
-    for load, (one_leader, spread) in loads.items():
-        cost_us = busiest_node_us(spread)
-        rates = (number(float(f"{shards * 1e6 / cost_us:.2g}")) for shards in MACHINES.values())
-        rows.append((load, number(busiest_node_us(one_leader)), number(cost_us), *rates))
+    with lab.cluster(3, 6, 5, flags="--spread-leaders on") as spread:
+        for load, flags in loads.items():
+            runs = lab.in_turns({"on": f"{spread.flags} {flags}", "off": f"{together.flags} {flags}"}, 5)
+            cost_us = busiest_node_us(runs["off"])
+            rates = (number(float(f"{shards * 1e6 / cost_us:.2g}")) for shards in MACHINES.values())
+            rows.append((load, number(cost_us), number(busiest_node_us(runs["on"])), *rates))
     sizes = (f"calculated: {cores} cores, {shards} shards" for cores, shards in MACHINES.items())
-    return table(("load for each shard", "busiest node with 1 group, us", "with 6 groups, us", *sizes), rows)
+    return table(("load for each shard", "busiest node, us", "the same with `spread_leaders`", *sizes), rows)
+
+
+def pids(cluster: Cluster) -> list[int]:
+    return [node["pid"] for node in json.loads((cluster.folder / "cluster.json").read_text())["nodes"]]
+
+
+def round_cost(lab: Lab, clusters: dict[str, Cluster]) -> str:
+    """With one client, each put is a commit round."""
+    lab.say("the cost of a round")
+    load = f"--closed --clients 1 --warmup 0s --duration {lab.size(3000, 200)}ms"
+    counter = f"perf stat -x, -e raw_syscalls:sys_enter -o {lab.folder / 'calls'}".split()
+    try:
+        lab.run([*counter, "true"])
+    except (Failure, FileNotFoundError):
+        return "This needs `perf`, and the right to count system calls."
+    rows = []
+    for name, cluster in clusters.items():
+        arguments = f"{cluster.flags} {load}"
+        cpu_us = lab.in_turns({name: arguments}, 3)[name].median("server_cpu_us_per_op")
+        nodes = ",".join(map(str, pids(cluster)))
+        report = lab.json([*counter, "-p", nodes, "--", lab.binary, "bench", "--json", *arguments.split()])
+        calls = int((lab.folder / "calls").read_text().splitlines()[-1].split(",")[0])
+        rows.append((name, number(calls / report["operations"]), number(cpu_us)))
+    return (
+        f"`ringraft bench --endpoints NODES --keep-keys {load}`, 3 runs for the CPU, and one under `perf stat -e "
+        f"raw_syscalls:sys_enter`. All nodes together, per round:\n\n{table(('cluster', 'system calls', 'CPU, us'), rows)}"
+    )
 
 
 def interrupts() -> int:
@@ -80,8 +110,7 @@ def interrupts() -> int:
 
 def use_of(node: Cluster) -> tuple[float, int]:
     """The seconds of CPU that a node has used, and its resident bytes."""
-    pid = json.loads((node.folder / "cluster.json").read_text())["nodes"][0]["pid"]
-    fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    fields = Path(f"/proc/{pids(node)[0]}/stat").read_text().rsplit(")", 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"), int(fields[21]) * os.sysconf("SC_PAGE_SIZE")
 
 

@@ -48,6 +48,7 @@ VARIANTS = (
     "--nodes 5",
     "--nodes 7",
     "--groups 6",
+    "--groups 6 -- --spread-leaders on",
     "--secure",
     "-- --commit-delay-max-us 0",
     "--rate 2000",
@@ -83,9 +84,9 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["throughput"] = throughput_tables(lab, runs, rivals)
             name = "valkey" if "valkey" in rivals else "redis"
             blocks["redis-benchmark"] = scaling.redis_benchmark(lab, clusters["one node"], NAMES[name], rivals.get(name))
-            blocks["machines"] = scaling.machines(
-                {load: (runs[load]["three nodes, 1 group"], runs[load]["three nodes, 6 groups"]) for load in SCALED}
-            )
+            blocks["round"] = scaling.round_cost(lab, clusters)
+            scaled = {load: f"{closed(lab)} {LOADS[load]}" for load in SCALED}
+            blocks["machines"] = scaling.machines(lab, clusters["three nodes, 6 groups"], scaled)
             blocks["gateway"] = gateway(lab, clusters["three nodes, 1 group"], rivals)
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         blocks["variants"] = variants(lab, rivals)
@@ -119,7 +120,7 @@ def throughput(lab: Lab, clusters: dict[str, Cluster], rivals: dict[str, str]) -
         lab.say(load)
         rounds = CLOSE_ROUNDS if load == CLOSE else 5
         runs[load] = lab.in_turns({name: f"{system} {closed(lab)} {flags}" for name, system in systems.items()}, rounds)
-    systems = {name: f"{clusters[name].flags} --protocol redis" for name, (_, groups) in SHAPES.items() if groups == 1}
+    systems = {name: f"{cluster.flags} --protocol redis" for name, cluster in clusters.items()}
     systems |= {name: target(name, rivals) for name in rivals.keys() - {"etcd"}}
     for load, flags in REDIS_LOADS.items():
         lab.say(load)

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use ringraft_engine::shard::Shard;
-use ringraft_raft::{NodeId, Role};
+use ringraft_raft::{Index, NodeId, Role};
 
 use super::chronicle::Chronicle;
 use super::losses::Losses;
@@ -20,6 +20,8 @@ const ELECTION_TIMEOUTS: u64 = 8;
 pub(super) struct Service {
     /// By group: when it last had a leader that serves.
     led_at_us: BTreeMap<u32, u64>,
+    /// By group: the highest commit index. If it rises, a leader has served, though perhaps only between two checks.
+    committed: BTreeMap<u32, Index>,
     /// By node and group: the start of a replica that serves, and the snapshots that its node has installed.
     serving: BTreeMap<(usize, u32), (Option<u64>, u64)>,
 }
@@ -36,8 +38,12 @@ impl Service {
         let election_us = u64::from(plan.consensus.election_ticks_max) * plan.tick_us;
         let Some(from_us) = now_us.checked_sub(ELECTION_TIMEOUTS * election_us + 2_000_000) else { return Ok(()) };
         let shards = || nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
-        for view in shards().flat_map(Shard::group_views).filter(|view| view.role == Role::Leader && view.serving) {
-            self.led_at_us.insert(view.group, now_us);
+        for view in shards().flat_map(Shard::group_views) {
+            let committed = self.committed.entry(view.group).or_default();
+            if (view.role == Role::Leader && view.serving) || view.commit_index > *committed {
+                self.led_at_us.insert(view.group, now_us);
+            }
+            *committed = view.commit_index.max(*committed);
         }
         if chronicle.hindered_until_us(from_us, now_us).is_some() {
             return Ok(());

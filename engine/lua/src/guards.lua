@@ -117,6 +117,21 @@ function table.sort(t, before)
     for i = 1, count do t[i] = from[i] end
 end
 
-table.foreach, table.foreachi = nil, nil
+-- The loops are in Lua, where the deadline is checked.
+local next = next
+function table.foreach(t, visit)
+    length(t)
+    for key, value in next, t do
+        local result = visit(key, value)
+        if result ~= nil then return result end
+    end
+end
+
+function table.foreachi(t, visit)
+    for i = 1, length(t) do
+        local result = visit(i, t[i])
+        if result ~= nil then return result end
+    end
+end
 
 return guarded_call

@@ -46,7 +46,7 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     };
     let decode = |lua: &Lua, text: LuaString| {
         let deadline = Deadline::of(lua);
-        let json = serde_json::from_reader(BufReader::new(Timed(&text.as_bytes()[..], deadline)));
+        let json = serde_json::from_reader(BufReader::new(Timed(&escaped(&text.as_bytes())[..], deadline)));
         deadline.check()?;
         value_of(lua, json.map_err(|error| mlua::Error::runtime(format!("this is no JSON: {error}")))?, deadline)
     };
@@ -54,6 +54,21 @@ pub(super) fn library(lua: &Lua) -> mlua::Result<Table> {
     library.set("decode", lua.create_function(decode)?)?;
     library.set("null", Value::NULL)?;
     Ok(library)
+}
+
+/// Escapes the control characters in the strings of a JSON text. cjson takes them as they are, but for NUL.
+fn escaped(text: &[u8]) -> Vec<u8> {
+    let (mut out, mut is_in_string, mut is_escaped) = (Vec::with_capacity(text.len()), false, false);
+    for &byte in text {
+        if is_in_string && !is_escaped && (1..0x20).contains(&byte) {
+            out.extend([b'\\', b'u', b'0', b'0', b'0' + (byte >> 4), b"0123456789abcdef"[usize::from(byte & 15)]]);
+        } else {
+            out.push(byte);
+        }
+        is_in_string ^= byte == b'"' && !is_escaped;
+        is_escaped = is_in_string && byte == b'\\' && !is_escaped;
+    }
+    out
 }
 
 fn text_of(json: &Json, deadline: Deadline) -> io::Result<Vec<u8>> {

@@ -9,7 +9,7 @@ pub(super) const TIME_MAX: Duration = Duration::from_millis(20);
 /// Memory limit of a script. It also bounds how long a single Lua library call can take.
 pub(super) const MEMORY_BYTES_MAX: usize = 4 << 20;
 /// Maximum source size, because compiling a large script can be very slow.
-pub(super) const SOURCE_BYTES_MAX: usize = 32 << 10;
+pub const SOURCE_BYTES_MAX: usize = 32 << 10;
 /// Longest reply.
 pub(super) const REPLY_BYTES_MAX: usize = 4 << 20;
 /// Maximum nesting depth of a returned table.

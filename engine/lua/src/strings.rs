@@ -13,7 +13,10 @@ pub(super) fn replace(lua: &Lua, string: &Table) -> mlua::Result<()> {
     }
     type Arguments = (LuaString, LuaString, Option<f64>, Option<bool>);
     let tell_place = |lua: &Lua, (text, pattern, start, is_plain): Arguments| {
-        let mode = if is_plain == Some(true) { FindMode::Plain } else { FindMode::Pattern };
+        // As in Lua, a pattern without special characters is plain text. A `)` is none of them.
+        let is_special = |byte: &u8| b"^$*+?.([%-".contains(byte);
+        let is_plain = is_plain == Some(true) || !pattern.as_bytes().iter().any(is_special);
+        let mode = if is_plain { FindMode::Plain } else { FindMode::Pattern };
         find(lua, &text.as_bytes(), &pattern.as_bytes(), start, mode, Deadline::of(lua))
     };
     let match_ = |lua: &Lua, (text, pattern, start): (LuaString, LuaString, Option<f64>)| {

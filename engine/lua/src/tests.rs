@@ -46,6 +46,10 @@ fn what_scripts_return_becomes_a_reply() {
     for (source, expected) in [
         ("return 1", "1"),
         ("return 3.99", "3"),
+        ("return {string.find('a)b', ')')}", "[2, 2]"),
+        (r#"return cjson.decode('\t["a\tb\\\\",\n"\\"\n"]')"#, r#"["a\tb\\", "\"\n"]"#),
+        ("return table.foreach({a = 1, b = 2}, function(k, v) if v == 2 then return k end end)", r#""b""#),
+        ("local sum = 0 table.foreachi({5, 6}, function(i, v) sum = sum + i * v end) return sum", "17"),
         ("return 'a' .. ARGV[2] + 1", r#""a8""#),
         ("return {1, 'b', {KEYS[2]}, nil, 5}", r#"[1, "b", ["k2"]]"#),
         ("return true", "1"),

@@ -185,7 +185,8 @@ fn check(rights: &Rights, operation: &OperationRef<'_>) -> Result<(), Denied> {
     if is_allowed { Ok(()) } else { Err(denied(rights, &format!("{verb} the key"), key)) }
 }
 
-/// A command needs the same rights on each of its keys. A group-wide command needs them on all keys.
+/// A command needs the same rights on each of its keys. A group-wide command needs them on all keys that it may
+/// concern.
 fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
     let parsed = commands::parse(text);
     let reads = parsed.as_ref().is_some_and(|(command, _)| command.reads());
@@ -199,8 +200,12 @@ fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
         (false, false) => (&[KeyRight::Read, KeyRight::Write], "read and write"),
     };
     let mut keys = commands::keys(text).peekable();
-    if keys.peek().is_none() && !needed.iter().all(|right| rights.allow(*right, b"", b"")) {
-        return Err(denied(rights, &format!("{verb} all keys from"), b""));
+    if keys.peek().is_none() {
+        let prefix = matched_prefix(text);
+        if !needed.iter().all(|right| rights.allow_key(*right, &prefix)) {
+            let what = if prefix.is_empty() { "all keys from" } else { "all keys that begin with" };
+            return Err(denied(rights, &format!("{verb} {what}"), &prefix));
+        }
     }
     if commands::parse(text).is_some_and(|(command, _)| command.verb == Verb::Copy) {
         let needed = keys.zip([(KeyRight::Read, "read the key"), (KeyRight::Write, "write the key")]);
@@ -210,6 +215,31 @@ fn check_command(rights: &Rights, text: &[u8]) -> Result<(), Denied> {
     match keys.find(|key| !needed.iter().all(|right| rights.allow_key(*right, key))) {
         Some(key) => Err(denied(rights, &format!("{verb} the key"), key)),
         None => Ok(()),
+    }
+}
+
+/// What every key in the reply to `SCAN` or `KEYS` begins with. It is empty for other commands.
+fn matched_prefix(text: &[u8]) -> Vec<u8> {
+    let Some((command, words)) = commands::parse(text) else { return Vec::new() };
+    let words: Vec<&[u8]> = words.collect();
+    let mut pattern = match (command.verb, &words[..]) {
+        (Verb::Keys, [_, pattern]) => *pattern,
+        // Of several patterns the last one counts.
+        (Verb::Scan, [_, _, options @ ..]) => {
+            let mut patterns = options.chunks_exact(2).filter(|option| option[0].eq_ignore_ascii_case(b"MATCH"));
+            patterns.next_back().map_or(&[][..], |option| option[1])
+        }
+        _ => &[],
+    };
+    let mut prefix = Vec::new();
+    loop {
+        pattern = match pattern {
+            [] | [b'*' | b'?' | b'[', ..] => return prefix,
+            [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
+                prefix.push(*byte);
+                rest
+            }
+        };
     }
 }
 
@@ -356,5 +386,31 @@ mod tests {
         let told = caller.check_cluster(ClusterRight::Nodes).unwrap_err().to_string();
         assert!(told.contains("user shop") && told.contains("--cluster nodes"), "{told}");
         assert_eq!((caller.name(), Caller::UNBOUND.name()), (Some("shop"), None));
+    }
+
+    #[test]
+    fn a_scan_needs_rights_only_to_what_its_pattern_can_match() {
+        let may = |line: &str| {
+            let text = reply::command(&line.split(' ').map(str::as_bytes).collect::<Vec<_>>());
+            shop().check([OperationRef::Command { group: Some(0), text: &text }]).is_ok()
+        };
+        for line in
+            ["SCAN 0 MATCH shop/*", "scan 7 count 9 match prices/a?b TYPE hash", "KEYS shop\\/[ab]", "KEYS shop/"]
+        {
+            assert!(may(line), "{line}");
+        }
+        for line in [
+            "SCAN 0",
+            "SCAN 0 MATCH shop*",
+            "SCAN 0 MATCH sho[p]/*",
+            "SCAN 0 MATCH orders/*",
+            "SCAN 0 MATCH shop/* MATCH *",
+            "SCAN 0 TYPE MATCH shop/* x",
+            "KEYS *shop/",
+            "RANDOMKEY",
+            "DBSIZE",
+        ] {
+            assert!(!may(line), "{line}");
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use ringraft_net::redis::{Words, reply};
 use ringraft_net::slots;
-use ringraft_scripts::name_of;
+use ringraft_scripts::{SOURCE_BYTES_MAX, name_of};
 
 use super::connection::{Connection, Next};
 use super::data::{SlotError, script_keys};
@@ -14,33 +14,55 @@ use super::table::{Eval, refuse_part};
 use crate::group::Group;
 use crate::ports::clients::Awaits;
 
-/// Limit on the number of cached scripts.
+/// Limit on the number of cached scripts of each kind.
 const KNOWN_MAX: usize = 1_024;
-/// Limit on the total bytes of cached scripts.
+/// Limit on their total bytes.
 const KNOWN_BYTES_MAX: usize = 4 << 20;
 
-/// The cache of scripts that clients have sent to this address. Clients resend a script that was evicted.
+/// Scripts of one kind. The one that was not used for longest makes room.
+#[derive(Debug, Default)]
+struct KnownScripts {
+    /// By name: the source, and the number of its last use.
+    scripts: BTreeMap<String, (Rc<[u8]>, u64)>,
+    bytes: usize,
+    uses: u64,
+}
+
+impl KnownScripts {
+    fn add(&mut self, name: &str, source: &[u8]) {
+        // A longer script is refused when it runs, so its end need not displace others.
+        let source = &source[..source.len().min(SOURCE_BYTES_MAX + 1)];
+        if self.find(name).is_some() {
+            return;
+        }
+        while self.scripts.len() >= KNOWN_MAX || self.bytes + source.len() > KNOWN_BYTES_MAX {
+            let oldest = self.scripts.iter().min_by_key(|(_, (_, used))| *used).map(|(name, _)| name.clone());
+            let Some((gone, _)) = oldest.and_then(|name| self.scripts.remove(&name)) else { break };
+            self.bytes -= gone.len();
+        }
+        self.bytes += source.len();
+        self.scripts.insert(name.to_owned(), (source.into(), self.uses));
+    }
+
+    fn find(&mut self, name: &str) -> Option<Rc<[u8]>> {
+        self.uses += 1;
+        let (source, used) = self.scripts.get_mut(name)?;
+        *used = self.uses;
+        Some(Rc::clone(source))
+    }
+}
+
+/// The scripts that clients have sent to this address. Those of `EVAL` never displace those of `SCRIPT LOAD`.
 #[derive(Debug, Default)]
 pub(super) struct ScriptCache {
-    scripts: BTreeMap<String, Rc<[u8]>>,
-    bytes: usize,
+    loaded: KnownScripts,
+    evaluated: KnownScripts,
 }
 
 impl ScriptCache {
-    fn add(&mut self, source: &[u8]) -> String {
-        let name = name_of(source);
-        if !self.scripts.contains_key(&name) {
-            if self.scripts.len() >= KNOWN_MAX || self.bytes + source.len() > KNOWN_BYTES_MAX {
-                *self = Self::default();
-            }
-            self.bytes += source.len();
-            self.scripts.insert(name.clone(), source.into());
-        }
-        name
-    }
-
-    fn find(&self, name: &[u8]) -> Option<&Rc<[u8]>> {
-        self.scripts.get(&String::from_utf8_lossy(name).to_lowercase())
+    fn find(&mut self, name: &[u8]) -> Option<Rc<[u8]>> {
+        let name = String::from_utf8_lossy(name).to_lowercase();
+        self.loaded.find(&name).or_else(|| self.evaluated.find(&name))
     }
 
     /// Checks a script, and queues it in the lane of its slot.
@@ -61,7 +83,7 @@ impl ScriptCache {
         let given = words.get(1).unwrap_or_default();
         let source = match eval {
             Eval::Text => Some(given.into()),
-            Eval::Name => self.find(given).cloned(),
+            Eval::Name => self.find(given),
         };
         let found = source.ok_or("NOSCRIPT No matching script. Please use EVAL.");
         let (source, keys) = match found.and_then(|source| Ok((source, script_keys(words)?))) {
@@ -69,7 +91,7 @@ impl ScriptCache {
             Err(text) => return client.refuse(text),
         };
         if eval == Eval::Text {
-            self.add(&source);
+            self.evaluated.add(&name_of(&source), &source);
         }
         let slot = keys.first().map(|key| slots::slot(key));
         if keys.iter().any(|key| Some(slots::slot(key)) != slot) {
@@ -105,7 +127,12 @@ impl ScriptCache {
     pub(super) fn answer(&mut self, client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
         match (words.get(1).unwrap_or_default().to_ascii_uppercase().as_slice(), words.len()) {
             // Compiling is slow, so errors are reported only when the script is run.
-            (b"LOAD", 3) => reply::bulk(out, self.add(words.get(2).unwrap_or_default()).as_bytes()),
+            (b"LOAD", 3) => {
+                let source = words.get(2).unwrap_or_default();
+                let name = name_of(source);
+                self.loaded.add(&name, source);
+                reply::bulk(out, name.as_bytes());
+            }
             (b"EXISTS", 3..) => {
                 reply::array(out, words.len() - 2);
                 words.from(2).for_each(|name| reply::integer(out, self.find(name).is_some().into()));

@@ -98,7 +98,7 @@ impl Server {
             Here::Time => self.time.tell(now, &mut out),
             Here::Role => tell_role(client.shard.leads_any(), &mut out),
             Here::Script => scripts.answer(client, words, &mut out),
-            Here::Wait => reply::integer(&mut out, sure_replicas(&client.shard) as i64),
+            Here::Wait => tell_wait(&client.shard, words, &mut out),
             Here::Info => reply::bulk(&mut out, sections(&info(client, blocked, self.counted_from), words).as_bytes()),
         }
         client.reply(|reply| *reply = out);
@@ -106,7 +106,24 @@ impl Server {
     }
 }
 
-/// `WAIT`: every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
+/// `WAIT replicas timeout` answers at once, so it only checks its arguments.
+fn tell_wait(shard: &RedisPort<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+    let number = |place| {
+        let text = std::str::from_utf8(words.get(place)?).ok()?;
+        text.parse::<i64>().ok().filter(|number| number.to_string() == text)
+    };
+    match (number(1), number(2)) {
+        (None, _) => reply::error(out, "ERR value is not an integer or out of range"),
+        (_, None) => reply::error(out, "ERR timeout is not an integer or out of range"),
+        (_, Some(..0)) => reply::error(out, "ERR timeout is negative"),
+        (_, Some(ms)) if ms.checked_add_unsigned(shard.now.unix_ms).is_none() => {
+            reply::error(out, "ERR timeout is out of range");
+        }
+        _ => reply::integer(out, sure_replicas(shard) as i64),
+    }
+}
+
+/// Every answered write is on a majority of its group's voters. This is the smallest one, without the leader.
 fn sure_replicas(shard: &RedisPort<'_>) -> usize {
     let sure = |group: &Group| {
         let members = group.core().membership();

@@ -18,9 +18,28 @@ fn cluster_and_client(nodes: u64) -> (Cluster, Client) {
 fn wait_counts_the_replicas_of_a_majority_not_the_nodes() {
     let (mut cluster, mut client) = cluster_and_client(3);
     assert_eq!(client.ask(&mut cluster, "WAIT 1 100"), ":1\r\n");
+    for line in ["WAIT one 100", "WAIT 1 1.5", "WAIT 1 -1", "WAIT 1 9223372036854775807", "WAIT 1"] {
+        assert!(client.ask(&mut cluster, line).starts_with("-ERR"), "{line}");
+    }
     cluster.retarget(0, &[client.node], &[]);
     cluster.settle_members(0);
     assert_eq!(client.ask(&mut cluster, "WAIT 1 100"), ":0\r\n");
+}
+
+#[test]
+fn other_scripts_evict_none_that_was_loaded_or_is_in_use() {
+    let (mut cluster, mut client) = cluster_and_client(1);
+    let name = |source: &str| ringraft_scripts::name_of(source.as_bytes());
+    client.ask(&mut cluster, "SCRIPT LOAD return(-1)");
+    client.ask(&mut cluster, "EVAL return(-2) 0");
+    for number in 0..1_100 {
+        assert_eq!(client.ask(&mut cluster, &format!("EVAL return({number}) 0")), format!(":{number}\r\n"));
+        if number % 500 == 0 {
+            assert_eq!(client.ask(&mut cluster, &format!("EVALSHA {} 0", name("return(-2)"))), ":-2\r\n");
+        }
+    }
+    let exists = format!("SCRIPT EXISTS {} {} {}", name("return(-1)"), name("return(-2)"), name("return(0)"));
+    assert_eq!(client.ask(&mut cluster, &exists), "*3\r\n:1\r\n:1\r\n:0\r\n");
 }
 
 #[test]

@@ -31,7 +31,8 @@ impl NodeConfig {
             *bound < before
         };
         let fewer_clients = lower(&mut self.connections_max, share / u64::from(self.shards.max(1)));
-        let fewer_http = serves_http && lower(&mut self.http_connections_max, share);
+        let rest = room.saturating_sub(u64::from(self.connections_max) * u64::from(self.shards));
+        let fewer_http = serves_http && lower(&mut self.http_connections_max, rest);
         (fewer_clients || fewer_http).then(|| {
             let clients = fewer_clients.then(|| format!("{} client connections per shard", self.connections_max));
             let http = fewer_http.then(|| format!("{} HTTP connections", self.http_connections_max));

@@ -198,11 +198,13 @@ settings! {
         snapshot_send_bytes_per_second: u64 = 134_217_728, 1_048_576..=1_099_511_627_776, "bytes", "RINGRAFT_SNAPSHOT_SEND_BYTES_PER_SECOND", own + reload;
         /// How many snapshots a shard sends at the same time.
         snapshot_streams_max: u32 = 2, 1..=64, "snapshots", "RINGRAFT_SNAPSHOT_STREAMS_MAX", own + reload;
-        /// Memory for recent changes, per shard, shared equally by its groups. Watches that start in the past or fall
-        /// behind read from it.
+        /// Memory for recent changes, per shard, shared equally by its groups. Watches that start in the past read
+        /// from it. A quarter more keeps older changes of quiet keys, and changes that wait for slow watchers may take four
+        /// times as much.
         watch_ring_bytes: u64 = 4_194_304, 65_536..=1_073_741_824, "bytes", "RINGRAFT_WATCH_RING_BYTES", own;
-        /// Largest number of client watches per shard.
-        watches_max: u32 = 1_024, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
+        /// Largest number of watches that a node serves, however many groups there are. Its gateway takes as many from
+        /// clients of HTTP and gRPC, but no more than http_connections_max.
+        watches_max: u32 = 16_384, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
         /// A leader steps down when its own flushes make no progress for this long.
         disk_stall_ms: u64 = 2_000, 10..=600_000, "milliseconds", "RINGRAFT_DISK_STALL_MS", own + reload;
         /// Time between two passes in which a shard reads its snapshots and its log back, to find and replace damaged files.
@@ -214,7 +216,7 @@ settings! {
         watchdog_ms: u64 = 10_000, 100..=3_600_000, "milliseconds", "RINGRAFT_WATCHDOG_MS", own;
         /// Largest number of HTTP and gRPC connections; further ones wait until one ends. The node lowers it if the
         /// limit of open files is too small.
-        http_connections_max: u32 = 10_000, 1..=1_000_000, "connections", "RINGRAFT_HTTP_CONNECTIONS_MAX", own;
+        http_connections_max: u32 = 24_000, 1..=1_000_000, "connections", "RINGRAFT_HTTP_CONNECTIONS_MAX", own;
         /// Largest number of HTTP and gRPC requests at a time; further ones are refused as overloaded.
         http_requests_max: u32 = 4_096, 1..=32_768, "requests", "RINGRAFT_HTTP_REQUESTS_MAX", own;
         /// Memory for HTTP and gRPC answers that clients have not read yet, for all connections together. A single

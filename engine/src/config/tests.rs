@@ -221,7 +221,7 @@ fn connections_leave_descriptors_to_the_log() {
         (config.connections_max, config.http_connections_max, warnings)
     };
     let http = ["--http-address=127.0.0.1:8000", "--shards=2", "--groups=2"];
-    assert_eq!(within(1 << 20, &http), (4_096, 10_000, Vec::new()));
+    assert_eq!(within(1 << 20, &http), (4_096, 24_000, Vec::new()));
     let (clients, of_http, warnings) = within(500, &http);
     assert_eq!((clients, of_http), (54, 108));
     assert!(warnings[0].contains("limit of 500 open files") && warnings[0].contains("LimitNOFILE"), "{warnings:?}");

@@ -184,6 +184,11 @@ impl Group {
         self.idle = false;
     }
 
+    /// Whether it has contact with a leader and the memory to apply what that commits.
+    pub(crate) fn is_current(&self) -> bool {
+        self.core().has_live_leader() && !self.is_starved()
+    }
+
     /// Whether a turn has work to do here.
     pub(crate) fn wants_turn(&self) -> bool {
         !self.idle

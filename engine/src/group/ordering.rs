@@ -227,8 +227,8 @@ impl Group {
 
     /// Persists the result of a snapshot transfer, and then answers the leader.
     pub(super) fn finish_install<D: Disk>(&mut self, installed: Installed, io: &mut Io<D>) {
-        if let Some(mark) = &installed.mark {
-            self.watches.on_snapshot_installed(mark.index, &mut io.clients);
+        if installed.mark.is_some() {
+            self.watches.end_all("this replica has skipped changes with a snapshot; ask another node", &mut io.clients);
             self.state.log_time.on_entries(io.now_us);
         }
         self.advance(installed.mark.as_ref().map_or(Input::Nothing, Input::Installed), io);
@@ -248,7 +248,7 @@ impl Group {
             }
         }
         io.more_work |= self.state.machine.has_leftovers() && self.state.machine.give_back();
-        io.more_work |= self.watches.send_changes(self.state.machine(), &mut io.replies(&mut self.stats.tally));
+        io.more_work |= self.watches.send_changes(&mut self.state.machine, &mut io.replies(&mut self.stats.tally));
         self.snapshots.turn(&mut self.replication, &mut self.state, &mut io.snapshot_port());
     }
 
@@ -309,7 +309,7 @@ impl Group {
         if self.state.is_serving() && self.state.last_applied() == self.core().commit_index() && !self.is_starved() {
             self.state.memory.on_caught_up();
         }
-        self.watches.tick(self.core().has_live_leader(), &mut io.clients);
+        self.watches.tick(self.is_current(), &mut io.clients);
         self.tick_members(io);
 
         let keys_will_expire = self.is_leader() && self.state.machine.next_due_ms().is_some();

@@ -68,7 +68,7 @@ pub struct Counters {
     pub damages_found: u64,
     /// Repairs that were completed.
     pub repairs: u64,
-    /// Bytes of changes scanned for watches, plus the overhead charged for visiting the watches.
+    /// Bytes of changes sent to watches, plus the overhead charged for visiting the watches.
     pub watch_bytes: u64,
 }
 

@@ -273,7 +273,7 @@ pub const METRICS: &[Metric] = &[
         "Snapshots that could not be taken, sent or received; the node tries again."),
 
     metric("ringraft_watch_bytes_total", Node(|node| node.sum(|shard| shard.counters.watch_bytes)),
-        "The work for watches: the bytes of changes that were examined, plus 128 each time the node checks a watch."),
+        "The work for watches: the bytes of changes that were sent, plus 128 each time the node checks a watch."),
 
     metric("ringraft_shard_turns_total", Shards(|shard| shard.counters.turns), "Turns of a shard's event loop. At 0 per second the shard makes no progress."),
     metric("ringraft_shard_replies_total", Shards(|shard| shard.counters.replies), "Replies that a shard sent to clients."),

@@ -84,7 +84,7 @@ impl<D: Disk> Shard<D> {
                     self.io.reply_admin(requester, &reply);
                 }
             }
-            FrameKind::Watch => watches::watch(requester, wire::view_watch_request(parsed.head)?, &mut port!(self)),
+            FrameKind::Watch => watches::watch(requester, &wire::view_watch_request(parsed.head)?, &mut port!(self)),
             FrameKind::Unwatch => watches::unwatch(requester, &mut port!(self)),
             FrameKind::Goodbye => return Err(ClientError::Goodbye),
             other => return Err(ClientError::Kind(other)),

@@ -130,7 +130,10 @@ impl<D: Disk> Shard<D> {
     pub(crate) fn new(settings: ShardSettings, groups: Groups, mut wal: Wal<D>, disk: D) -> Self {
         wal.repeat_refused_writes();
         let live = &settings.live;
-        let clients = Clients::new(live.connections_max, live.reply_bytes_max, settings.watches.watches_max);
+        // A client's watch asks for each group on its own.
+        let groups_here = (u32::from(settings.shard)..settings.groups).step_by(settings.shards.max(1).into()).count();
+        let watches_max = settings.watches.watches_max * groups_here;
+        let clients = Clients::new(live.connections_max, live.reply_bytes_max, watches_max);
         let peers = Peers::new(settings.others(), settings.peer_queue_bytes_max);
         let (counters, rounds) = (AllCounters::default(), Rounds::new(live.commit_delay_max_us, live.large_round));
         let founding = Founding::new(&settings);

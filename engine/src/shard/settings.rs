@@ -137,7 +137,7 @@ pub const FIRST_ELECTION_TICKS: u32 = 8;
 /// Limits on watches and their history.
 #[derive(Clone, Copy, Debug)]
 pub struct WatchSettings {
-    /// Watches of all clients of a shard at once.
+    /// Watches of all clients of a shard at once. One that covers all groups of the shard counts once.
     pub watches_max: usize,
     /// Bytes of the latest changes kept in a shard; each group has an equal part.
     pub ring_bytes: usize,
@@ -157,7 +157,7 @@ impl WatchSettings {
 impl Default for WatchSettings {
     /// The defaults of the node configuration.
     fn default() -> Self {
-        Self { watches_max: 1_024, ring_bytes: 4 << 20 }
+        Self { watches_max: 16_384, ring_bytes: 4 << 20 }
     }
 }
 

@@ -14,7 +14,7 @@ use crate::ports::clients::Requester;
 use crate::state_machine::RESERVED;
 
 /// Handles a client's request to watch the changes of a group.
-pub(super) fn watch<D: Disk>(requester: Requester, request: WatchRequest, shard: &mut ShardPort<'_, D>) {
+pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard: &mut ShardPort<'_, D>) {
     let group = GroupId(request.group);
     let may_watch = shard.io.clients.caller(requester.connection).check_watch(&request.prefix);
     if let Err(denied) = &may_watch {
@@ -37,8 +37,8 @@ pub(super) fn watch<D: Disk>(requester: Requester, request: WatchRequest, shard:
     }
     match shard.groups.get_mut(group) {
         Some(replica) => {
-            let has_leader = replica.core().has_live_leader();
-            replica.watches.add(request, requester, &replica.state, has_leader, &mut shard.io.clients);
+            let is_current = replica.is_current();
+            replica.watches.add(request, requester, &mut replica.state, is_current, &mut shard.io.clients);
         }
         None => end(WatchEnd::NotHere, "this shard has no replica of the group; ask another node"),
     }

@@ -200,11 +200,16 @@ impl DryRun<'_> {
     /// key was touched.
     ///
     /// # Errors
-    /// They write more than one request may.
+    /// They write more bytes, or use more keys, than one request may.
     pub fn finish(mut self) -> Result<Vec<Operation>, &'static str> {
         self.keep();
         if self.value_bytes > self.machine.wire_limits.value_bytes_max.max(self.machine.answer_bytes_max) {
             return Err("ERR not done: the script changes too many bytes at once");
+        }
+        if self.seen.len() + self.writes.len() > self.machine.wire_limits.operations_max {
+            return Err(
+                "ERR not done: the script uses more keys than operations_max, where one that it changes counts twice",
+            );
         }
         let checks = self.seen.into_iter().map(|(key, version)| Operation::Check { key, version });
         Ok(checks.chain(self.writes).collect())

@@ -37,7 +37,7 @@ pub use self::dry_run::DryRun;
 pub(crate) use self::growth::Growth;
 pub(crate) use self::offsets::Offsets;
 use self::prefetch::PrefetchWindow;
-pub(crate) use self::recent::{ChangeCursor, PortionBounds, Recent};
+pub(crate) use self::recent::{EncodedChange, Recent, changes, shared_bytes};
 use self::session::{RequestPosition, SessionLookup, Sessions};
 pub(crate) use self::store::{DefragmentCursor, PREFETCH_KEYS_MAX};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
@@ -142,8 +142,8 @@ impl StateMachine {
     }
 
     /// The latest changes, when they are kept.
-    pub(crate) fn recent(&self) -> Option<&Recent> {
-        self.recent.as_deref()
+    pub(crate) fn recent(&mut self) -> Option<&mut Recent> {
+        self.recent.as_deref_mut()
     }
 
     /// Index of the last applied entry.
@@ -226,7 +226,7 @@ impl StateMachine {
     ) -> Result<(), ApplyError> {
         assert_eq!(index, self.last_applied.index + 1, "entries are applied one after the other");
         if let Some(recent) = &mut self.recent {
-            recent.begin(index);
+            recent.begin();
         }
         self.entry_written_bytes = 0;
         let mut window = PrefetchWindow::of(payload);

@@ -1,185 +1,93 @@
-//! The latest changes of a group, for watches that begin in the past or fall behind.
+//! The latest changes of a group: the news for running watches, and the history for those that begin in the past.
 //!
 //! Data path: one copy of key and value per change.
-//! Invariants: all changes of the entries from `first_index` on are kept, in the order they were made; an entry is kept
-//! whole or not at all; memory is at most `bytes_max` plus two entries; every replica keeps the same changes of an
-//! entry, since they follow from the log alone.
+//! Invariants: changes are kept in the order they were made; every replica records the same changes of an entry, since
+//! they follow from the log alone; news stay until they are taken; the two generations take at most `bytes_max`, plus
+//! what two turns apply.
 //!
 //! ```text
-//!   previous, full                         current
-//!   | entry 7 | entry 8 | entry 10 |       | entry 11 | entry 12 |  <- the next one is appended here
-//!   first_index = 7                         when it is full too, `previous` is forgotten and its memory used again
+//!   older             previous, full                         current
+//!   | by key |  <──   | entry 7 | entry 8 | entry 10 |       | entry 11 | entry 12 |  <- the next one is appended here
+//!                                                            when it is full too, `previous` goes to `older`
 //! ```
 //! A change is an item of `ringraft_net::wire::items`. This module knows nothing of watchers.
 
-use ringraft_net::wire::items::{self, ItemRef, index_of_version};
+mod older;
+
+use ringraft_net::wire::items::{self, ItemRef};
 use ringraft_raft::Index;
 
-use super::RESERVED;
-
-/// Changes of consecutive entries.
-#[derive(Debug)]
-struct Generation {
-    first_index: Index,
-    bytes: Vec<u8>,
-}
+use self::older::Older;
+pub(crate) use self::older::{EncodedChange, changes, shared_bytes};
 
 /// The latest changes.
 #[derive(Debug)]
 pub(crate) struct Recent {
     /// Bytes that make a generation full.
     generation_bytes: usize,
-    previous: Generation,
-    current: Generation,
-    /// How many generations came before the current one.
-    number: u64,
-}
-
-/// A position among the changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ChangeCursor {
-    generation: u64,
-    offset: usize,
-}
-
-/// The result of one read from a cursor.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Portion {
-    /// Where the next read resumes.
-    pub(crate) cursor: ChangeCursor,
-    /// The entry index of the next change; `None` at the end.
-    pub(crate) next: Option<Index>,
-    /// Bytes scanned, matching or not.
-    pub(crate) passed_bytes: usize,
-}
-
-/// How much is read at once.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct PortionBounds {
-    /// Maximum number of changes; at least one.
-    pub(crate) changes_max: usize,
-    /// Maximum bytes of changes; a single change may exceed it.
-    pub(crate) bytes_max: usize,
-    /// Maximum bytes to scan, matching or not; at least one. One change may exceed it.
-    pub(crate) passed_bytes_max: usize,
+    older: Older,
+    previous: Vec<u8>,
+    current: Vec<u8>,
+    /// Where the news begin in `current`; `None` if nobody takes them.
+    news_at: Option<usize>,
 }
 
 impl Recent {
     /// Creates an empty history that starts with entry `next`.
     pub(super) fn new(bytes_max: usize, next: Index) -> Self {
-        let empty = || Generation { first_index: next, bytes: Vec::new() };
-        Self { generation_bytes: (bytes_max / 2).max(1), previous: empty(), current: empty(), number: 1 }
+        let generation_bytes = (bytes_max / 2).max(1);
+        let older = Older::new(generation_bytes / 2, next);
+        Self { generation_bytes, older, previous: Vec::new(), current: Vec::new(), news_at: None }
     }
 
-    /// The first entry whose changes are kept.
-    pub(crate) fn first_index(&self) -> Index {
-        self.previous.first_index
+    /// The history always has at least this many bytes of the latest changes.
+    pub(crate) fn generation_bytes(&self) -> usize {
+        self.generation_bytes
     }
 
-    /// A watch whose keys do not change is sent its position each time this many bytes were skipped. Otherwise its last
-    /// known position would drop out of the history, and it could not resume on another node.
-    pub(crate) fn news_bytes(&self) -> usize {
-        self.generation_bytes / 4
-    }
-
-    /// Starts recording the changes of entry `index`.
+    /// Starts recording the changes of another entry.
     #[inline]
-    pub(super) fn begin(&mut self, index: Index) {
-        if self.current.bytes.len() >= self.generation_bytes {
+    pub(super) fn begin(&mut self) {
+        if self.current.len() >= self.generation_bytes && self.news_at.is_none_or(|at| at == self.current.len()) {
+            self.older.absorb(&self.previous);
             std::mem::swap(&mut self.previous, &mut self.current);
-            self.current.bytes.clear();
-            self.current.bytes.shrink_to(2 * self.generation_bytes);
-            self.current.first_index = index;
-            self.number += 1;
+            self.current.clear();
+            self.current.shrink_to(2 * self.generation_bytes);
+            self.news_at = self.news_at.and(Some(0));
         }
     }
 
-    /// Drops the history because entry `index` removed all keys. Watchers must list the keys again.
+    /// Drops the history and the news, because entry `index` removed all keys. Watchers must list the keys again.
     pub(super) fn forget(&mut self, index: Index) {
-        for generation in [&mut self.previous, &mut self.current] {
-            generation.bytes = Vec::new();
-            generation.first_index = index + 1;
-        }
-        self.number += 2;
+        *self = Self::new(2 * self.generation_bytes, index + 1);
     }
 
     /// A key was set or removed.
     #[inline]
     pub(super) fn note(&mut self, item: &ItemRef<'_>) {
-        items::push(&mut self.current.bytes, item);
+        items::push(&mut self.current, item);
     }
 
-    /// The position of the first change at or after entry `index`; `None` if that entry is no longer kept.
-    pub(crate) fn seek(&self, index: Index) -> Option<ChangeCursor> {
-        if index < self.first_index() {
-            return None;
-        }
-        let in_current = index >= self.current.first_index;
-        let (generation, bytes) =
-            if in_current { (self.number, &self.current.bytes) } else { (self.number - 1, &self.previous.bytes) };
-        let mut all = items::items(bytes);
-        let mut offset = 0;
-        while let Some(Ok(item)) = all.next() {
-            if index_of_version(item.version) >= index {
-                break;
-            }
-            offset = all.offset();
-        }
-        Some(ChangeCursor { generation, offset })
+    /// Starts or stops to keep later changes for [`Self::take_news`].
+    pub(crate) fn keep_news(&mut self, keeps: bool) {
+        self.news_at = keeps.then_some(self.current.len());
     }
 
-    /// Whether nothing follows.
-    pub(crate) fn is_end(&self, cursor: ChangeCursor) -> bool {
-        cursor.generation == self.number && cursor.offset == self.current.bytes.len()
+    /// The changes since the last call; `None` if they were not kept.
+    pub(crate) fn take_news(&mut self) -> Option<&[u8]> {
+        let at = std::mem::replace(self.news_at.as_mut()?, self.current.len());
+        Some(&self.current[at..])
     }
 
-    /// Appends changes of keys with this prefix from `cursor` on, until a bound is reached or nothing follows. Returns
-    /// `None` if the changes at the cursor are no longer kept. Skips the cluster's internal keys.
-    pub(crate) fn read(
-        &self,
-        mut cursor: ChangeCursor,
-        prefix: &[u8],
-        bounds: &PortionBounds,
-        out: &mut Vec<u8>,
-    ) -> Option<Portion> {
-        let (mut passed_bytes, mut count) = (0, 0);
-        loop {
-            let bytes = match self.number - cursor.generation {
-                0 => &self.current.bytes,
-                1 => &self.previous.bytes,
-                _ => return None,
-            };
-            let rest = &bytes[cursor.offset..];
-            let mut all = items::items(rest);
-            let mut offset = 0;
-            while let Some(Ok(item)) = all.next() {
-                let item_bytes = all.offset() - offset;
-                let matches = item.key.starts_with(prefix) && !item.key.starts_with(RESERVED);
-                let is_full = count == bounds.changes_max || (count > 0 && out.len() + item_bytes > bounds.bytes_max);
-                if matches && is_full || passed_bytes + offset >= bounds.passed_bytes_max {
-                    cursor.offset += offset;
-                    let next = Some(index_of_version(item.version));
-                    return Some(Portion { cursor, next, passed_bytes: passed_bytes + offset });
-                }
-                if matches {
-                    out.extend_from_slice(&rest[offset..all.offset()]);
-                    count += 1;
-                }
-                offset = all.offset();
-            }
-            passed_bytes += offset;
-            if cursor.generation == self.number {
-                cursor.offset += offset;
-                return Some(Portion { cursor, next: None, passed_bytes });
-            }
-            cursor = ChangeCursor { generation: cursor.generation + 1, offset: 0 };
-        }
+    /// The first entry from which on all changes of keys with this prefix are kept.
+    pub(crate) fn first_index(&self, prefix: &[u8]) -> Index {
+        self.older.first_index(prefix)
     }
 
-    /// Bytes of the changes that are kept.
-    #[cfg(test)]
-    fn bytes(&self) -> usize {
-        self.previous.bytes.len() + self.current.bytes.len()
+    /// The changes of keys with this prefix from entry `from` on, as far as they are kept.
+    pub(crate) fn since(&self, from: Index, prefix: &[u8]) -> impl Iterator<Item = EncodedChange<'_>> {
+        let all = self.older.changes_near(prefix).chain(changes(&self.previous)).chain(changes(&self.current));
+        all.filter(move |change| change.index >= from && change.key.starts_with(prefix))
     }
 }
 
@@ -190,89 +98,74 @@ mod tests {
 
     use super::*;
 
-    fn versions(bytes: &[u8]) -> Vec<u64> {
-        items::all_items(bytes).unwrap().iter().map(|item| item.version).collect()
+    fn note(recent: &mut Recent, index: Index, key: &[u8], value_bytes: usize) {
+        recent.note(&ItemRef { key, value: Some(&vec![1; value_bytes]), version: version_at(index, 0) });
+    }
+
+    fn since(recent: &Recent, from: Index, prefix: &[u8]) -> Vec<(Index, Vec<u8>)> {
+        recent.since(from, prefix).map(|change| (change.index, change.key.to_vec())).collect()
     }
 
     proptest! {
-        /// A log of entries with any number of changes, read from anywhere in portions of any size while it grows.
         #[test]
-        fn whoever_keeps_up_receives_everything_once_and_in_order(
-            entries in prop::collection::vec(prop::collection::vec((0..3_u8, 0..30_usize), 0..4), 1..60),
-            bytes_max in 1..2_000_usize, start in 0..20_usize, prefix in prop::option::of(0..3_u8),
-            portion in (1..5_usize, 1..200_usize, 1..400_usize), slow in any::<bool>(),
+        fn what_is_said_to_be_kept_is_whole_and_in_order_and_so_are_the_news(
+            entries in prop::collection::vec(
+                prop::collection::vec((prop::collection::vec(0..4_u8, 1..6), 0..60_usize), 0..6), 1..300),
+            bytes_max in 1..12_000_usize, prefix in prop::collection::vec(0..4_u8, 0..4), turn in 1..5_u64,
         ) {
             let mut recent = Recent::new(bytes_max, 1);
-            let bounds = PortionBounds { changes_max: portion.0, bytes_max: portion.1, passed_bytes_max: portion.2 };
-            let prefix: Vec<u8> = prefix.into_iter().collect();
-            let (mut expected, mut received, mut cursor, mut from) = (Vec::new(), Vec::new(), None, 0);
-            for (index, changes) in (1..).zip(&entries) {
-                recent.begin(index);
-                for (position, (key, length)) in (0..).zip(changes) {
-                    let version = version_at(index, position);
-                    let value = vec![1; *length];
-                    recent.note(&ItemRef { key: &[*key], value: Some(&value), version });
-                    if prefix.is_empty() || prefix[0] == *key {
-                        expected.push(version);
-                    }
+            recent.keep_news(true);
+            let (mut all, mut news) = (Vec::new(), Vec::new());
+            for (index, entry) in (1..).zip(&entries) {
+                recent.begin();
+                for (key, value_bytes) in entry {
+                    note(&mut recent, index, key, *value_bytes);
+                    all.push((index, key.clone()));
                 }
-                prop_assert!(recent.bytes() <= bytes_max + 2 + 2 * 3 * (items::ITEM_HEADER_BYTES + 31));
-                if index as usize == start + 1 {
-                    from = recent.first_index();
-                    cursor = recent.seek(from);
-                    prop_assert!(cursor.is_some() && (from == 1 || recent.seek(from - 1).is_none()));
-                    prop_assert!(recent.is_end(recent.seek(index + 1).unwrap()));
+                if index % turn == 0 || index == entries.len() as Index {
+                    news.extend(changes(recent.take_news().unwrap()).map(|change| (change.index, change.key.to_vec())));
                 }
-                let Some(at) = cursor else { continue };
-                if slow && index % 7 != 0 {
-                    continue;
-                }
-                let mut at = at;
-                loop {
-                    let mut out = Vec::new();
-                    let Some(read) = recent.read(at, &prefix, &bounds, &mut out) else {
-                        prop_assert!(slow, "it is forgotten only by who falls behind");
-                        return Ok(());
-                    };
-                    let told = versions(&out);
-                    prop_assert!(told.len() <= portion.0 && (told.len() <= 1 || out.len() <= portion.1));
-                    let item_bytes_max = items::ITEM_HEADER_BYTES + 31;
-                    prop_assert!(read.passed_bytes < portion.2 + item_bytes_max && read.passed_bytes >= out.len());
-                    prop_assert_eq!(read.next.is_none(), recent.is_end(read.cursor));
-                    received.extend(told);
-                    at = read.cursor;
-                    if read.next.is_none() {
-                        break;
-                    }
-                }
-                cursor = Some(at);
-                expected.retain(|version| index_of_version(*version) >= from);
-                prop_assert_eq!(&received, &expected);
+                let turn_bytes = turn as usize * 6 * (items::ITEM_HEADER_BYTES + 66);
+                prop_assert!(recent.previous.len() + recent.current.len() <= bytes_max + 2 + 2 * turn_bytes);
             }
+            prop_assert_eq!(&news, &all);
+            let first = recent.first_index(&prefix);
+            all.retain(|(index, key)| *index >= first && key.starts_with(&prefix));
+            prop_assert_eq!(since(&recent, first, &prefix), all);
         }
     }
 
     #[test]
-    fn who_falls_behind_is_told_so() {
-        let mut recent = Recent::new(100, 5);
-        assert_eq!((recent.first_index(), recent.seek(4)), (5, None));
-        let cursor = recent.seek(5).unwrap();
-        for index in 5..15 {
-            recent.begin(index);
-            recent.note(&ItemRef { key: b"key", value: Some(&[1; 40]), version: version_at(index, 0) });
+    fn an_import_makes_the_history_forget_only_its_own_keys() {
+        let names: [fn(u64) -> String; 3] = [
+            |number| format!("app/blob/{number}"),
+            |number| format!("{:016x}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15)),
+            |number| format!("{}/{}", ["app/a", "app/z", "d"][number as usize % 3], number * 7_919 % 10_007),
+        ];
+        for (name, value_bytes) in names.into_iter().flat_map(|name| [(name, 10), (name, 40_000)]) {
+            let mut recent = Recent::new(64 << 10, 1);
+            for index in 1..=6_000 {
+                recent.begin();
+                note(&mut recent, index, name(index).as_bytes(), value_bytes);
+                if index % 2_500 == 100 {
+                    note(&mut recent, index, b"app/config/a", 20);
+                }
+            }
+            assert!(recent.first_index(b"") > 3_000);
+            assert_eq!((recent.first_index(b"app/config/"), recent.first_index(b"config/")), (1, 1), "{}", name(1));
+            let indexes: Vec<_> = since(&recent, 1, b"app/config/").into_iter().map(|(index, _)| index).collect();
+            assert_eq!(indexes, [100, 2_600, 5_100]);
         }
-        let bounds = PortionBounds { changes_max: 9, bytes_max: 999, passed_bytes_max: 999 };
-        assert_eq!(recent.read(cursor, b"", &bounds, &mut Vec::new()), None);
-        assert!(recent.first_index() > 10);
-        assert_eq!(recent.seek(recent.first_index() - 1), None);
+    }
 
-        let (cursor, bounds) =
-            (recent.seek(14).unwrap(), PortionBounds { changes_max: 9, bytes_max: 999, passed_bytes_max: 999 });
-        recent.begin(15);
-        recent.forget(15);
-        recent.note(&ItemRef { key: b"key", value: Some(b""), version: version_at(15, 1) });
-        assert_eq!((recent.read(cursor, b"", &bounds, &mut Vec::new()), recent.seek(15)), (None, None));
-        let next = recent.seek(16).expect("the next entry");
-        assert!(recent.is_end(next), "what came behind in the same entry is in the list that is made now");
+    #[test]
+    fn the_removal_of_all_keys_ends_history_and_news() {
+        let mut recent = Recent::new(100, 5);
+        recent.keep_news(true);
+        note(&mut recent, 5, b"key", 1);
+        recent.forget(6);
+        note(&mut recent, 6, b"key", 1);
+        assert_eq!((recent.first_index(b"other"), since(&recent, 7, b"")), (7, vec![]));
+        assert_eq!(recent.take_news(), None);
     }
 }

@@ -26,6 +26,7 @@ mod table;
 mod work;
 
 use std::hash::BuildHasher;
+use std::ops::Range;
 
 use foldhash::fast::FixedState;
 
@@ -72,6 +73,26 @@ impl<'a> Content<'a> {
     #[inline]
     pub(super) fn lasting(value: &'a [u8]) -> Self {
         Self { value, expires_ms: None }
+    }
+}
+
+/// Bytes that take the place of a span of a value.
+#[derive(Debug)]
+pub(super) struct Splice {
+    pub(super) span: Range<usize>,
+    pub(super) bytes: Vec<u8>,
+}
+
+impl Splice {
+    /// Appends `value` with these splices, which are in order and do not overlap.
+    pub(super) fn apply(splices: &[Self], value: &[u8], out: &mut Vec<u8>) {
+        let mut copied = 0;
+        for Self { span, bytes } in splices {
+            out.extend_from_slice(&value[copied..span.start]);
+            out.extend_from_slice(bytes);
+            copied = span.end;
+        }
+        out.extend_from_slice(&value[copied..]);
     }
 }
 
@@ -132,6 +153,17 @@ impl Item {
             self.bytes.extend_from_slice(&expires_ms.to_le_bytes());
         }
         self.bytes.extend_from_slice(content.value);
+        self.version = version;
+        self.item_hash = self.hash();
+    }
+
+    /// Replaces spans of the value, so that it has `value_bytes`.
+    fn splice(&mut self, splices: &[Splice], value_bytes: usize, version: u64) {
+        let start = self.bytes.len() - self.value().len();
+        let mut block = Vec::with_capacity(allocated(start + value_bytes) as usize);
+        block.extend_from_slice(&self.bytes[..start]);
+        Splice::apply(splices, &self.bytes[start..], &mut block);
+        self.bytes = block;
         self.version = version;
         self.item_hash = self.hash();
     }
@@ -357,16 +389,26 @@ impl Store {
 
     /// Changes the expiry time and the version of an existing key.
     pub(super) fn set_expiry(&mut self, key: &[u8], expires_ms: Option<u64>, version: u64) {
+        self.change(key, |item| item.set_expiry(expires_ms, version));
+    }
+
+    /// Changes spans of an existing key's value, which has `value_bytes` afterwards, and its version.
+    pub(super) fn splice(&mut self, key: &[u8], splices: &[Splice], value_bytes: usize, version: u64) {
+        self.change(key, |item| item.splice(splices, value_bytes, version));
+    }
+
+    fn change(&mut self, key: &[u8], change: impl FnOnce(&mut Item)) {
         let key_hash = self.hasher.hash_one(key);
         let Some(item) = self.table.find_mut(key_hash, |item| item.has_key(key, key_hash)) else { return };
         if let Some(copying) = &mut self.copying {
             rules::keep_pre_image(copying, item);
         }
-        self.due.replace(key, item.expires_ms(), expires_ms);
+        let expired_ms = item.expires_ms();
         self.hash ^= item.item_hash;
         self.bytes -= item.bytes.len() as u64;
         self.items_bytes -= item.memory_bytes();
-        item.set_expiry(expires_ms, version);
+        change(item);
+        self.due.replace(key, expired_ms, item.expires_ms());
         self.hash ^= item.item_hash;
         self.bytes += item.bytes.len() as u64;
         self.items_bytes += item.memory_bytes();

@@ -159,9 +159,7 @@ fn what_changed_is_kept_for_those_who_watch_and_nothing_else() {
         one(&mut machine, request);
     }
     let recent = machine.recent().unwrap();
-    let mut bytes = Vec::new();
-    let bounds = PortionBounds { changes_max: 100, bytes_max: 1 << 20, passed_bytes_max: 1 << 20 };
-    recent.read(recent.seek(1).unwrap(), b"", &bounds, &mut bytes).unwrap();
+    let bytes: Vec<u8> = recent.since(1, b"").flat_map(|change| change.bytes).copied().collect();
     let text = |item: &ItemRef<'_>| {
         let (key, value) =
             (item.key.escape_ascii(), item.value.map_or(String::from("-"), |value| value.escape_ascii().to_string()));

@@ -124,7 +124,7 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
     let slow = cluster.watch(leader, &request(group, 0, ""));
     let elsewhere = cluster.watch(leader % 3 + 1, &request(group, 0, "{k}1"));
     cluster.deaf = true;
-    for number in 0..800 {
+    for number in 0..1_000 {
         cluster.send(leader, &put(&format!("{{k}}{number}"), &"x".repeat(1_000)));
         cluster.settle();
     }
@@ -133,13 +133,13 @@ fn who_does_not_take_what_it_is_told_is_cut_off_and_nobody_waits_for_it() {
     cluster.tick(2);
     assert_eq!(end(&cluster, slow), Some((WatchEnd::TooSlow, 0)));
     let (told, next) = changes(&cluster, slow);
-    assert!((300..700).contains(&told.len()), "{} changes of 800", told.len());
+    assert!((300..700).contains(&told.len()), "{} changes of 1,000", told.len());
     let again = cluster.watch(leader, &request(group, next, ""));
     assert!(matches!(end(&cluster, again), Some((WatchEnd::Compacted, first)) if first > next));
     // The other watch needed little buffer space and received everything.
     cluster.tick(4);
     assert_eq!(changes(&cluster, elsewhere).0.len(), 1 + 10 + 100);
-    assert!(cluster.answers.replies.len() >= 800, "the writes were answered");
+    assert!(cluster.answers.replies.len() >= 1_000, "the writes were answered");
 }
 
 #[test]
@@ -175,8 +175,8 @@ fn a_turn_spends_a_bounded_time_on_however_many_watches_and_all_receive_everythi
         most = most.max(now - seen);
         seen = now;
     }
-    assert!(seen > 400 * 20_000, "every watch has to look at every change: {seen}");
-    assert!(most < 300 << 10, "one turn looked at {most} bytes");
+    assert!((200 * 20_000..200 * 22_000).contains(&seen), "only the watches of these keys cost something: {seen}");
+    assert!(most < 300 << 10, "one turn sent {most} bytes");
     for (number, watch) in watches.iter().enumerate() {
         let expected = if number % 2 == 0 { 20 } else { 0 };
         assert_eq!((changes(&cluster, *watch).0.len(), end(&cluster, *watch)), (expected, None), "watch {number}");
@@ -185,25 +185,26 @@ fn a_turn_spends_a_bounded_time_on_however_many_watches_and_all_receive_everythi
 }
 
 #[test]
-fn the_part_of_a_group_is_that_of_its_watches() {
+fn other_keys_never_make_a_watch_miss_a_change() {
     let (mut cluster, group, leader) = started();
-    let place = leader as usize - 1;
-    let other = (0..GROUPS).find(|other| *other != group).expect("another group");
-    for _ in 0..600 {
-        cluster.watch(leader, &request(other, 0, "none"));
+    let watches: Vec<_> = (0..300).map(|number| cluster.watch(number % 3 + 1, &request(group, 0, "config/"))).collect();
+    let (_, start) = changes(&cluster, watches[leader as usize - 1]);
+    for number in 0..10 {
+        cluster.deaf = number >= 5; // nor one that pauses
+        cluster.send(leader, &put(&format!("config/{{k}}{number}"), "small"));
+        for blob in 0..3 {
+            cluster.send(leader, &put(&format!("blob/{{k}}{blob}"), &"x".repeat(400_000)));
+        }
+        cluster.settle();
     }
-    let watch = cluster.watch(leader, &request(group, 0, ""));
-    let spent = |cluster: &Cluster| cluster.nodes[place].shard.status().counters.watch_bytes;
-    let operations = (0..20).flat_map(|number| put(&format!("{{k}}{number}"), &"x".repeat(1_000)).operations);
-    cluster.send(leader, &Request { operations: operations.collect(), ..Request::default() });
-    let (mut most, mut seen) = (0, spent(&cluster));
-    for _ in 0..200 {
-        (0..3).for_each(|place| _ = cluster.turn(place));
-        let now = spent(&cluster);
-        (most, seen) = (most.max(now - seen), now);
+    cluster.listen();
+    cluster.tick(4);
+    let resumed = cluster.watch(leader % 3 + 1, &request(group, start, "config/"));
+    for watch in watches.into_iter().chain([resumed]) {
+        assert_eq!((changes(&cluster, watch).0.len(), end(&cluster, watch)), (10, None), "watch {watch}");
     }
-    assert!(most < 3_000, "one watch of 601 had {most} bytes of a turn");
-    assert_eq!(changes(&cluster, watch).0.len(), 20);
+    let late = cluster.watch(leader, &request(group, start, "blob/"));
+    assert!(matches!(end(&cluster, late), Some((WatchEnd::Compacted, _))));
 }
 
 #[test]

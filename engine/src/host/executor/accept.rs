@@ -33,6 +33,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Time that a refused client gets to finish sending.
 const LAST_WORDS: Duration = Duration::from_millis(100);
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(3);
+/// The same for a connection to a node that takes TLS. A client that is short of CPU and opens many connections works on
+/// all of them at once. If places are short, a slow handshake gives up its own earlier.
+const TLS_PATIENCE: Duration = Duration::from_secs(30);
 /// How long a client may read nothing, or acknowledge nothing, before the kernel ends its connection. It is far above
 /// the limit between nodes, because a program may stand still in a debugger or while its machine swaps.
 const CLIENT_PATIENCE: Duration = Duration::from_secs(600);
@@ -68,7 +71,17 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: TcpLi
 /// Serves a connection from its first frame to its end.
 async fn welcome(host: Rc<ShardHost>, link: ConnectionHandle, mut connection: AcceptedConnection<ConnectionHandle>) {
     let mut received = ReceiveBuffer::new();
-    let greeted = in_time(greet(&host, &link, &mut connection, &mut received)).await;
+    let (patience, mut is_late) =
+        (if host.node.tls.mode() == Mode::Off { HANDSHAKE_PATIENCE } else { TLS_PATIENCE }, false);
+    let late = async {
+        sleep(patience).await;
+        is_late = true;
+        Ok(false)
+    };
+    let greeted = or(greet(&host, &link, &mut connection, &mut received), late).await;
+    if is_late {
+        host.server.borrow_mut().refused(&connection, format!("it has not finished its handshake within {patience:?}"));
+    }
     let client = connection.client();
     let reading = async {
         match greeted {

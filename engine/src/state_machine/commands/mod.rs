@@ -114,10 +114,15 @@ impl Keyspace<'_> {
         }
         self.spend(value_bytes)?;
         self.store.set_expiry(key, expires_ms, self.version);
+        self.note_stored(key);
+        Ok(true)
+    }
+
+    /// Records the value that a key has now as a change.
+    fn note_stored(&mut self, key: &[u8]) {
         if let (Some(recent), Some(value)) = (&mut *self.recent, self.store.get(key)) {
             recent.note(&ItemRef { key, value: Some(value), version: self.version });
         }
-        Ok(true)
     }
 
     /// Checks that the request may write another `bytes` of values.

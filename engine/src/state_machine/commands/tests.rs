@@ -342,9 +342,7 @@ fn who_watches_learns_of_keys_that_expire() {
     group.run("SET b 1 PX 20");
     group.pass(10);
     let recent = group.machine.recent().unwrap();
-    let bounds = super::super::PortionBounds { changes_max: 9, bytes_max: 999, passed_bytes_max: 999 };
-    let mut out = Vec::new();
-    recent.read(recent.seek(from).unwrap(), b"", &bounds, &mut out).unwrap();
+    let out: Vec<u8> = recent.since(from, b"").flat_map(|change| change.bytes).copied().collect();
     let items = ringraft_net::wire::items::all_items(&out).unwrap();
     let told: Vec<_> = items.iter().map(|item| (item.key, item.value)).collect();
     assert_eq!(told, [(&b"a"[..], Some(&b"1"[..])), (b"b", Some(b"1")), (b"a", None)]);

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::redis::collection::{Built, Kind};
+use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 use super::choice::{RandomChoice, SplitMix64};
+use super::splice::{FoundMembers, NamedMembers, replacing, search};
 use super::{scan, word};
 
 type Field<'a> = (&'a [u8], &'a [u8]);
@@ -98,7 +99,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
             reply::bulk(out, sum.as_bytes());
             Ok(())
         }
-        _ => remove(keys, key, words, out),
+        _ => integer(keys.remove_named(key, Kind::Hash, &NamedMembers::of(words.from(2)))?, out),
     }
 }
 
@@ -114,33 +115,13 @@ fn set<'a>(
     fields: impl Iterator<Item = Field<'a>> + Clone,
 ) -> Result<i64, Failed> {
     let mut values: BTreeMap<_, _> = fields.clone().collect();
-    let mut built = Built::new(Kind::Hash);
-    for (field, value) in keys.view().parts(key, Kind::Hash)?.pairs() {
-        built.extend([field, values.remove(field).unwrap_or(value)]);
-    }
+    let named = NamedMembers::of(values.keys().copied());
+    let FoundMembers { members, end } = search(keys.view().parts(key, Kind::Hash)?, Kind::Hash, &named);
+    let replaced =
+        members.into_iter().filter_map(|(field, span)| Some(replacing(span, [field, values.remove(field)?])));
+    let mut splices: Vec<_> = replaced.collect();
     let added = values.len();
-    for (field, _) in fields {
-        if let Some(value) = values.remove(field) {
-            built.extend([field, value]);
-        }
-    }
-    keys.rewrite(key, &built)?;
+    splices.push(replacing(end..end, fields.filter_map(|(field, _)| Some([field, values.remove(field)?])).flatten()));
+    keys.splice(key, Kind::Hash, end, &splices)?;
     Ok(added as i64)
-}
-
-/// `HDEL key field [field ...]`
-fn remove(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let gone: std::collections::BTreeSet<_> = words.from(2).collect();
-    let (mut built, mut removed) = (Built::new(Kind::Hash), 0);
-    for (field, value) in keys.view().parts(key, Kind::Hash)?.pairs() {
-        if gone.contains(field) {
-            removed += 1;
-        } else {
-            built.extend([field, value]);
-        }
-    }
-    if removed > 0 {
-        keys.rewrite(key, &built)?;
-    }
-    integer(removed, out)
 }

@@ -1,7 +1,8 @@
 //! Code shared by the commands for hashes, lists, sets and sorted sets.
 //!
 //! A collection is one value, see [`ringraft_net::redis::collection`], and has the same size limit as any value. So a
-//! command costs in proportion to the size of its collections, and a change rewrites them.
+//! command costs in proportion to the size of its collections, and a change rewrites them. The usual changes do that with
+//! one search, one copy and one hash (`splice.rs`).
 //! Invariants: a collection without members is absent; a change keeps the key's expiry time; a command that fails has
 //! changed none of its keys; the bytes that a request reads and rewrites are bounded.
 
@@ -11,6 +12,7 @@ mod lists;
 mod queues;
 mod sets;
 mod sorted;
+mod splice;
 
 use ringraft_net::redis::collection::{Built, Kind, Parts};
 use ringraft_net::redis::commands::{self, Verb};
@@ -60,11 +62,15 @@ impl<'a> KeyspaceView<'a> {
 impl Keyspace<'_> {
     /// Checks these new collections against the size and work limits. Call it before a command's first change.
     fn admit(&self, all: &[&Built]) -> Result<(), Failed> {
-        if all.iter().any(|built| built.value().len() > self.value_bytes_max) {
+        self.admit_sizes(all.iter().map(|built| built.value().len()))
+    }
+
+    fn admit_sizes(&self, sizes: impl Iterator<Item = usize> + Clone) -> Result<(), Failed> {
+        if sizes.clone().any(|bytes| bytes > self.value_bytes_max) {
             let bytes_max = self.value_bytes_max;
             return Err(Failed::new(format!("ERR not done: a hash, list or set has at most {bytes_max} bytes")));
         }
-        self.view().count_work(all.iter().map(|built| built.value().len()).sum())
+        self.view().count_work(sizes.sum())
     }
 
     /// Replaces the key's value with an admitted collection and keeps its expiry time.

@@ -5,6 +5,7 @@ use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::{Failed, Keyspace, integer};
+use super::splice::{EMPTY_BYTES, replacing};
 use super::{check_reply, count, count_option, counted_keys, is, word};
 
 /// An end of a list.
@@ -38,15 +39,15 @@ impl ListEnd {
         (rest, taken)
     }
 
-    /// The list with more members at this end, the last of them outermost.
-    fn add<'a>(self, members: Parts<'_>, new: impl DoubleEndedIterator<Item = &'a [u8]>) -> Built {
+    /// The list with another member at this end.
+    fn add(self, members: Parts<'_>, new: &[u8]) -> Built {
         let mut built = Built::new(Kind::List);
         if self == Self::Left {
-            built.extend(new.rev());
+            built.push(new);
             built.push_all(members);
         } else {
             built.push_all(members);
-            built.extend(new);
+            built.push(new);
         }
         built
     }
@@ -59,10 +60,12 @@ pub(super) fn push(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: 
     if length == 0 && matches!(verb, Verb::LPushX | Verb::RPushX) {
         return integer(0, out);
     }
-    let end = if matches!(verb, Verb::LPush | Verb::LPushX) { ListEnd::Left } else { ListEnd::Right };
-    let new: Vec<&[u8]> = words.from(2).collect();
-    let built = end.add(members, new.iter().copied());
-    keys.rewrite(key, &built)?;
+    let (new, end): (Vec<&[u8]>, _) = (words.from(2).collect(), keys.stored_end(key));
+    let splice = match verb {
+        Verb::LPush | Verb::LPushX => replacing(EMPTY_BYTES..EMPTY_BYTES, new.iter().rev().copied()),
+        _ => replacing(end..end, new.iter().copied()),
+    };
+    keys.splice(key, Kind::List, end, &[splice])?;
     integer((length + new.len()) as i64, out)
 }
 
@@ -134,10 +137,10 @@ pub(super) fn move_one(
     };
     reply::bulk(out, member);
     if source == destination {
-        let built = to.add(Parts::of(rest.value()), [member].into_iter());
+        let built = to.add(Parts::of(rest.value()), member);
         return keys.rewrite(source, &built);
     }
-    let built = to.add(keys.view().parts(destination, Kind::List)?, [member].into_iter());
+    let built = to.add(keys.view().parts(destination, Kind::List)?, member);
     keys.admit(&[&rest, &built])?;
     keys.replace(source, &rest);
     keys.replace(destination, &built);

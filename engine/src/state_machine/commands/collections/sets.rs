@@ -10,6 +10,7 @@ use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::{Failed, Keyspace, KeyspaceView, bulk_or_null, integer};
 use super::choice::{RandomChoice, SplitMix64};
+use super::splice::{NamedMembers, replacing, search};
 use super::{check_reply, count, counted_keys, is, scan, word};
 
 /// Members to look for. Nothing depends on their order.
@@ -98,7 +99,7 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
     let key = word(words, 1);
     match verb {
         Verb::SAdd => add(keys, key, words, out),
-        Verb::SRem => remove(keys, key, words, out),
+        Verb::SRem => integer(keys.remove_named(key, Kind::Set, &NamedMembers::of(words.from(2)))?, out),
         Verb::SMove => relocate(keys, words, out),
         Verb::SPop => pop(keys, key, words, out),
         _ => {
@@ -119,33 +120,14 @@ pub(super) fn write(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out:
 
 fn add(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let mut new: BTreeSet<_> = words.from(2).collect();
-    let (mut built, members) = (Built::new(Kind::Set), keys.view().parts(key, Kind::Set)?);
-    built.push_all(members);
-    for member in members {
+    for (member, _) in search(keys.view().parts(key, Kind::Set)?, Kind::Set, &NamedMembers::of(words.from(2))).members {
         new.remove(member);
     }
-    let added = new.len();
-    built.extend(words.from(2).filter(|member| new.remove(member)));
+    let (added, end) = (new.len(), keys.stored_end(key));
     if added > 0 {
-        keys.rewrite(key, &built)?;
+        keys.splice(key, Kind::Set, end, &[replacing(end..end, words.from(2).filter(|member| new.remove(member)))])?;
     }
     integer(added as i64, out)
-}
-
-fn remove(keys: &mut Keyspace<'_>, key: &[u8], words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
-    let gone: BTreeSet<_> = words.from(2).collect();
-    let (mut built, mut removed) = (Built::new(Kind::Set), 0);
-    for member in keys.view().parts(key, Kind::Set)? {
-        if gone.contains(member) {
-            removed += 1;
-        } else {
-            built.push(member);
-        }
-    }
-    if removed > 0 {
-        keys.rewrite(key, &built)?;
-    }
-    integer(removed, out)
 }
 
 /// `SMOVE source destination member`

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringraft_net::redis::collection::Kind;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::super::super::{Failed, Keyspace, integer};
+use super::super::splice::NamedMembers;
 use super::super::{check_reply, count, count_option, counted_keys, is, word};
+use super::search::SearchedSet;
 use super::{NO_FLOAT, Range, ScoredMember, build, entries, score, sort, tell};
 
 /// The options of `ZADD`.
@@ -75,31 +78,34 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
     let given = given.map(|(text, member)| Ok(ScoredMember { member, score: score(text, NO_FLOAT)? }));
     let given = given.collect::<Result<Vec<_>, Failed>>()?;
     let key = word(words, 1);
-    let mut entries = entries(keys.view(), key)?;
-    let named: BTreeSet<_> = given.iter().map(|entry| entry.member).collect();
-    let places = (0..).zip(&entries).filter(|(_, entry)| named.contains(entry.member));
-    let mut places: BTreeMap<&[u8], usize> = places.map(|(place, entry)| (entry.member, place)).collect();
-    let (mut added, mut changed, mut last) = (0, 0, None);
+    let set = SearchedSet::of(keys.view(), key, &NamedMembers::of(given.iter().map(|entry| entry.member)))?;
+    let (mut scores, mut added, mut changed, mut last) = (BTreeMap::new(), 0, 0, None);
     for ScoredMember { member, score } in given {
-        let place = places.get(member).copied();
-        let before = place.map(|place| entries[place].score);
+        let before = scores.get(member).copied().or_else(|| set.found.get(member).map(|(_, score)| *score));
         last = options.score(before, score)?;
-        match (place, last) {
-            (_, None) => {}
-            (Some(place), Some(score)) => {
-                changed += i64::from(before != last);
-                entries[place].score = score;
-            }
-            (None, Some(score)) => {
-                added += 1;
-                places.insert(member, entries.len());
-                entries.push(ScoredMember { member, score });
-            }
+        if let Some(score) = last {
+            added += i64::from(before.is_none());
+            changed += i64::from(before.is_some() && before != last);
+            scores.insert(member, score);
         }
     }
     if added + changed > 0 {
-        sort(&mut entries);
-        keys.rewrite(key, &build(&entries))?;
+        let new: Vec<_> = scores.into_iter().map(|(member, score)| ScoredMember { member, score }).collect();
+        let place_of = |entry: &ScoredMember<'_>| set.found.get(entry.member).map(|(place, _)| *place);
+        match set.splices(new.iter().filter_map(place_of), new.clone()) {
+            Some((end, splices)) => keys.splice(key, Kind::Sorted, end, &splices)?,
+            None => {
+                let mut entries = set.entries();
+                for entry in new {
+                    match place_of(&entry) {
+                        Some(place) => entries[place] = entry,
+                        None => entries.push(entry),
+                    }
+                }
+                sort(&mut entries);
+                keys.rewrite(key, &build(&entries))?;
+            }
+        }
     }
     match options.adds {
         true => super::double_or_null(last, out),
@@ -111,7 +117,17 @@ pub(super) fn set(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &
 /// `ZREM key member [member ...]`, and the commands that remove a range.
 pub(super) fn remove(keys: &mut Keyspace<'_>, verb: Verb, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, range) = (word(words, 1), Range::of(verb, words)?);
-    let mut entries = entries(keys.view(), key)?;
+    let named = NamedMembers::of(words.from(2).filter(|_| range.is_none()));
+    let set = SearchedSet::of(keys.view(), key, &named)?;
+    if range.is_none()
+        && let Some((end, splices)) = set.splices(set.found.values().map(|(place, _)| *place), Vec::new())
+    {
+        if !splices.is_empty() {
+            keys.splice(key, Kind::Sorted, end, &splices)?;
+        }
+        return integer(splices.len() as i64, out);
+    }
+    let mut entries = set.entries();
     let gone: BTreeSet<&[u8]> = match range {
         Some(range) => range.select(&entries).into_iter().map(|entry| entry.member).collect(),
         None => words.from(2).collect(),

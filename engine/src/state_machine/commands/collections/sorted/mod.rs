@@ -3,10 +3,12 @@
 mod change;
 mod combine;
 mod range;
+mod search;
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::redis::collection::{Built, Kind};
+use ringraft_net::redis::collection::{Built, Kind, Parts};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{Version, Words, reply};
 
@@ -24,8 +26,11 @@ struct ScoredMember<'a> {
 
 /// The members of a sorted set, in their order.
 fn entries<'a>(view: KeyspaceView<'a>, key: &[u8]) -> Result<Vec<ScoredMember<'a>>, Failed> {
-    let pairs = view.parts(key, Kind::Sorted)?.pairs();
-    Ok(pairs.map(|(member, score)| ScoredMember { member, score: score_of(score) }).collect())
+    Ok(scored(view.parts(key, Kind::Sorted)?).collect())
+}
+
+fn scored(parts: Parts<'_>) -> impl Iterator<Item = ScoredMember<'_>> {
+    parts.pairs().map(|(member, score)| ScoredMember { member, score: score_of(score) })
 }
 
 fn score_of(bytes: &[u8]) -> f64 {
@@ -33,12 +38,14 @@ fn score_of(bytes: &[u8]) -> f64 {
     if score.is_nan() { 0.0 } else { score }
 }
 
-/// Sorts by score, then by member. Scores are never NaN, so they always compare.
+/// Orders by score, then by member. Scores are never NaN, so they always compare.
+#[inline]
+fn order(left: &ScoredMember<'_>, right: &ScoredMember<'_>) -> Ordering {
+    left.score.partial_cmp(&right.score).unwrap_or(Ordering::Equal).then_with(|| left.member.cmp(right.member))
+}
+
 fn sort(entries: &mut [ScoredMember<'_>]) {
-    entries.sort_by(|left, right| {
-        let by_score = left.score.partial_cmp(&right.score).unwrap_or(std::cmp::Ordering::Equal);
-        by_score.then_with(|| left.member.cmp(right.member))
-    });
+    entries.sort_by(order);
 }
 
 /// Builds a collection from members that are already sorted.

@@ -5,33 +5,33 @@
 
 use std::env;
 use std::error::Error;
+use std::time::Duration;
 
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
-use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::watch::ListWatchMessage;
 
 const KEY: &str = "example/configuration";
 
 /// Calls `apply` with the current value and then with each new one. It returns only after an error.
 pub(crate) async fn run(endpoints: &[String], mut apply: impl FnMut(Option<Vec<u8>>)) -> Result<(), Box<dyn Error>> {
     let client = Client::connect(endpoints, Options::default()).await?;
-    loop {
-        let current = client.get(KEY).await?;
-        let read_at = current.position;
-        apply(current.value);
-        // Start right after the read. `WatchFrom::Now` would miss a change between the read and the watch.
-        let from = WatchFrom::Positions([(read_at.group, read_at.index + 1)].into());
-        let mut watch = client.watch(KEY, from).await?;
-        while let Some(message) = watch.next().await {
-            match message? {
-                // A watch takes a prefix, so it also reports longer keys.
-                WatchMessage::Change(change) if change.key == KEY.as_bytes() => apply(change.value),
-                // The cluster has forgotten changes that we did not see. Read the value again.
-                WatchMessage::Compacted { group, .. } if group == read_at.group => break,
-                _ => {}
-            }
+    let mut watch = client.list_and_watch(KEY, Duration::MAX).await?;
+    let (mut value, mut is_complete) = (None, false);
+    while let Some(message) = watch.next().await {
+        match message? {
+            // The present keys follow: at the start, and whenever changes were missed.
+            ListWatchMessage::Reset => (value, is_complete) = (None, false),
+            ListWatchMessage::Complete => is_complete = true,
+            // A watch takes a prefix, so it also reports longer keys.
+            ListWatchMessage::Change(change) if change.key == KEY.as_bytes() => value = change.value,
+            _ => continue,
+        }
+        if is_complete {
+            apply(value.clone());
         }
     }
+    Ok(())
 }
 
 #[tokio::main(flavor = "current_thread")]

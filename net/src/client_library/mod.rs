@@ -26,12 +26,16 @@ pub mod core;
 mod errors;
 mod pages;
 pub mod tokio;
+mod ttl;
 pub mod watch;
 
 pub use self::address::{Address, addresses, listed};
 pub use self::core::{Action, ClusterInfo, Completion, ConnectionId, Core, CoreStatistics, Results, Submission};
 pub use self::errors::{AdminError, ConnectionError, ExplainedError};
 pub use self::pages::{KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangePage, RangeQuery};
+pub use self::ttl::Ttl;
+#[doc(hidden)]
+pub use self::ttl::{result_of_commands, write_as_commands};
 // With these, an application needs no other crate of ringraft.
 pub use crate::keys::{key_behind, prefix_end};
 pub use crate::{limits::Limits, redis::Value, tls, wire};
@@ -45,7 +49,7 @@ use std::{net::SocketAddr, time::Duration};
 pub struct Options {
     /// Seed addresses. The client learns the others from the first node that answers.
     pub endpoints: Vec<SocketAddr>,
-    /// The expected cluster id; `None` accepts any cluster.
+    /// The expected cluster id: endpoints of other clusters are skipped. `None` accepts the first cluster that answers.
     pub cluster: Option<[u8; 16]>,
     /// Number of connections to each shard in use.
     pub connections: usize,
@@ -62,7 +66,8 @@ pub struct Options {
     pub request_timeout: Duration,
     /// Timeout for connecting, including the handshake.
     pub connect_timeout: Duration,
-    /// A connection with requests in flight is closed after it has received nothing for this long.
+    /// A connection with requests in flight is closed after it has received nothing for this long. A request of more than
+    /// 64 KiB gets twice as long after each such failure, because it may still be on its way over a slow link.
     pub stall_timeout: Duration,
     /// How long to retry a write that is refused for want of disk space. A node with room may take over meanwhile.
     pub disk_full_patience: Duration,

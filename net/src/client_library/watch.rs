@@ -67,6 +67,19 @@ pub enum WatchMessage {
     },
 }
 
+/// A message of [`list_and_watch`](crate::client_library::tokio::Client::list_and_watch). A map to which all of them are
+/// applied in order follows the keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ListWatchMessage {
+    /// Forget all keys: the present ones follow. It comes first, and again if changes were missed.
+    Reset,
+    /// A key that is present, or after [`Self::Complete`] a change.
+    Change(Change),
+    /// All present keys have been told.
+    Complete,
+}
+
 /// The watch's progress in one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct WatchProgress {
@@ -87,6 +100,10 @@ impl WatchProgress {
     /// The first index that is not fully delivered.
     pub(super) fn next(&self) -> u64 {
         self.next
+    }
+
+    pub(super) fn has_started(&self) -> bool {
+        self.started
     }
 
     /// Prepares to resume on another connection. Returns the index to request.

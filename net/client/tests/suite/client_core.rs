@@ -484,3 +484,36 @@ fn operations_together() {
     ];
     assert_eq!(*world.results()[&1], Ok(expected));
 }
+
+#[test]
+fn many_connections_are_opened_a_few_at_a_time() {
+    let mut world = World::new(1, 1, Options { connections: 200, ..options() });
+    world.put(0, "a");
+    world.settle();
+    world.cut(1);
+    world.silent.insert(1);
+    (1..=50).for_each(|tag| world.put(tag, "a"));
+    world.run(100_000, 51);
+    let opening = world.sockets.values().filter(|socket| socket.node == 1).count();
+    assert!((1..=8).contains(&opening), "{opening}");
+    world.wake();
+    world.run(1_000_000, 51);
+    for tag in 51..=100 {
+        world.put(tag, "a");
+        world.settle();
+    }
+    assert_eq!(world.sockets.values().filter(|socket| socket.node == 1).count(), 200);
+}
+
+#[test]
+fn a_long_request_gets_more_time_after_each_stall() {
+    let long = Options { request_timeout: Duration::from_secs(100), ..options() };
+    let (stall_us, mut world) = (long.stall_timeout.as_micros() as u64, World::new(1, 1, long));
+    world.put(0, "a");
+    world.settle();
+    world.cluster.script.extend(std::iter::repeat_n(Verdict::Ignore, 3));
+    let (began_us, value) = (world.now_us, vec![0; 1_000_000]);
+    world.core.submit(&Submission::new(1, &[OperationRef::Put { key: b"a", value: &value }]), began_us).unwrap();
+    world.run(100_000_000, 2);
+    assert_eq!((world.results()[&1], (world.now_us - began_us) / stall_us), (&put_done(true), 1 + 2 + 4));
+}

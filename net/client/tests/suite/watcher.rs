@@ -189,3 +189,16 @@ fn a_watch_ends_when_every_node_was_asked_in_vain_for_its_patience() {
     let error = fail(&mut watcher, 12_000_000).unwrap_err();
     assert!(error.is_retryable() && error.to_string().contains("group 0 for 5000 ms; last: no connection"), "{error}");
 }
+
+#[test]
+fn a_watch_that_no_node_takes_ends_with_the_reason() {
+    let mut watcher = watcher(1);
+    for node in [2, 3] {
+        let link = connects(&mut watcher, node, 5);
+        watcher.receive(link, ended(WatchEnd::Overloaded, 0), 0).unwrap();
+        assert_eq!(watcher.poll_action(), Some(Advance { group: 0, index: 5 }));
+    }
+    let link = connects(&mut watcher, 1, 5);
+    let error = watcher.receive(link, ended(WatchEnd::Overloaded, 0), 0).unwrap_err();
+    assert!(error.is_retryable() && error.to_string().contains("no node takes another watch"), "{error}");
+}

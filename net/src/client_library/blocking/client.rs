@@ -3,7 +3,7 @@
 //! The core must notice closed sockets and due timers between calls too. So a background thread runs its driver, the same
 //! one that the tokio adapter uses.
 //!
-//! Invariant: the thread ends when the last client and the last watch are dropped.
+//! Invariant: the thread ends when the last client, watch and lock are dropped.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use ::tokio::runtime::{Builder, Handle};
 use ::tokio::sync::oneshot;
 use ::tokio::time::timeout;
 
-use crate::client_library::tokio::{Answer, Client, ConnectError, VersionCompared, WatchStream};
-use crate::client_library::watch::{WatchFrom, WatchMessage};
+use crate::client_library::tokio::{Answer, Client, ConnectError, ListWatch, Lock, VersionCompared, WatchStream};
+use crate::client_library::watch::{ListWatchMessage, WatchFrom, WatchMessage};
 use crate::client_library::{
-    AdminError, ClientError, ClusterInfo, ExplainedError, KeyValue, Options, RangePage, RangeQuery,
+    AdminError, ClientError, ClusterInfo, ExplainedError, KeyValue, Options, RangePage, RangeQuery, Ttl,
 };
 
 #[derive(Debug)]
@@ -93,6 +93,34 @@ impl BlockingClient {
         Ok(BlockingWatch { stream, driver: Arc::clone(&self.driver) })
     }
 
+    /// The blocking form of [`Client::list_and_watch`].
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub fn list_and_watch(
+        &self,
+        prefix: impl Into<Vec<u8>>,
+        patience: Duration,
+    ) -> Result<BlockingListWatch, ClientError> {
+        let watch = self.driver.runtime.block_on(self.client.list_and_watch(prefix, patience))?;
+        Ok(BlockingListWatch { watch, driver: Arc::clone(&self.driver) })
+    }
+
+    /// The blocking form of [`Client::lock`].
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub fn lock(
+        &self,
+        name: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        ttl: Duration,
+        patience: Duration,
+    ) -> Result<Option<BlockingLock>, ClientError> {
+        let lock = self.driver.runtime.block_on(self.client.lock(name, value, ttl, patience))?;
+        Ok(lock.map(|lock| BlockingLock { lock, driver: Arc::clone(&self.driver) }))
+    }
+
     blocking_calls! {
         fn put(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> CallResult<bool>;
         fn delete(key: impl Into<Vec<u8>>) -> CallResult<bool>;
@@ -116,6 +144,11 @@ impl BlockingClient {
 
         fn increment(key: impl AsRef<[u8]>, by: i64) -> CallResult<i64>;
         fn put_if_absent_for(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>, time: Duration) -> CallResult<bool>;
+        fn put_with_ttl(key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>, ttl: Ttl) -> CallResult<()>;
+        fn compare_and_set_with_ttl(key: impl Into<Vec<u8>>, expected: Option<Vec<u8>>, value: impl Into<Vec<u8>>, ttl: Ttl)
+            -> CallResult<Result<(), Option<Vec<u8>>>>;
+        fn compare_version_and_set_with_ttl(key: impl Into<Vec<u8>>, expected: u64, value: impl Into<Vec<u8>>, ttl: Ttl)
+            -> CallResult<VersionCompared>;
         fn command(words: &[&[u8]]) -> CallResult<Value>;
         fn commands(checks: &[(&[u8], u64)], commands: &[&[&[u8]]]) -> CallResult<Option<Vec<Value>>>;
 
@@ -165,5 +198,62 @@ impl Iterator for BlockingWatch {
 
     fn next(&mut self) -> Option<Self::Item> {
         self.driver.runtime.block_on(self.stream.next())
+    }
+}
+
+/// The messages of [`BlockingClient::list_and_watch`], as an iterator that waits for each one. Dropping it ends the watch.
+#[derive(Debug)]
+pub struct BlockingListWatch {
+    watch: ListWatch,
+    driver: Arc<DriverThread>,
+}
+
+impl Iterator for BlockingListWatch {
+    type Item = Result<ListWatchMessage, ClientError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.driver.runtime.block_on(self.watch.next())
+    }
+}
+
+/// A [`Lock`] whose calls block. The client's thread renews it, and releases it after a drop if the client still exists.
+#[derive(Debug)]
+#[must_use = "a lock that is dropped is released"]
+pub struct BlockingLock {
+    lock: Lock,
+    driver: Arc<DriverThread>,
+}
+
+impl BlockingLock {
+    /// See [`Lock::token`].
+    #[must_use]
+    pub fn token(&self) -> u64 {
+        self.lock.token()
+    }
+
+    /// See [`Lock::check`].
+    #[must_use]
+    pub fn check(&self) -> (&[u8], u64) {
+        self.lock.check()
+    }
+
+    /// See [`Lock::is_held`].
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.lock.is_held()
+    }
+
+    /// Waits until the lock is lost, for `time` at most. Returns whether it is.
+    #[must_use]
+    pub fn is_lost_within(&self, time: Duration) -> bool {
+        self.driver.runtime.block_on(async { timeout(time, self.lock.lost()).await.is_ok() })
+    }
+
+    /// The blocking form of [`Lock::release`].
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub fn release(self) -> Result<bool, ClientError> {
+        self.driver.runtime.block_on(self.lock.release())
     }
 }

@@ -7,7 +7,7 @@ mod lookup;
 mod shard;
 mod stream;
 
-pub use self::client::{BlockingClient, BlockingWatch};
+pub use self::client::{BlockingClient, BlockingListWatch, BlockingLock, BlockingWatch};
 pub use self::lookup::resolve_within;
 pub use self::shard::ShardConnection;
 pub use self::stream::BlockingStream;

@@ -63,7 +63,17 @@ impl Conversation {
 
     /// Starts to watch a group. [`Self::poll_watch_event`] returns the events of all watched groups.
     pub fn watch(&mut self, request: &WatchRequest) {
-        request.append_frame(&mut self.outgoing, request.group);
+        self.watch_as(request.group, request);
+    }
+
+    /// Starts one of several watches of a group. The correlation tells them apart.
+    pub(crate) fn watch_as(&mut self, correlation: u32, request: &WatchRequest) {
+        request.append_frame(&mut self.outgoing, correlation);
+    }
+
+    /// Ends the watch with this correlation. Events that are on their way still arrive.
+    pub(crate) fn unwatch(&mut self, correlation: u32) {
+        wire::append_unwatch(&mut self.outgoing, correlation);
     }
 
     /// Returns the answer to the greeting.
@@ -106,8 +116,13 @@ impl Conversation {
 
     /// Returns the next event of any watched group.
     pub fn poll_watch_event(&mut self) -> Polled<WatchEvent> {
+        Ok(self.poll_numbered_watch_event()?.map(|(_, event)| event))
+    }
+
+    /// The same, with the correlation of its watch.
+    pub(crate) fn poll_numbered_watch_event(&mut self) -> Polled<(u32, WatchEvent)> {
         self.poll("a watch", |message| match message {
-            NodeMessage::Watch(event) => Some(*event),
+            NodeMessage::Watch(correlation, event) => Some((correlation, *event)),
             _ => None,
         })
     }

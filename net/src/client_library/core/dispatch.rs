@@ -23,6 +23,8 @@ use crate::{
     wire::{self, Consistency, OperationRef, RequestRef},
 };
 
+/// The most handshakes with one shard at a time. A client that is short of CPU would finish none of many in time.
+const OPENING_MAX: usize = 8;
 /// Number of consecutive redirects that are followed without backoff.
 pub(super) const REDIRECTS_AT_ONCE: u32 = 4;
 /// After this many failed attempts to reach a node, the client checks that it is still a member.
@@ -280,7 +282,9 @@ impl Core {
             return;
         }
         let to = Destination::shard(self.routing.cluster, state.node, state.shard);
-        let missing = self.options.connections - state.connections.len();
+        let is_opening = |place: &&u32| self.connections[**place as usize].state != ConnectionState::Ready;
+        let opening = state.connections.iter().filter(is_opening).count();
+        let missing = (self.options.connections - state.connections.len()).min(OPENING_MAX.saturating_sub(opening));
         for _ in 0..missing {
             let Some(place) = self.open(address.clone(), endpoint, to, now_us) else { return };
             self.routing.endpoints[endpoint as usize].connections.push(place);

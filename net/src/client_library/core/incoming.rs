@@ -11,6 +11,7 @@ use super::{
     dispatch::REDIRECTS_AT_ONCE,
     protocol::{Decoded, NodeMessage},
     slab::{NoRoom, RequestKind, SlotLocation},
+    timers::LONG_REQUEST_BYTES,
 };
 use crate::client_library::{Address, ClientError};
 use crate::wire::{self, ArchivedOutcome, ArchivedReply, Outcome};
@@ -89,7 +90,7 @@ impl Core {
                 self.leave(place);
                 Ok(())
             }
-            NodeMessage::Admin(_) | NodeMessage::Watch(_) | NodeMessage::Unexpected => {
+            NodeMessage::Admin(_) | NodeMessage::Watch(..) | NodeMessage::Unexpected => {
                 Err(format!("a {:?} frame came after the handshake", decoded.kind))
             }
         }
@@ -130,6 +131,9 @@ impl Core {
         let slot = self.slab.get(index);
         let (tag, kind, group) = (slot.tag, slot.kind, slot.group);
         let (generation, sequence) = (slot.session_generation, slot.sequence);
+        if slot.frame.len() > LONG_REQUEST_BYTES && now_us - slot.sent_us < self.times.stall_us {
+            self.long_stalls = 0;
+        }
         let asked = self.connections[place as usize].endpoint as usize / usize::from(self.routing.shards);
         let state = &mut self.routing.groups[group as usize];
         state.attempts = 0;

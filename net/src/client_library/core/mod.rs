@@ -170,6 +170,8 @@ pub struct Core {
     completions: CompletionQueue,
     bootstrap: Bootstrap,
     stale_turn: usize,
+    /// The connections that were given up with a long request, since such a request was last answered quickly.
+    long_stalls: u32,
     random: SmallRng,
     timer_us: u64,
     /// The latest reason for a retry, and its time.
@@ -212,6 +214,7 @@ impl Core {
             completions: CompletionQueue::default(),
             bootstrap: Bootstrap::default(),
             stale_turn: 0,
+            long_stalls: 0,
             random: SmallRng::seed_from_u64(options.seed),
             timer_us: u64::MAX,
             problem: None,
@@ -304,7 +307,8 @@ impl Core {
         ExplainedError { error, message }
     }
 
-    /// Set if the first node that answered refused this client. No request can succeed until that changes.
+    /// Set if the first node that answered refused this client, or none belongs to its cluster. No request can succeed
+    /// until that changes.
     #[must_use]
     pub fn refusal(&self) -> Option<&ClientError> {
         self.refusal.as_ref().filter(|_| !self.routing.is_known())

@@ -82,7 +82,8 @@ pub(super) enum NodeMessage<'a> {
     Reply(&'a ArchivedReply),
     Status(&'a str),
     Admin(Box<AdminReply>),
-    Watch(Box<WatchEvent>),
+    /// With its correlation.
+    Watch(u32, Box<WatchEvent>),
     /// The node is about to stop.
     Goodbye,
     /// A frame that no node may send to a client after the handshake.
@@ -131,7 +132,7 @@ impl ClientProtocol {
             FrameKind::Reply => NodeMessage::Reply(wire::view_reply(head)?),
             FrameKind::StatusReply => NodeMessage::Status(str::from_utf8(head).or(Err(ProtocolError::StatusNotText))?),
             FrameKind::AdminReply => NodeMessage::Admin(Box::new(wire::view_admin_reply(head)?)),
-            FrameKind::WatchEvent => NodeMessage::Watch(Box::new(wire::view_watch_event(head)?)),
+            FrameKind::WatchEvent => NodeMessage::Watch(correlation, Box::new(wire::view_watch_event(head)?)),
             FrameKind::Goodbye => NodeMessage::Goodbye,
             _ => NodeMessage::Unexpected,
         };

@@ -17,6 +17,10 @@ use crate::client_library::ClientError;
 
 /// Ticks do their work at most this often.
 const TICK_US_MIN: u64 = 1_000;
+/// A longer request may take a slow link more time than a node needs to answer.
+pub(super) const LONG_REQUEST_BYTES: usize = 64 << 10;
+/// The patience with such a request doubles at most this often.
+const LONG_STALLS_MAX: u32 = 8;
 
 impl Core {
     /// Handles all timers that are due at `now_us`.
@@ -45,8 +49,12 @@ impl Core {
                 }
                 ConnectionState::Ready => {
                     let Some(oldest) = connection.sent.front() else { continue };
-                    let since_us = connection.last_activity_us.max(self.slab.get(oldest).sent_us);
-                    (since_us + self.times.stall_us, "it owed an answer for too long")
+                    let oldest = self.slab.get(oldest);
+                    let is_long = oldest.frame.len() > LONG_REQUEST_BYTES;
+                    let patience_us = self.times.stall_us << if is_long { self.long_stalls } else { 0 };
+                    let due_us = connection.last_activity_us.max(oldest.sent_us) + patience_us;
+                    self.long_stalls = (self.long_stalls + u32::from(is_long && now_us >= due_us)).min(LONG_STALLS_MAX);
+                    (due_us, "it owed an answer for too long")
                 }
             };
             if now_us >= due_us {

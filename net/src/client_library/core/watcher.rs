@@ -1,6 +1,6 @@
 //! Decides which replica a watch asks for each group, and when it asks another one.
 //!
-//! A watch has connections of its own, called links, one for each shard that it asks. So a slow reader holds up no requests.
+//! A watch has a link to each shard that it asks. Requests use other connections, so a slow reader holds up none.
 //!
 //! The nodes may have changed when a link ends, or when every known node was asked in vain. The watcher then has the client
 //! refresh its topology. It also does so periodically, so that an idle watch survives the replacement of all nodes.
@@ -11,7 +11,8 @@
 //! 3. wait until [`Watcher::next_deadline_us`], or until there is something for [`Watcher::receive`] or [`Watcher::closed`].
 //!
 //! Invariants: a group is watched on at most one link, and its events from other links are ignored. A watch with a
-//! patience ends when every node was asked for a group in vain, for that long.
+//! patience ends when every node was asked for a group in vain, for that long. Any watch ends when it cannot begin
+//! because the nodes have too many.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -191,6 +192,13 @@ impl Watcher {
         Self { patience_us, ..self }
     }
 
+    /// Leaves out all other groups, if one is given.
+    pub(crate) fn only(mut self, group: Option<u32>) -> Self {
+        let others = (0..).zip(&mut self.groups).filter(|(number, _)| group.is_some_and(|group| group != *number));
+        others.for_each(|(_, other)| other.retry_at_us = u64::MAX);
+        self
+    }
+
     /// Returns what the driver must do next.
     pub fn poll_action(&mut self) -> Option<WatchAction> {
         self.actions.pop_front()
@@ -295,8 +303,12 @@ impl Watcher {
             WatchEvent::Ended { end: WatchEnd::BadRequest, message, .. } => {
                 return Err(ClientError::BadRequest { message });
             }
-            WatchEvent::Ended { message, .. } => {
-                self.info_is_old |= group.fail(self.info.nodes.len(), now_us);
+            WatchEvent::Ended { end, message, .. } => {
+                let has_asked_all = group.fail(self.info.nodes.len(), now_us);
+                if has_asked_all && end == WatchEnd::Overloaded && !group.progress.has_started() {
+                    return Err(ClientError::unavailable(format!("no node takes another watch; last: {message}")));
+                }
+                self.info_is_old |= has_asked_all;
                 group.check_patience(number, self.info.nodes.len(), self.patience_us, now_us, &message)?;
             }
         }

@@ -28,7 +28,7 @@ use crate::client_library::{Address, ClientError};
 use crate::{
     frame,
     link::{ceiling_us, jittered_us},
-    wire::{self, Topology, Welcome},
+    wire::{self, RefusalCode, Topology, Welcome},
 };
 
 impl Core {
@@ -95,6 +95,11 @@ impl Core {
         if self.connections[place as usize].endpoint == NO_ENDPOINT
             && let Some(refusal) = error.lasting_refusal()
         {
+            // A seed address may belong to another cluster by now, while the others are still right.
+            let is_stranger = matches!(refusal, ClientError::Refused { code: RefusalCode::Cluster, .. });
+            if is_stranger && self.bootstrap.next_endpoint < self.options.endpoints.len() {
+                return;
+            }
             self.fail_unrouted(&refusal);
             self.refusal = Some(refusal);
         }

@@ -2,11 +2,12 @@
 //!
 //! Invariant: in a session each call takes effect once, however often it is sent.
 
-use super::operations::unexpected;
-use super::{Answer, Client, ClientError};
+use super::operations::{compared, unexpected};
+use super::{Answer, Client, ClientError, VersionCompared};
+use crate::client_library::{Ttl, result_of_commands, write_as_commands};
 use crate::{
     redis::Value,
-    wire::{Consistency, Operation, OperationResult},
+    wire::{Consistency, Operation, OperationResult, items::version_at},
 };
 use std::time::Duration;
 
@@ -32,8 +33,8 @@ impl Client {
         }
     }
 
-    /// Sets a key that expires after `time`, only if the key is absent. Returns whether it was set. This works as a
-    /// lock with a timeout: the reply's position is higher than that of every earlier holder.
+    /// Sets a key that expires after `time`, only if the key is absent. Returns whether it was set.
+    /// For a lock that waits, renews itself and has a fencing token, use [`Client::lock`].
     ///
     /// # Errors
     /// [`ClientError`]; `BadRequest` if `time` is below a millisecond.
@@ -52,6 +53,62 @@ impl Client {
             other => return Err(failed(&other)),
         };
         Ok(Answer { value, position: answer.position, term: answer.term })
+    }
+
+    /// Like [`Client::put`], with a time to live.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn put_with_ttl(
+        &self,
+        key: impl Into<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        ttl: Ttl,
+    ) -> Result<Answer<()>, ClientError> {
+        let Answer { position, term, .. } =
+            self.write(&Operation::Put { key: key.into(), value: value.into() }, ttl).await?;
+        Ok(Answer { value: (), position, term })
+    }
+
+    /// Like [`Client::compare_and_set`], which drops a time to live, but it sets or keeps one.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn compare_and_set_with_ttl(
+        &self,
+        key: impl Into<Vec<u8>>,
+        expected: Option<Vec<u8>>,
+        value: impl Into<Vec<u8>>,
+        ttl: Ttl,
+    ) -> Result<Answer<Result<(), Option<Vec<u8>>>>, ClientError> {
+        compared(self.write(&Operation::CompareAndSet { key: key.into(), expected, value: value.into() }, ttl).await?)
+    }
+
+    /// Like [`Client::compare_version_and_set`], which drops a time to live, but it sets or keeps one.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn compare_version_and_set_with_ttl(
+        &self,
+        key: impl Into<Vec<u8>>,
+        expected: u64,
+        value: impl Into<Vec<u8>>,
+        ttl: Ttl,
+    ) -> Result<Answer<VersionCompared>, ClientError> {
+        let write = Operation::CompareVersion { key: key.into(), version: expected, value: Some(value.into()) };
+        let Answer { value, position, term } = self.write(&write, ttl).await?;
+        let value = match value {
+            OperationResult::ComparedVersion { swapped, version } => VersionCompared { swapped, version },
+            _ => VersionCompared { swapped: true, version: version_at(position.index, position.position) },
+        };
+        Ok(Answer { value, position, term })
+    }
+
+    async fn write(&self, write: &Operation, ttl: Ttl) -> Result<Answer<OperationResult>, ClientError> {
+        let refused = |message| ClientError::BadRequest { message };
+        let commands = write_as_commands(write, Some(ttl)).map_err(refused)?;
+        let Answer { value, position, term } = self.request(commands, Consistency::Linearizable).await?;
+        Ok(Answer { value: result_of_commands(write, &value).map_err(refused)?, position, term })
     }
 
     /// Executes commands together if all keys have the versions in `checks` (0 means absent). Otherwise executes
@@ -82,7 +139,7 @@ fn reply(result: &OperationResult) -> Result<Value, ClientError> {
     reply.ok_or_else(|| unexpected(result))
 }
 
-fn failed(value: &Value) -> ClientError {
+pub(super) fn failed(value: &Value) -> ClientError {
     let message = if let Value::Error(text) = value { text.clone() } else { format!("answered {value:?}") };
     ClientError::BadRequest { message }
 }

@@ -14,18 +14,23 @@
 mod admin;
 mod commands;
 mod driver;
+mod list_watch;
+mod lock;
 mod operations;
 mod ranges;
 mod shard;
 mod stream;
 mod watch;
+mod watch_links;
 
 pub use self::admin::Connector;
+pub use self::list_watch::ListWatch;
+pub use self::lock::{Lock, token_key};
 pub use self::ranges::VersionCompared;
 pub use self::shard::ShardConnection;
 pub use self::watch::WatchStream;
 
-use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, task::Poll, time::Duration};
+use std::{fmt::Debug, future::poll_fn, io, net::SocketAddr, sync::Arc, task::Poll, time::Duration};
 
 use crate::tls::Tls;
 use crate::wire::{Consistency, Operation, OperationResult, Position};
@@ -34,6 +39,7 @@ use ::tokio::sync::{mpsc, oneshot};
 use ::tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use self::driver::Driver;
+use self::watch_links::WatchLinks;
 use crate::client_library::address::unresolved;
 use crate::client_library::{ClientError, ClusterInfo, Core, ExplainedError, Options, OptionsError};
 
@@ -126,6 +132,7 @@ pub struct Client {
     request_timeout: Duration,
     connect_timeout: Duration,
     tls: Tls,
+    watch_links: Arc<WatchLinks>,
 }
 
 impl Client {
@@ -180,7 +187,8 @@ impl Client {
         let core = Core::new(options)?;
         let (commands, queue) = mpsc::channel(QUEUE_MAX);
         ::tokio::spawn(Driver::new(core, connect_timeout, tls.clone(), queue));
-        Ok(Self { commands, request_timeout, connect_timeout, tls })
+        let watch_links = Arc::new(WatchLinks::new(tls.clone()));
+        Ok(Self { commands, request_timeout, connect_timeout, tls, watch_links })
     }
 
     /// Executes several operations on keys of one group atomically.

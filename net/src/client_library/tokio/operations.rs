@@ -69,6 +69,7 @@ impl Client {
     }
 
     /// Sets a key when its value is `expected` (`None`: absent); `Err` in the answer is the value found instead.
+    /// The key loses its time to live, as with every plain write; see [`Client::compare_and_set_with_ttl`].
     ///
     /// # Errors
     /// [`ClientError`].
@@ -79,15 +80,7 @@ impl Client {
         value: impl Into<Vec<u8>>,
     ) -> Result<Answer<Result<(), Option<Vec<u8>>>>, ClientError> {
         let operation = Operation::CompareAndSet { key: key.into(), expected, value: value.into() };
-        let answer = self.one(operation).await?;
-        match answer.value {
-            OperationResult::Compared { swapped, current } => Ok(Answer {
-                value: if swapped { Ok(()) } else { Err(current) },
-                position: answer.position,
-                term: answer.term,
-            }),
-            other => Err(unexpected(&other)),
-        }
+        compared(self.one(operation).await?)
     }
 
     pub(super) async fn one(&self, operation: Operation) -> Result<Answer<OperationResult>, ClientError> {
@@ -105,4 +98,18 @@ pub(super) fn only(answer: Answer<Vec<OperationResult>>) -> Result<Answer<Operat
 
 pub(super) fn unexpected(result: &OperationResult) -> ClientError {
     ClientError::BadRequest { message: format!("answered another operation: {result:?}") }
+}
+
+/// The answer to a compare-and-set: it was done, or the value that was found instead.
+type ComparisonAnswer = Answer<Result<(), Option<Vec<u8>>>>;
+
+pub(super) fn compared(answer: Answer<OperationResult>) -> Result<ComparisonAnswer, ClientError> {
+    match answer.value {
+        OperationResult::Compared { swapped, current } => Ok(Answer {
+            value: if swapped { Ok(()) } else { Err(current) },
+            position: answer.position,
+            term: answer.term,
+        }),
+        other => Err(unexpected(&other)),
+    }
 }

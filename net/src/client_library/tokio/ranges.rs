@@ -97,7 +97,8 @@ impl Client {
         Ok(Answer { value: first.map(KeyValue::from), position: answer.position, term: answer.term })
     }
 
-    /// Sets a key when its version is `expected` (0: it is absent).
+    /// Sets a key when its version is `expected` (0: it is absent). The key loses its time to live; see
+    /// [`Client::compare_version_and_set_with_ttl`].
     ///
     /// # Errors
     /// [`ClientError`].
@@ -140,7 +141,7 @@ impl Client {
 }
 
 /// The list in the answer to a range, and whether more follows.
-fn listed(answer: Answer<Vec<OperationResult>>) -> Result<Answer<(Vec<u8>, bool)>, ClientError> {
+pub(super) fn listed(answer: Answer<Vec<OperationResult>>) -> Result<Answer<(Vec<u8>, bool)>, ClientError> {
     let answer = super::operations::only(answer)?;
     match answer.value {
         OperationResult::Items { items, more } => {
@@ -150,6 +151,6 @@ fn listed(answer: Answer<Vec<OperationResult>>) -> Result<Answer<(Vec<u8>, bool)
     }
 }
 
-fn malformed(error: ItemsError) -> ClientError {
+pub(super) fn malformed(error: ItemsError) -> ClientError {
     ClientError::BadRequest { message: error.to_string() }
 }

@@ -2,7 +2,7 @@
 //!
 //! The caller sets the time limits. It must drop a connection on which it cancelled a call, because a frame may be half sent.
 
-use crate::wire::{AdminReply, AdminRequest, Reply, Request, WatchEvent, WatchRequest, Welcome};
+use crate::wire::{AdminReply, AdminRequest, Reply, Request, WatchEvent, Welcome};
 use ::tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::READ_BYTES;
@@ -56,14 +56,14 @@ impl ShardConnection {
         self.receive(Conversation::poll_status).await
     }
 
-    pub(super) async fn watch(&mut self, request: &WatchRequest) -> Result<(), ConnectionError> {
-        self.conversation.watch(request);
-        self.send().await
+    /// For frames that get no answer of their own. [`Self::send`] sends them.
+    pub(super) fn conversation(&mut self) -> &mut Conversation {
+        &mut self.conversation
     }
 
-    /// Cancelling this wait loses no event.
-    pub(super) async fn next_watch_event(&mut self) -> Result<WatchEvent, ConnectionError> {
-        self.receive(Conversation::poll_watch_event).await
+    /// Returns an event with its correlation. Cancelling this wait loses no event.
+    pub(super) async fn next_watch_event(&mut self) -> Result<(u32, WatchEvent), ConnectionError> {
+        self.receive(Conversation::poll_numbered_watch_event).await
     }
 
     /// All bytes that the shard has sent, also those of an unfinished frame.
@@ -71,7 +71,7 @@ impl ShardConnection {
         self.received_bytes
     }
 
-    async fn send(&mut self) -> Result<(), ConnectionError> {
+    pub(super) async fn send(&mut self) -> Result<(), ConnectionError> {
         self.stream.write_all(&self.conversation.take_outgoing()).await?;
         Ok(self.stream.flush().await?)
     }

@@ -1,42 +1,30 @@
-//! Drives a [`Watcher`] with tokio: one task for the watch, and one for each of its links.
+//! Drives a [`Watcher`] with tokio: one task for each watch. `watch_links.rs` has the sockets.
 //!
 //! ```text
-//!   WatchStream ◀── bounded channel ── watch task: Watcher ◀── bounded channel ── link tasks: one socket each
+//!   WatchStream ◀── bounded channel ── watch task: Watcher ◀── inbox ── link tasks
 //! ```
 //!
-//! Invariants: the channels bound the memory, in messages and in bytes. If nobody reads the stream, back-pressure stops the
-//! watch task, then the links, then the nodes. Dropping the stream ends all tasks. A link to a node that has stopped
-//! answering ends after twice [`SILENCE`], even if its socket stays open.
+//! Invariants: the channel bounds the memory, in messages and in bytes. If nobody reads the stream, the watch task stops, and
+//! its links give it up once its inbox has no room. Dropping the stream ends the task.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::limits::KEY_BYTES_MAX;
-use crate::tls::Tls;
-use crate::wire::{RefusalCode, WatchEvent, WatchRequest};
 use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use ::tokio::time::{Instant, sleep, sleep_until, timeout};
+use ::tokio::time::{Instant, sleep_until};
 
 use super::Client;
-use super::shard::ShardConnection;
-use super::stream::NodeStream;
-use crate::client_library::core::{Destination, WatchAction, WatchLinkId, Watcher, micros};
+use super::watch_links::{EventRoom, Inbox, LinkEvent, Subscription};
+use crate::client_library::ClientError;
+use crate::client_library::core::{WatchAction, WatchLinkId, Watcher, micros};
 use crate::client_library::watch::{Change, WatchFrom, WatchMessage};
-use crate::client_library::{Address, ClientError, ConnectionError};
 
 /// The most messages that wait in a stream.
 const MESSAGES_MAX: usize = 1_024;
 /// The most bytes of keys and values that wait in a stream, unless a single message is larger.
 const MESSAGES_BYTES_MAX: usize = 1 << 20;
-/// The most events that wait between the links and the watch task.
-const EVENTS_MAX: usize = 16;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// After this time without an event, a link sends a probe. It waits as long for the answer.
-const SILENCE: Duration = Duration::from_secs(3);
-/// A probe is a watch of this group. No cluster has it, so every shard refuses it at once.
-const PROBED_GROUP: u32 = u32::MAX;
 
 /// What the watch task sends to the stream.
 #[derive(Debug)]
@@ -46,6 +34,7 @@ enum StreamItem {
         message: WatchMessage,
         resume_at: u64,
         _permit: Option<OwnedSemaphorePermit>,
+        room: Option<Arc<EventRoom>>,
     },
     Advanced {
         group: u32,
@@ -59,18 +48,22 @@ enum StreamItem {
 pub struct WatchStream {
     items: mpsc::Receiver<StreamItem>,
     positions: BTreeMap<u32, u64>,
+    /// The last message counts as unread until the reader asks for the next one.
+    room: Option<Arc<EventRoom>>,
 }
 
 impl WatchStream {
     /// Waits for the next message. Returns `None` after an error has ended the watch. Cancelling the wait loses no message.
     ///
     /// # Errors
-    /// The client was closed, the cluster refuses the watch, a node sent malformed changes, or the patience of
+    /// The client was closed, the cluster refuses the watch or has too many, a node sent malformed changes, or the patience of
     /// [`Client::watch_within`] is used up.
     pub async fn next(&mut self) -> Option<Result<WatchMessage, ClientError>> {
+        self.room = None;
         loop {
             match self.items.recv().await? {
-                StreamItem::Message { message, resume_at, .. } => {
+                StreamItem::Message { message, resume_at, room, .. } => {
+                    self.room = room;
                     let (WatchMessage::Change(Change { group, .. })
                     | WatchMessage::Compacted { group, .. }
                     | WatchMessage::Started { group, .. }) = message;
@@ -96,7 +89,8 @@ impl WatchStream {
 impl Client {
     /// Reports every change of the keys that begin with `prefix`, starting at `from`.
     /// It returns before the nodes have started the watch; see [`WatchFrom::Now`].
-    /// While no node serves the watch, it waits, however long that takes.
+    /// While no node serves the watch, it waits, however long that takes. But if all nodes have too many watches to begin
+    /// it, it ends with an error.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -114,7 +108,17 @@ impl Client {
         from: WatchFrom,
         patience: Duration,
     ) -> Result<WatchStream, ClientError> {
-        let prefix = prefix.into();
+        self.watch_groups(prefix.into(), &from, patience, None).await
+    }
+
+    /// Watches all groups, or `only` one.
+    pub(super) async fn watch_groups(
+        &self,
+        prefix: Vec<u8>,
+        from: &WatchFrom,
+        patience: Duration,
+        only: Option<u32>,
+    ) -> Result<WatchStream, ClientError> {
         if prefix.len() > KEY_BYTES_MAX {
             let message = format!("a prefix has {} bytes, at most {KEY_BYTES_MAX} are allowed", prefix.len());
             return Err(ClientError::BadRequest { message });
@@ -123,14 +127,12 @@ impl Client {
         let starts = (0..info.groups).map(|group| (group, from.of_group(group)));
         let positions = starts.filter(|(_, index)| *index > 0).collect();
         let (stream, items) = mpsc::channel(MESSAGES_MAX);
-        let (event_sender, events) = mpsc::channel(EVENTS_MAX);
+        let (inbox, events) = Inbox::new();
         let mut task = WatchTask {
             client: self.clone(),
-            requests_max: info.groups as usize + 1,
-            probe: WatchRequest { group: PROBED_GROUP, from: 0, prefix: prefix.clone() },
-            watcher: Watcher::new(info, prefix, &from, 0).with_patience(micros(patience)),
+            watcher: Watcher::new(info, prefix, from, 0).with_patience(micros(patience)).only(only),
             links: BTreeMap::new(),
-            event_sender,
+            inbox,
             events,
             stream,
             room: Arc::new(Semaphore::new(MESSAGES_BYTES_MAX)),
@@ -141,27 +143,16 @@ impl Client {
                 let _ = task.stream.send(StreamItem::Failed(error)).await;
             }
         });
-        Ok(WatchStream { items, positions })
+        Ok(WatchStream { items, positions, room: None })
     }
-}
-
-enum LinkEvent {
-    Received(WatchLinkId, WatchEvent),
-    /// The error is set if the node refused this client.
-    Closed(WatchLinkId, Option<ClientError>),
 }
 
 struct WatchTask {
     client: Client,
     watcher: Watcher,
-    /// It has the prefix of the watch, because a node audits a prefix that the user may not read.
-    probe: WatchRequest,
-    /// Dropping a sender closes its link.
-    links: BTreeMap<WatchLinkId, mpsc::Sender<WatchRequest>>,
-    /// The capacity of a link's queue. Each group has at most one request in it.
-    requests_max: usize,
-    event_sender: mpsc::Sender<LinkEvent>,
-    events: mpsc::Receiver<LinkEvent>,
+    links: BTreeMap<WatchLinkId, Subscription>,
+    inbox: Inbox,
+    events: mpsc::UnboundedReceiver<LinkEvent>,
     stream: mpsc::Sender<StreamItem>,
     room: Arc<Semaphore>,
 }
@@ -171,19 +162,24 @@ impl WatchTask {
     async fn run(&mut self) -> Result<(), ClientError> {
         let start = Instant::now();
         let now_us = || micros(start.elapsed());
+        let mut event_room = None;
         loop {
             if self.watcher.needs_cluster_info(now_us()) {
                 self.watcher.set_cluster_info(self.client.info().await?);
             }
             self.watcher.tick(now_us());
             while let Some(action) = self.watcher.poll_action() {
-                self.perform(action).await?;
+                self.perform(action, event_room.as_ref()).await?;
             }
+            event_room = None;
             ::tokio::select! {
                 () = self.stream.closed() => return Ok(()),
                 () = sleep_until(start + Duration::from_micros(self.watcher.next_deadline_us())) => {}
                 Some(event) = self.events.recv() => match event {
-                    LinkEvent::Received(link, event) => self.watcher.receive(link, event, now_us())?,
+                    LinkEvent::Received(link, event, room) => {
+                        event_room = Some(Arc::new(room));
+                        self.watcher.receive(link, event, now_us())?;
+                    }
                     LinkEvent::Closed(link, refusal) => {
                         self.links.remove(&link);
                         self.watcher.closed(link, refusal, now_us())?;
@@ -193,24 +189,15 @@ impl WatchTask {
         }
     }
 
-    async fn perform(&mut self, action: WatchAction) -> Result<(), ClientError> {
+    /// `room` is that of the event which has caused the action.
+    async fn perform(&mut self, action: WatchAction, room: Option<&Arc<EventRoom>>) -> Result<(), ClientError> {
         match action {
             WatchAction::Connect(id, address, to) => {
-                let (sender, requests) = mpsc::channel(self.requests_max);
-                self.links.insert(id, sender);
-                let link = LinkTask {
-                    id,
-                    requests,
-                    events: self.event_sender.clone(),
-                    probe: self.probe.clone(),
-                    probed_at_bytes: None,
-                };
-                ::tokio::spawn(link.run(address, to, self.client.tls.clone()));
+                self.links.insert(id, self.client.watch_links.subscribe(id, address, to, self.inbox.clone()));
             }
             WatchAction::Send(id, request) => {
-                if self.links.get(&id).is_some_and(|link| link.try_send(request).is_err()) {
-                    // The link reports its end, and the watcher then asks another node.
-                    self.links.remove(&id);
+                if let Some(link) = self.links.get(&id) {
+                    link.watch(request);
                 }
             }
             WatchAction::Close(id) => _ = self.links.remove(&id),
@@ -221,7 +208,8 @@ impl WatchTask {
                     _ => 0,
                 };
                 let permit = Arc::clone(&self.room).acquire_many_owned(bytes.min(MESSAGES_BYTES_MAX) as u32).await;
-                self.deliver(StreamItem::Message { message, resume_at, _permit: permit.ok() }).await?;
+                self.deliver(StreamItem::Message { message, resume_at, _permit: permit.ok(), room: room.cloned() })
+                    .await?;
             }
             WatchAction::Advance { group, index } => self.deliver(StreamItem::Advanced { group, index }).await?,
         }
@@ -230,62 +218,5 @@ impl WatchTask {
 
     async fn deliver(&self, item: StreamItem) -> Result<(), ClientError> {
         self.stream.send(item).await.map_err(|_| ClientError::Closed { outcome_unknown: false })
-    }
-}
-
-struct LinkTask {
-    id: WatchLinkId,
-    requests: mpsc::Receiver<WatchRequest>,
-    events: mpsc::Sender<LinkEvent>,
-    probe: WatchRequest,
-    /// The bytes that the connection had received when the last probe was sent.
-    probed_at_bytes: Option<u64>,
-}
-
-impl LinkTask {
-    async fn run(mut self, address: Address, to: Destination, tls: Tls) {
-        let connect = async {
-            let stream = NodeStream::to(&address, &tls).await.map_err(|_| None)?;
-            ShardConnection::greet(stream, to).await.map_err(refusal_in)
-        };
-        let refusal = match timeout(CONNECT_TIMEOUT, connect).await {
-            Ok(Ok((mut connection, _))) => {
-                while self.relay(&mut connection).await.is_some() {}
-                None
-            }
-            Ok(Err(refusal)) => refusal,
-            Err(_) => None,
-        };
-        // The watch may have ended.
-        let _ = self.events.send(LinkEvent::Closed(self.id, refusal)).await;
-    }
-
-    /// Passes on one request or one event. Returns `None` when the socket breaks, the node does not answer a probe, or
-    /// the watch drops the link.
-    async fn relay(&mut self, connection: &mut ShardConnection) -> Option<()> {
-        ::tokio::select! {
-            request = self.requests.recv() => connection.watch(&request?).await.ok(),
-            event = connection.next_watch_event() => {
-                self.events.send(LinkEvent::Received(self.id, event.ok()?)).await.ok()
-            }
-            () = sleep(SILENCE) => {
-                let received = connection.received_bytes();
-                if self.probed_at_bytes.replace(received) == Some(received) {
-                    return None;
-                }
-                connection.watch(&self.probe).await.ok()
-            }
-        }
-    }
-}
-
-/// Returns the refusal if a greeting failed because the node does not accept this client.
-fn refusal_in(error: ConnectionError) -> Option<ClientError> {
-    match error {
-        ConnectionError::Protocol(error) => error.lasting_refusal(),
-        ConnectionError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
-            Some(ClientError::Refused { code: RefusalCode::Credentials, message: error.to_string() })
-        }
-        _ => None,
     }
 }

@@ -1,0 +1,316 @@
+//! The connections of a client's watches: one to each shard that they ask, shared by all of them.
+//!
+//! ```text
+//!   watch task ── Subscription ──▶ link task: one socket ── by correlation ──▶ the inbox of that watch
+//! ```
+//!
+//! Invariants:
+//! - Every subscription ends with exactly one [`LinkEvent::Closed`], after all its other events.
+//! - Unread events take at most [`ROOM_BYTES`], plus [`FREE_BYTES`] for each watch. A watch that gets no room loses its
+//!   subscription, and asks again when its reader has caught up. So a slow reader does not hold up the others.
+//! - A link to a node that has stopped answering ends after twice [`SILENCE`], even if its socket stays open.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use crate::tls::Tls;
+use crate::wire::{RefusalCode, WatchEvent, WatchRequest};
+use ::tokio::runtime::Handle;
+use ::tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
+use ::tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use ::tokio::time::{Instant, sleep_until, timeout};
+
+use super::shard::ShardConnection;
+use super::stream::NodeStream;
+use crate::client_library::core::{Destination, WatchLinkId};
+use crate::client_library::{Address, ClientError, ConnectionError};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// After this time without an event, a link sends a probe. It waits as long for the answer.
+const SILENCE: Duration = Duration::from_secs(3);
+/// A probe is a watch of this group. No cluster has it, so every shard refuses it at once.
+const PROBED_GROUP: u32 = u32::MAX;
+/// The most commands that a link sends in one write.
+const COMMANDS_MAX: usize = 256;
+
+/// The memory for the unread events of all watches. A watch that has some of it gets more only while half is free.
+const ROOM_BYTES: usize = 64 << 20;
+/// This much of a watch's unread events needs no room.
+pub(super) const FREE_BYTES: usize = 16 << 10;
+/// What an event takes beside its changes.
+const EVENT_BYTES: usize = 256;
+/// A link waits this long for room, because the readers may just be busy. If that is in vain, it does not wait again for
+/// ten times as long.
+const ROOM_PATIENCE: Duration = Duration::from_millis(200);
+/// It does not wait for a watch with this many unread bytes.
+const BEHIND_BYTES: usize = 2 << 20;
+
+/// What a watch hears of a link.
+#[derive(Debug)]
+pub(super) enum LinkEvent {
+    Received(WatchLinkId, WatchEvent, EventRoom),
+    /// The error is set if the node refused this client.
+    Closed(WatchLinkId, Option<ClientError>),
+}
+
+/// The memory of an event. Drop it when its changes are read.
+#[derive(Debug)]
+pub(super) struct EventRoom {
+    bytes: usize,
+    unread_bytes: Arc<AtomicUsize>,
+    _permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Drop for EventRoom {
+    fn drop(&mut self) {
+        self.unread_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+/// Where the events of one watch go.
+#[derive(Clone, Debug)]
+pub(super) struct Inbox {
+    events: UnboundedSender<LinkEvent>,
+    unread_bytes: Arc<AtomicUsize>,
+}
+
+impl Inbox {
+    pub(super) fn new() -> (Self, UnboundedReceiver<LinkEvent>) {
+        let (events, receiver) = mpsc::unbounded_channel();
+        (Self { events, unread_bytes: Arc::default() }, receiver)
+    }
+}
+
+/// A watch as its link knows it.
+#[derive(Debug)]
+struct Subscriber {
+    link: WatchLinkId,
+    inbox: Inbox,
+    /// The correlation of each group that it watches here.
+    correlations: BTreeMap<u32, u32>,
+    refusal: Option<ClientError>,
+}
+
+impl Drop for Subscriber {
+    fn drop(&mut self) {
+        _ = self.inbox.events.send(LinkEvent::Closed(self.link, self.refusal.take())); // the watch may have ended
+    }
+}
+
+/// The number is that of the subscription. Each has at most one request per group under way, which bounds the queue.
+#[derive(Debug)]
+enum LinkCommand {
+    Join(u64, Subscriber),
+    Watch(u64, WatchRequest),
+    Leave(u64),
+}
+
+/// One watch's use of a link. Dropping it ends that, and the link if it was the last.
+#[derive(Debug)]
+pub(super) struct Subscription {
+    number: u64,
+    commands: UnboundedSender<LinkCommand>,
+}
+
+impl Subscription {
+    pub(super) fn watch(&self, request: WatchRequest) {
+        _ = self.commands.send(LinkCommand::Watch(self.number, request)); // a link that has ended has said so
+    }
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        _ = self.commands.send(LinkCommand::Leave(self.number));
+    }
+}
+
+/// All links of a client.
+#[derive(Debug)]
+pub(super) struct WatchLinks {
+    links: Mutex<Vec<(Address, Destination, WeakUnboundedSender<LinkCommand>)>>,
+    pub(super) room: Arc<Semaphore>,
+    subscriptions: AtomicU64,
+    /// That of the client, because a link may outlive the runtime of the watch that has opened it.
+    runtime: Handle,
+    tls: Tls,
+}
+
+impl WatchLinks {
+    pub(super) fn new(tls: Tls) -> Self {
+        let room = Arc::new(Semaphore::new(ROOM_BYTES));
+        Self { links: Mutex::default(), room, subscriptions: AtomicU64::new(0), runtime: Handle::current(), tls }
+    }
+
+    /// Joins the link to a shard, and opens it if need be. Its events carry `link`.
+    pub(super) fn subscribe(&self, link: WatchLinkId, address: Address, to: Destination, inbox: Inbox) -> Subscription {
+        let mut links = self.links.lock().unwrap_or_else(PoisonError::into_inner);
+        links.retain(|(.., commands)| commands.upgrade().is_some_and(|commands| !commands.is_closed()));
+        let open = links.iter().find(|(at, shard, _)| *at == address && *shard == to);
+        let commands = open.and_then(|(.., commands)| commands.upgrade()).unwrap_or_else(|| {
+            let (commands, queue) = mpsc::unbounded_channel();
+            links.push((address.clone(), to, commands.downgrade()));
+            self.runtime.spawn(LinkTask::new(queue, Arc::clone(&self.room)).run(address, to, self.tls.clone()));
+            commands
+        });
+        let number = self.subscriptions.fetch_add(1, Ordering::Relaxed);
+        let subscriber = Subscriber { link, inbox, correlations: BTreeMap::new(), refusal: None };
+        _ = commands.send(LinkCommand::Join(number, subscriber)); // a subscriber that is dropped reports that
+        Subscription { number, commands }
+    }
+}
+
+struct LinkTask {
+    commands: UnboundedReceiver<LinkCommand>,
+    subscribers: BTreeMap<u64, Subscriber>,
+    /// The subscription of each correlation. Correlations count up, so that late events find none. 0 is the probe's.
+    routes: BTreeMap<u32, u64>,
+    correlation: u32,
+    /// It has the prefix of a watch, because a node audits a prefix that the user may not read.
+    probe: WatchRequest,
+    probe_at: Instant,
+    /// The bytes that the connection had received when the last probe was sent.
+    probed_at_bytes: Option<u64>,
+    room: Arc<Semaphore>,
+    /// It waits for no room before this time.
+    patient_from: Instant,
+}
+
+impl LinkTask {
+    fn new(commands: UnboundedReceiver<LinkCommand>, room: Arc<Semaphore>) -> Self {
+        Self {
+            commands,
+            subscribers: BTreeMap::new(),
+            routes: BTreeMap::new(),
+            correlation: 0,
+            probe: WatchRequest { group: PROBED_GROUP, from: 0, prefix: Vec::new() },
+            probe_at: Instant::now() + SILENCE,
+            probed_at_bytes: None,
+            room,
+            patient_from: Instant::now(),
+        }
+    }
+
+    async fn run(mut self, address: Address, to: Destination, tls: Tls) {
+        let connect = async {
+            let stream = NodeStream::to(&address, &tls).await.map_err(|_| None)?;
+            ShardConnection::greet(stream, to).await.map_err(refusal_in)
+        };
+        let refusal = match timeout(CONNECT_TIMEOUT, connect).await {
+            Ok(Ok((mut connection, _))) => {
+                while self.relay(&mut connection).await.is_some() {}
+                None
+            }
+            Ok(Err(refusal)) => refusal,
+            Err(_) => None,
+        };
+        // From now on a watch opens a new link. Those that have joined this one hear of its end as they are dropped.
+        self.commands.close();
+        while let Some(command) = self.commands.recv().await {
+            if let LinkCommand::Join(_, mut subscriber) = command {
+                subscriber.refusal.clone_from(&refusal);
+            }
+        }
+    }
+
+    /// Passes on some commands or one event. Returns `None` when the socket breaks, the node does not answer a probe, or no
+    /// watch is left.
+    async fn relay(&mut self, connection: &mut ShardConnection) -> Option<()> {
+        let mut commands = Vec::new();
+        ::tokio::select! {
+            count = self.commands.recv_many(&mut commands, COMMANDS_MAX) => {
+                (count > 0).then_some(())?;
+                commands.into_iter().try_for_each(|command| self.obey(command, connection))?;
+            }
+            event = connection.next_watch_event() => {
+                let (correlation, event) = event.ok()?;
+                self.pass_on(correlation, event, connection).await;
+                self.probe_at = Instant::now() + SILENCE;
+            }
+            () = sleep_until(self.probe_at) => {
+                let received = connection.received_bytes();
+                (self.probed_at_bytes.replace(received) != Some(received)).then_some(())?;
+                connection.conversation().watch_as(0, &self.probe);
+                self.probe_at = Instant::now() + SILENCE;
+            }
+        }
+        timeout(2 * SILENCE, connection.send()).await.ok()?.ok()
+    }
+
+    /// Returns `None` when the correlations are used up.
+    fn obey(&mut self, command: LinkCommand, connection: &mut ShardConnection) -> Option<()> {
+        match command {
+            LinkCommand::Join(number, subscriber) => _ = self.subscribers.insert(number, subscriber),
+            LinkCommand::Watch(number, request) => {
+                let Some(subscriber) = self.subscribers.get_mut(&number) else { return Some(()) };
+                self.correlation = self.correlation.checked_add(1)?;
+                subscriber.correlations.insert(request.group, self.correlation);
+                self.routes.insert(self.correlation, number);
+                connection.conversation().watch_as(self.correlation, &request);
+                self.probe.prefix = request.prefix;
+            }
+            LinkCommand::Leave(number) => self.dismiss(number, connection),
+        }
+        Some(())
+    }
+
+    fn dismiss(&mut self, number: u64, connection: &mut ShardConnection) {
+        let Some(subscriber) = self.subscribers.remove(&number) else { return };
+        for correlation in subscriber.correlations.values() {
+            self.routes.remove(correlation);
+            connection.conversation().unwatch(*correlation);
+        }
+    }
+
+    async fn pass_on(&mut self, correlation: u32, event: WatchEvent, connection: &mut ShardConnection) {
+        let Some(&number) = self.routes.get(&correlation) else { return };
+        let Some(subscriber) = self.subscribers.get_mut(&number) else { return };
+        let bytes = match &event {
+            WatchEvent::Changes { items, .. } => EVENT_BYTES + items.len(),
+            WatchEvent::Ended { group, message, .. } => {
+                self.routes.remove(&correlation);
+                subscriber.correlations.remove(group);
+                EVENT_BYTES + message.len()
+            }
+        };
+        let (link, Inbox { events, unread_bytes }) = (subscriber.link, subscriber.inbox.clone());
+        let unread = unread_bytes.load(Ordering::Relaxed);
+        let permit = if unread + bytes <= FREE_BYTES {
+            None
+        } else {
+            let Some(permit) = self.room_for(bytes, unread).await else { return self.dismiss(number, connection) };
+            Some(permit)
+        };
+        unread_bytes.fetch_add(bytes, Ordering::Relaxed);
+        _ = events.send(LinkEvent::Received(link, event, EventRoom { bytes, unread_bytes, _permit: permit }));
+    }
+
+    /// Takes room for an event of a watch that has `unread` bytes.
+    async fn room_for(&mut self, bytes: usize, unread: usize) -> Option<OwnedSemaphorePermit> {
+        let needed = (bytes + if unread > FREE_BYTES { ROOM_BYTES / 2 } else { 0 }) as u32;
+        let mut permit = Arc::clone(&self.room).try_acquire_many_owned(needed).ok();
+        if permit.is_none() && unread < BEHIND_BYTES && Instant::now() >= self.patient_from {
+            permit = timeout(ROOM_PATIENCE, Arc::clone(&self.room).acquire_many_owned(needed))
+                .await
+                .ok()
+                .and_then(Result::ok);
+            if permit.is_none() {
+                self.patient_from = Instant::now() + 10 * ROOM_PATIENCE;
+            }
+        }
+        permit?.split(bytes)
+    }
+}
+
+/// Returns the refusal if a greeting failed because the node does not accept this client.
+fn refusal_in(error: ConnectionError) -> Option<ClientError> {
+    match error {
+        ConnectionError::Protocol(error) => error.lasting_refusal(),
+        ConnectionError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
+            Some(ClientError::Refused { code: RefusalCode::Credentials, message: error.to_string() })
+        }
+        _ => None,
+    }
+}

@@ -1,11 +1,12 @@
-//! Redis commands for HTTP and gRPC clients.
-//!
-//! A write with an expiry time also becomes a command. Its reply is converted to the result of a plain write.
+//! Redis commands and times to live, as HTTP and gRPC clients give them.
 
-use ringraft_net::redis::{Value, commands};
-use ringraft_net::wire::{Operation, OperationResult};
+use std::time::Duration;
 
-use crate::errors::{Code, Failure};
+use ringraft_client::Ttl;
+use ringraft_net::redis::commands;
+use ringraft_net::wire::Operation;
+
+use crate::errors::Failure;
 
 /// Maximum bytes of a command name quoted in an error.
 const SHOWN_BYTES_MAX: usize = 64;
@@ -36,69 +37,16 @@ pub(crate) fn writes(operation: &Operation) -> bool {
     }
 }
 
-/// Converts `write` to commands. With `ttl_ms`, the key expires after that many milliseconds.
+/// The time to live that the parameters `ttl_ms` and `keep_ttl` ask for.
 ///
 /// # Errors
-/// The write sets no key that could expire.
-pub(crate) fn operations(write: &Operation, ttl_ms: Option<u64>) -> Result<Vec<Operation>, Failure> {
-    let wait = ttl_ms.map(|ttl_ms| ttl_ms.to_string());
-    let expiry: Vec<&[u8]> = wait.iter().flat_map(|wait| [&b"PX"[..], wait.as_bytes()]).collect();
-    let set = |key: &[u8], value: &[u8], more: &[&[u8]]| {
-        let words = [&[&b"SET"[..], key, value], &expiry[..], more].concat();
-        Operation::command(&words)
-    };
-    let delete = |key: &[u8]| Operation::command(&[b"DEL", key]);
-    Ok(match write {
-        Operation::Delete { key } if wait.is_none() => vec![delete(key)],
-        Operation::CompareVersion { key, version, value: None } if wait.is_none() => {
-            vec![Operation::Check { key: key.clone(), version: *version }, delete(key)]
-        }
-        Operation::Put { key, value } => vec![set(key, value, &[])],
-        Operation::CompareVersion { key, version, value: Some(value) } => {
-            vec![Operation::Check { key: key.clone(), version: *version }, set(key, value, &[])]
-        }
-        Operation::CompareAndSet { key, expected: Some(expected), value } => {
-            vec![set(key, value, &[b"IFEQ", expected, b"GET"])]
-        }
-        Operation::CompareAndSet { key, expected: None, value } => vec![set(key, value, &[b"NX", b"GET"])],
-        _ => return Err(Failure::bad_request("only a write that sets a key takes a time after which it expires")),
-    })
-}
-
-/// Converts the commands' results to the result of a plain write. `NotApplied` among the results means that the write
-/// was executed earlier and its details were not kept.
-///
-/// # Errors
-/// The cluster returned an unexpected result.
-pub(crate) fn result(write: &Operation, results: &[OperationResult]) -> Result<OperationResult, Failure> {
-    if let Some(OperationResult::ComparedVersion { swapped: false, version }) = results.first() {
-        return Ok(OperationResult::ComparedVersion { swapped: false, version: *version });
+/// Both are given.
+pub(crate) fn ttl(ttl_ms: Option<u64>, keeps: bool) -> Result<Option<Ttl>, Failure> {
+    match (ttl_ms, keeps) {
+        (Some(_), true) => Err(Failure::bad_request("ttl_ms and keep_ttl exclude each other")),
+        (Some(ttl_ms), false) => Ok(Some(Ttl::After(Duration::from_millis(ttl_ms)))),
+        (None, _) => Ok(keeps.then_some(Ttl::Keep)),
     }
-    if let Some(OperationResult::NotApplied) = results.last() {
-        return Ok(match write {
-            Operation::Delete { .. } => OperationResult::Deleted { existed: true },
-            _ => OperationResult::Compared { swapped: true, current: None },
-        });
-    }
-    let reply = results.last().and_then(|result| match result {
-        OperationResult::Reply(reply) => Value::parse(reply),
-        _ => None,
-    });
-    let found = match reply {
-        Some(Value::Integer(count)) if matches!(write, Operation::Delete { .. }) => {
-            return Ok(OperationResult::Deleted { existed: count > 0 });
-        }
-        Some(Value::Integer(_)) => return Ok(OperationResult::ComparedVersion { swapped: true, version: 0 }),
-        Some(Value::Text(_) | Value::Null) => None,
-        Some(Value::Bytes(value)) => Some(value),
-        Some(Value::Error(text)) => return Err(Failure::bad_request(text)),
-        other => return Err(Failure::new(Code::Internal, format!("answered another operation: {other:?}"))),
-    };
-    let swapped = match write {
-        Operation::CompareAndSet { expected, .. } => found == *expected,
-        _ => true,
-    };
-    Ok(OperationResult::Compared { swapped, current: found.filter(|_| !swapped) })
 }
 
 #[cfg(test)]
@@ -115,30 +63,5 @@ mod tests {
         for (line, part) in [("FLY a", "no such command"), ("GET a b", "wrong number"), ("KEYS *", "all keys")] {
             assert!(reported(line).is_err_and(|text| text.contains(part) && text.contains("command 2")), "{line}");
         }
-    }
-
-    #[test]
-    fn a_conditional_write_tells_what_it_found() {
-        let cas = |expected: Option<&str>| Operation::CompareAndSet {
-            key: b"k".to_vec(),
-            expected: expected.map(Into::into),
-            value: b"v".to_vec(),
-        };
-        let reported =
-            |write: &Operation, reply: &[u8]| result(write, &[OperationResult::Reply(reply.to_vec())]).unwrap();
-        let compared =
-            |swapped, current: Option<&str>| OperationResult::Compared { swapped, current: current.map(Into::into) };
-        assert_eq!(reported(&cas(Some("1")), b"$1\r\n1\r\n"), compared(true, None));
-        assert_eq!(reported(&cas(Some("1")), b"$1\r\n2\r\n"), compared(false, Some("2")));
-        assert_eq!(reported(&cas(Some("1")), b"_\r\n"), compared(false, None));
-        assert_eq!(reported(&cas(None), b"_\r\n"), compared(true, None));
-        assert_eq!(reported(&cas(None), b"$1\r\n2\r\n"), compared(false, Some("2")));
-        let put = Operation::Put { key: b"k".to_vec(), value: b"v".to_vec() };
-        assert_eq!(reported(&put, b"+OK\r\n"), compared(true, None));
-        assert_eq!(operations(&put, Some(5)).unwrap(), [Operation::command(&[b"SET", b"k", b"v", b"PX", b"5"])]);
-        let delete = Operation::Delete { key: b"k".to_vec() };
-        assert!(operations(&delete, Some(5)).is_err());
-        assert_eq!(operations(&delete, None).unwrap(), [Operation::command(&[b"DEL", b"k"])]);
-        assert_eq!(reported(&delete, b":1\r\n"), OperationResult::Deleted { existed: true });
     }
 }

@@ -121,13 +121,15 @@ pub struct Launch {
     pub sources: Sources,
     /// The connections are spread over this many threads.
     pub threads: NonZero<usize>,
+    /// The most watches at a time.
+    pub watches_max: usize,
 }
 
 /// Starts the gateway on threads of its own; returns when everything is bound.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn launch(Launch { settings, sources, threads }: Launch) -> Result<Running, StartError> {
+pub fn launch(Launch { settings, sources, threads, watches_max }: Launch) -> Result<Running, StartError> {
     check(&settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
@@ -138,7 +140,7 @@ pub fn launch(Launch { settings, sources, threads }: Launch) -> Result<Running, 
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
     let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
-            runtime.block_on(run(settings, sources, stopped, &bound));
+            runtime.block_on(run(settings, sources, watches_max, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
         }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
@@ -180,6 +182,7 @@ fn client(settings: &Settings) -> Result<Client, OptionsError> {
 async fn run(
     settings: Settings,
     sources: Sources,
+    watches_max: usize,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
@@ -187,7 +190,7 @@ async fn run(
     match listeners.and_then(|listeners| Ok((listeners, client(&settings)?, spans(&settings)?))) {
         Ok((listeners, client, spans)) => {
             let addresses = listeners.addresses();
-            let state = GatewayState::new(settings, sources.clone(), client);
+            let state = GatewayState::with_watches(settings, sources.clone(), client, watches_max);
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}

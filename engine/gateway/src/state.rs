@@ -8,10 +8,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use ringraft_access::{AuditEvent, Caller, ClusterRight, Denied, Refusal, Refusals, Usages, change, identity};
-use ringraft_client::tokio::WatchStream;
-use ringraft_client::tokio::{Answer, Client};
+use ringraft_client::tokio::{Answer, Client, ListWatch, WatchStream};
 use ringraft_client::watch::WatchFrom;
-use ringraft_client::{ClientError, ClusterInfo, RangePage, RangeQuery};
+use ringraft_client::{ClientError, ClusterInfo, RangePage, RangeQuery, prefix_end};
 use ringraft_net::slots;
 use ringraft_net::tls::{Proven, TokenError, name_of_token, token_of_name};
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationRef, OperationResult, RequestRef};
@@ -29,8 +28,8 @@ use crate::view::{ClusterView, Views};
 /// Polling interval while waiting for the cluster to become known.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Maximum concurrent watches per gateway. Each has a socket to every shard that leads groups.
-const WATCHES_MAX: usize = 256;
+/// The most watches at a time, for a gateway that is started without its node's settings.
+pub(crate) const WATCHES_MAX: usize = 256;
 /// A watch ends when no node has served one of its groups for this long. It outlasts several elections.
 const WATCH_PATIENCE: Duration = Duration::from_secs(5);
 /// Upper bound on a request's encoded size without its operations.
@@ -82,6 +81,7 @@ struct Inner {
     operator: Operator,
     /// Limits concurrent watches.
     watches: Arc<Semaphore>,
+    watches_max: usize,
     /// The gateway is told to stop.
     is_ending: watch::Sender<bool>,
     /// The limits for client requests and for operator requests.
@@ -139,6 +139,11 @@ pub enum WriteRoute {
 impl GatewayState {
     /// Creates the state around a running client.
     pub fn new(settings: Settings, sources: Sources, client: Client) -> Self {
+        Self::with_watches(settings, sources, client, WATCHES_MAX)
+    }
+
+    /// Like `new`, for a gateway that takes so many watches at a time.
+    pub(crate) fn with_watches(settings: Settings, sources: Sources, client: Client, watches_max: usize) -> Self {
         let operator = Operator::new(client.clone(), &settings);
         let views = Arc::new(Views::new(operator.clone(), settings.node));
         let (groups, is_ending) = (OnceLock::new(), watch::Sender::new(false));
@@ -149,7 +154,8 @@ impl GatewayState {
             sources,
             client,
             operator,
-            watches: Arc::new(Semaphore::new(WATCHES_MAX)),
+            watches: Arc::new(Semaphore::new(watches_max)),
+            watches_max,
             is_ending,
             lanes,
             views,
@@ -264,13 +270,16 @@ impl GatewayState {
         allowed.map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
     }
 
-    /// Checks that the caller may start or continue a watch on this prefix.
+    /// Checks that the caller may start or continue a watch on this prefix. One that `lists` also reads the keys.
     ///
     /// # Errors
     /// Permission is denied.
-    pub(crate) fn check_watch(&self, prefix: &[u8]) -> Result<(), Failure> {
-        let caller = self.caller()?;
-        caller.check_watch(prefix).map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
+    pub(crate) fn check_watch(&self, prefix: &[u8], lists: bool) -> Result<(), Failure> {
+        let (caller, end) = (self.caller()?, prefix_end(prefix));
+        let range =
+            lists.then_some(OperationRef::Range { group: 0, start: prefix, end: &end, limit: 0, keys_only: false });
+        let allowed = caller.check_watch(prefix).and_then(|()| caller.check(range));
+        allowed.map_err(|denied| self.refused(&caller, REQUEST, forbidden(&denied)))
     }
 
     /// The gateway's settings.
@@ -355,7 +364,7 @@ impl GatewayState {
     }
 
     /// Charges response bytes to the caller's rate limit.
-    fn add(&self, bytes: usize) {
+    pub(crate) fn add(&self, bytes: usize) {
         if let Some(caller) = self.caller().ok().filter(|caller| caller.limits().is_some()) {
             let now_us = self.inner.started.elapsed().as_micros() as u64;
             self.inner.usages.lock().unwrap_or_else(PoisonError::into_inner).add(&caller, bytes, now_us);
@@ -364,8 +373,16 @@ impl GatewayState {
 
     /// Begins a watch. It ends if this node is cut off, so that its client moves; see [`Client::watch_within`].
     pub(crate) async fn watch(&self, prefix: Vec<u8>, from: WatchFrom) -> Result<WatchStream, Unanswered> {
-        self.check_watch(&prefix)?;
+        self.check_watch(&prefix, false)?;
         let watch = self.inner.client.watch_within(prefix, from, WATCH_PATIENCE).await;
+        Ok(self.inner.client.explained(watch).await?)
+    }
+
+    /// Like `watch`, but it begins with the present keys; see [`Client::list_and_watch`].
+    pub(crate) async fn list_and_watch(&self, prefix: Vec<u8>) -> Result<ListWatch, Unanswered> {
+        self.check_watch(&prefix, true)?;
+        self.take(1, 0)?;
+        let watch = self.inner.client.list_and_watch(prefix, WATCH_PATIENCE).await;
         Ok(self.inner.client.explained(watch).await?)
     }
 
@@ -382,7 +399,15 @@ impl GatewayState {
     /// A permit that a watch must hold while it runs.
     pub(crate) fn watch_permit(&self) -> Result<OwnedSemaphorePermit, Failure> {
         let permit = Arc::clone(&self.inner.watches).try_acquire_owned();
-        permit.map_err(|_| Failure::new(Code::Overloaded, format!("this node has {WATCHES_MAX} watches")))
+        let max = self.inner.watches_max;
+        let message =
+            || format!("this node has {max} watches: ask another, or raise watches_max and http_connections_max");
+        permit.map_err(|_| Failure::new(Code::Overloaded, message()))
+    }
+
+    /// The number of running watches.
+    pub(crate) fn watch_count(&self) -> usize {
+        self.inner.watches_max - self.inner.watches.available_permits()
     }
 
     /// The cluster as the client knows it.

@@ -1,80 +1,125 @@
-//! Watches: forwards the events of a client-library watch as a stream for HTTP or gRPC.
+//! Watches: turns a watch of the client library into a stream for HTTP or gRPC.
 //!
-//! Invariants: the number of watches per gateway is bounded; events for a slow reader wait in bounded queues and then
-//! at the nodes; a watch ends when its reader leaves or loses permission, when no node serves it, or when the gateway stops.
+//! Invariants: the number of watches per gateway is bounded; an event is taken from the library only when the connection
+//! asks for it, so the library bounds what waits; a watch ends when its reader leaves or loses permission, when no node
+//! serves it, or when the gateway stops.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_client::tokio::WatchStream;
-use ringraft_client::watch::{WatchFrom, WatchMessage};
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
-use tokio::time::interval;
-use tokio_stream::wrappers::ReceiverStream;
+use futures_lite::stream;
+use ringraft_client::tokio::{ListWatch, WatchStream};
+use ringraft_client::watch::{ListWatchMessage, WatchFrom, WatchMessage};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, sleep_until};
+use tokio_stream::Stream;
 
 use crate::errors::Unanswered;
 use crate::state::GatewayState;
 
-/// Messages buffered here for a reader. The client library buffers more, up to a byte limit.
-const MESSAGES_MAX: usize = 1;
-/// Interval at which an idle watch's permission is checked again.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// The permission of an idle watch is checked once a second. With more watches than this it is checked less often, so that
+/// idle ones cost little. Every event is checked in any case.
+const LOOKS_PER_SECOND: usize = 1_000;
+const LOOK_SECONDS_MAX: usize = 10;
+
+/// How a watch begins.
+pub(crate) enum WatchStart {
+    /// With changes.
+    From(WatchFrom),
+    /// With the present keys.
+    List,
+}
 
 /// The next event of a watch.
 pub(crate) enum WatchUpdate<'a> {
     /// A watch message, or an error that ends the watch.
     Message(Result<WatchMessage, Unanswered>),
-    /// The watch is idle. Holds each group's resume index, which writes to other keys may have moved past its last
-    /// change.
-    Quiet(&'a BTreeMap<u32, u64>),
+    /// The present keys follow.
+    Reset,
+    /// They are complete.
+    Complete,
+    /// So many seconds have passed. Holds each group's resume index, which writes to other keys may have moved past its
+    /// last change.
+    Time(u32, &'a BTreeMap<u32, u64>),
+}
+
+enum WatchSource {
+    Changes(WatchStream),
+    Listed(Box<ListWatch>),
+}
+
+impl WatchSource {
+    async fn next(&mut self) -> Option<WatchUpdate<'static>> {
+        Some(match self {
+            Self::Changes(watch) => WatchUpdate::Message(watch.next().await?.map_err(Unanswered::from)),
+            Self::Listed(watch) => match watch.next().await? {
+                Ok(ListWatchMessage::Change(change)) => WatchUpdate::Message(Ok(WatchMessage::Change(change))),
+                Ok(ListWatchMessage::Complete) => WatchUpdate::Complete,
+                Ok(_) => WatchUpdate::Reset,
+                Err(error) => WatchUpdate::Message(Err(error.into())),
+            },
+        })
+    }
+}
+
+struct RunningWatch<F> {
+    /// `None` once the reader has lost its permission.
+    source: Option<WatchSource>,
+    state: GatewayState,
+    prefix: Vec<u8>,
+    shape: F,
+    looked_at: Instant,
+    /// The present keys are being told.
+    is_listing: bool,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// Starts a watch. `shape` converts each event to an item for the reader, or drops it.
-pub(crate) async fn begin<T: Send + 'static>(
+pub(crate) async fn begin<T: Send + 'static, F: FnMut(WatchUpdate<'_>) -> Option<T> + Send + 'static>(
     state: &GatewayState,
     prefix: Vec<u8>,
-    from: WatchFrom,
-    shape: impl FnMut(WatchUpdate<'_>) -> Option<T> + Send + 'static,
-) -> Result<ReceiverStream<T>, Unanswered> {
+    start: WatchStart,
+    shape: F,
+) -> Result<impl Stream<Item = T> + Send + use<T, F>, Unanswered> {
     let permit = state.watch_permit()?;
-    let watch = state.watch(prefix.clone(), from).await?;
-    let (sender, receiver) = mpsc::channel(MESSAGES_MAX);
-    tokio::spawn(forward(watch, sender, permit, state.clone(), prefix, shape));
-    Ok(ReceiverStream::new(receiver))
+    let source = Some(match start {
+        WatchStart::From(from) => WatchSource::Changes(state.watch(prefix.clone(), from).await?),
+        WatchStart::List => WatchSource::Listed(Box::new(state.list_and_watch(prefix.clone()).await?)),
+    });
+    let (state, looked_at) = (state.clone(), Instant::now());
+    let watch = RunningWatch { source, state, prefix, shape, looked_at, is_listing: false, _permit: permit };
+    Ok(stream::unfold(watch, |mut watch| async move { Some((watch.next().await?, watch)) }))
 }
 
-async fn forward<T>(
-    mut watch: WatchStream,
-    sender: mpsc::Sender<T>,
-    _permit: OwnedSemaphorePermit,
-    state: GatewayState,
-    prefix: Vec<u8>,
-    mut shape: impl FnMut(WatchUpdate<'_>) -> Option<T>,
-) {
-    let mut looks = interval(LOOK_INTERVAL);
-    loop {
-        let update = tokio::select! {
-            update = watch.next() => match update {
-                Some(update) => Some(update.map_err(Unanswered::from)),
-                None => return,
-            },
-            _ = looks.tick() => None,
-            () = sender.closed() => return,
-            () = state.watches_end() => return,
-        };
-        let denied = state.check_watch(&prefix).err();
-        let is_over = denied.is_some();
-        let update = match denied.map_or(update, |denied| Some(Err(denied.into()))) {
-            Some(update) => WatchUpdate::Message(update),
-            None => WatchUpdate::Quiet(watch.positions()),
-        };
-        if let Some(shaped) = shape(update)
-            && sender.send(shaped).await.is_err()
-        {
-            return;
-        }
-        if is_over {
-            return;
+impl<T, F: FnMut(WatchUpdate<'_>) -> Option<T>> RunningWatch<F> {
+    async fn next(&mut self) -> Option<T> {
+        loop {
+            let source = self.source.as_mut()?;
+            let seconds = (self.state.watch_count() / LOOKS_PER_SECOND).clamp(1, LOOK_SECONDS_MAX) as u32;
+            // A look would cancel the request for a page, which may take longer than a second.
+            let update = tokio::select! {
+                update = source.next() => Some(update?),
+                () = sleep_until(self.looked_at + Duration::from_secs(seconds.into())), if !self.is_listing => None,
+                () = self.state.watches_end() => return None,
+            };
+            if let Err(denied) = self.state.check_watch(&self.prefix, matches!(source, WatchSource::Listed(_))) {
+                self.source = None;
+                return (self.shape)(WatchUpdate::Message(Err(denied.into())));
+            }
+            match &update {
+                None => self.looked_at = Instant::now(),
+                Some(WatchUpdate::Reset) => self.is_listing = true,
+                Some(WatchUpdate::Complete) => self.is_listing = false,
+                Some(WatchUpdate::Message(Ok(WatchMessage::Change(pair)))) if self.is_listing => {
+                    self.state.add(pair.key.len() + pair.value.as_ref().map_or(0, Vec::len));
+                }
+                Some(_) => {}
+            }
+            let positions =
+                if let WatchSource::Changes(watch) = source { watch.positions() } else { const { &BTreeMap::new() } };
+            if let Some(item) = (self.shape)(update.unwrap_or(WatchUpdate::Time(seconds, positions))) {
+                return Some(item);
+            }
         }
     }
 }

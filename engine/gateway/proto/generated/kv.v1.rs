@@ -88,6 +88,12 @@ pub struct CompareAndSetRequest {
     pub key: ::prost::alloc::vec::Vec<u8>,
     #[prost(bytes = "vec", tag = "2")]
     pub value: ::prost::alloc::vec::Vec<u8>,
+    /// The key expires after this many milliseconds. With 0 and without keep_ttl it stays for good, also if it had a time.
+    #[prost(uint64, tag = "6")]
+    pub ttl_ms: u64,
+    /// The key expires when it would have without this write.
+    #[prost(bool, tag = "7")]
+    pub keep_ttl: bool,
     /// The condition on the key. One must be given.
     #[prost(oneof = "compare_and_set_request::Expected", tags = "3, 4, 5")]
     pub expected: ::core::option::Option<compare_and_set_request::Expected>,
@@ -349,6 +355,10 @@ pub struct WatchRequest {
     /// Start indexes for individual groups, to resume an earlier watch.
     #[prost(message, repeated, tag = "3")]
     pub from_indexes: ::prost::alloc::vec::Vec<GroupIndex>,
+    /// Begin with the present keys: `reset`, an event for each key, `complete`, and then the changes. If changes are missed,
+    /// all that comes again. There is no `started` and no `compacted`. It takes no index, and needs the right to read.
+    #[prost(bool, tag = "4")]
+    pub list: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GroupIndex {
@@ -359,7 +369,7 @@ pub struct GroupIndex {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WatchResponse {
-    #[prost(oneof = "watch_response::Told", tags = "1, 2, 3")]
+    #[prost(oneof = "watch_response::Told", tags = "1, 2, 3, 4, 5")]
     pub told: ::core::option::Option<watch_response::Told>,
 }
 /// Nested message and enum types in `WatchResponse`.
@@ -376,8 +386,18 @@ pub mod watch_response {
         /// on from this index.
         #[prost(message, tag = "3")]
         Compacted(super::GroupIndex),
+        /// With `list`: forget all keys, because the present ones follow.
+        #[prost(message, tag = "4")]
+        Reset(super::Reset),
+        /// With `list`: all present keys have been told.
+        #[prost(message, tag = "5")]
+        Complete(super::Complete),
     }
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Reset {}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Complete {}
 /// To resume: count, per group, the events received at its last index. Watch the same prefix from that index and skip
 /// that many events: every node reports an entry's changes in the same order. Versions cannot distinguish them, because
 /// all operations of one request share a version. If the group's first message is `compacted`, skip nothing.
@@ -711,7 +731,8 @@ pub mod kv_service_client {
             self.inner.unary(req, path, codec).await
         }
         /// Changes of keys, as replicas apply them, from an index on: each once, those of one group in order. A client that does
-        /// not read slows nobody down: changes that are discarded before it reads them are reported as Compacted.
+        /// not read slows nobody down: changes that are discarded before it reads them are reported as Compacted. With `list`,
+        /// the present keys come first.
         pub async fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::WatchRequest>,
@@ -813,7 +834,8 @@ pub mod kv_service_server {
             + std::marker::Send
             + 'static;
         /// Changes of keys, as replicas apply them, from an index on: each once, those of one group in order. A client that does
-        /// not read slows nobody down: changes that are discarded before it reads them are reported as Compacted.
+        /// not read slows nobody down: changes that are discarded before it reads them are reported as Compacted. With `list`,
+        /// the present keys come first.
         async fn watch(
             &self,
             request: tonic::Request<super::WatchRequest>,

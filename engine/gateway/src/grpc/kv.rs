@@ -2,6 +2,7 @@
 //!
 //! Invariant: a write that was not applied because a comparison failed is an answer, not an error.
 
+use ringraft_client::{result_of_commands, write_as_commands};
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult, items};
 use tonic::{Request, Response, Status};
@@ -14,7 +15,7 @@ use super::generated::kv::kv_service_server::KvService;
 use super::generated::kv::{
     CompareAndSetRequest, CompareAndSetResponse, DeleteBatchRequest, DeleteBatchResponse, DeleteRequest,
     DeleteResponse, ExecuteRequest, ExecuteResponse, GetBatchRequest, GetBatchResponse, GetRequest, GetResponse,
-    PutBatchRequest, PutBatchResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, WatchRequest,
+    Position, PutBatchRequest, PutBatchResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, WatchRequest,
 };
 use super::range;
 use super::status;
@@ -47,11 +48,8 @@ impl KvService for KvApi {
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
         let (call, PutRequest { key, value, ttl_ms }) = self.take(request)?;
-        if ttl_ms > 0 {
-            return put_expiring(&call, Operation::Put { key, value }, ttl_ms).await.map(Response::new);
-        }
-        let (position, result) = call.write(Operation::Put { key, value }).await?;
-        let OperationResult::Put { replaced } = result else { return Err(unexpected(&result)) };
+        let (position, result) = write(&call, Operation::Put { key, value }, ttl_ms, false).await?;
+        let replaced = matches!(result, OperationResult::Put { replaced: true });
         let version = version(&position);
         Ok(Response::new(PutResponse { position: Some(position), replaced, version }))
     }
@@ -89,7 +87,7 @@ impl KvService for KvApi {
         &self,
         request: Request<CompareAndSetRequest>,
     ) -> Result<Response<CompareAndSetResponse>, Status> {
-        let (call, CompareAndSetRequest { key, value, expected }) = self.take(request)?;
+        let (call, CompareAndSetRequest { key, value, expected, ttl_ms, keep_ttl }) = self.take(request)?;
         let operation = match expected {
             Some(Expected::ExpectedValue(expected)) => {
                 Operation::CompareAndSet { key, expected: Some(expected), value }
@@ -100,7 +98,7 @@ impl KvService for KvApi {
                 return Err(status::bad_request("expected_value, expected_absent or expected_version must be given"));
             }
         };
-        let (position, result) = call.write(operation).await?;
+        let (position, result) = write(&call, operation, ttl_ms, keep_ttl).await?;
         let (swapped, current, version) = match result {
             OperationResult::Compared { swapped, current } => {
                 (swapped, current, if swapped { version(&position) } else { 0 })
@@ -146,12 +144,20 @@ impl KvService for KvApi {
     }
 }
 
-async fn put_expiring(call: &CallContext, put: Operation, ttl_ms: u64) -> Result<PutResponse, Status> {
-    let operations = commands::operations(&put, Some(ttl_ms)).map_err(status::of)?;
+/// Sets a key. A `ttl_ms` of 0 is none.
+async fn write(
+    call: &CallContext,
+    write: Operation,
+    ttl_ms: u64,
+    keeps_ttl: bool,
+) -> Result<(Position, OperationResult), Status> {
+    let ttl = commands::ttl(Some(ttl_ms).filter(|ttl_ms| *ttl_ms > 0), keeps_ttl).map_err(status::of)?;
+    if ttl.is_none() {
+        return call.write(write).await;
+    }
+    let operations = write_as_commands(&write, ttl).map_err(status::bad_request)?;
     let (position, results) = call.ask(operations, Freshness::default()).await?;
-    commands::result(&put, &results).map_err(status::of)?;
-    let version = version(&position);
-    Ok(PutResponse { position: Some(position), replaced: false, version })
+    Ok((position, result_of_commands(&write, &results).map_err(status::bad_request)?))
 }
 
 /// Reads a one-key range, because a plain get does not return the version.

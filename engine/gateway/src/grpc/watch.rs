@@ -9,9 +9,9 @@ use tonic::Status;
 
 use super::call::CallContext;
 use super::generated::kv::watch_response;
-use super::generated::kv::{Event, GroupIndex, WatchRequest, WatchResponse};
+use super::generated::kv::{Complete, Event, GroupIndex, Reset, WatchRequest, WatchResponse};
 use super::status::{self, Problem};
-use crate::watching::{self, WatchUpdate};
+use crate::watching::{self, WatchStart, WatchUpdate};
 
 /// The response stream of a watch.
 pub(super) type WatchResponses = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
@@ -19,12 +19,20 @@ pub(super) type WatchResponses = Pin<Box<dyn Stream<Item = Result<WatchResponse,
 /// Starts a watch.
 pub(super) async fn begin(call: &CallContext, message: WatchRequest) -> Result<WatchResponses, Status> {
     let groups = call.groups().await?;
-    let from = from(&message, groups).map_err(status::bad_request)?;
+    let start = match (message.list, from(&message, groups).map_err(status::bad_request)?) {
+        (false, from) => WatchStart::From(from),
+        (true, WatchFrom::Now) => WatchStart::List,
+        (true, _) => {
+            return Err(status::bad_request("list begins with the present keys, so it takes no index to start at"));
+        }
+    };
     let shape = |update: WatchUpdate<'_>| match update {
         WatchUpdate::Message(update) => Some(update.map(response).map_err(|error| Status::from(Problem::from(error)))),
-        WatchUpdate::Quiet(_) => None,
+        WatchUpdate::Reset => Some(Ok(WatchResponse { told: Some(watch_response::Told::Reset(Reset {})) })),
+        WatchUpdate::Complete => Some(Ok(WatchResponse { told: Some(watch_response::Told::Complete(Complete {})) })),
+        WatchUpdate::Time(..) => None,
     };
-    let begun = watching::begin(&call.state, message.prefix, from, shape).await;
+    let begun = watching::begin(&call.state, message.prefix, start, shape).await;
     Ok(Box::pin(begun.map_err(|error| Status::from(Problem::from(error)))?))
 }
 
@@ -70,7 +78,7 @@ mod tests {
     fn where_a_watch_begins() {
         let of = |from_index, indexes: &[(u32, u64)]| {
             let from_indexes = indexes.iter().map(|&(group, index)| GroupIndex { group, index }).collect();
-            from(&WatchRequest { prefix: Vec::new(), from_index, from_indexes }, 3)
+            from(&WatchRequest { prefix: Vec::new(), from_index, from_indexes, list: false }, 3)
         };
         assert_eq!(of(0, &[]), Ok(WatchFrom::Now));
         assert_eq!(of(7, &[]), Ok(WatchFrom::Index(7)));

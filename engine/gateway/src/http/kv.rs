@@ -17,7 +17,7 @@ use axum::body::Body;
 use axum::http::header::{LOCATION, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{Extensions, HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
-use ringraft_client::key_behind;
+use ringraft_client::{Ttl, key_behind, result_of_commands, write_as_commands};
 use ringraft_net::slots;
 use ringraft_net::wire::items;
 use ringraft_net::wire::{Operation, OperationResult};
@@ -50,8 +50,7 @@ struct WriteIntent {
     /// The value as shown in a text response.
     shown: String,
     as_json: bool,
-    /// The key's time to live, in milliseconds.
-    ttl_ms: Option<u64>,
+    ttl: Option<Ttl>,
     /// The idempotency key, if any.
     once: Option<Vec<u8>>,
 }
@@ -61,12 +60,13 @@ pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>)
     let (head, body) = request.into_parts();
     let scheme = scheme(&head.extensions);
     let (uri, headers, method) = (head.uri, head.headers, head.method);
-    let query = Query::of(&uri, &["timeout_ms", "ttl_ms"])?;
+    let query = Query::of(&uri, &["timeout_ms", "ttl_ms", "keep_ttl"])?;
     let mut patience = query.timeout()?.unwrap_or(state.settings().request_timeout);
     let ttl_ms = query.number("ttl_ms", TTL_MS_MAX)?;
     if ttl_ms == Some(0) {
         return Err(Failure::bad_request("ttl_ms must be at least 1; without it the key stays"));
     }
+    let ttl = commands::ttl(ttl_ms, query.switch("keep_ttl")?)?;
     let (condition, kind) = (Condition::of(&headers)?, body::kind(&headers)?);
     let once = headers::idempotency_key(&headers)?;
     let raw = raw_key(&uri);
@@ -83,7 +83,7 @@ pub(super) async fn set(CallerState(state): CallerState, request: Request<Body>)
     if may_be_verb && let Some(redirect) = redirect(&state, &intent.key, scheme, &uri, &mut patience).await {
         return Ok(redirect);
     }
-    carry_out(&state, WriteIntent { ttl_ms, once, ..intent }, patience).await
+    carry_out(&state, WriteIntent { ttl, once, ..intent }, patience).await
 }
 
 /// Builds the write request from a JSON body.
@@ -134,7 +134,7 @@ fn write(
             return Err(Failure::bad_request("\"expected\" and If-Match or If-None-Match exclude each other"));
         }
     };
-    Ok(WriteIntent { key, operation, shown, as_json, ttl_ms: None, once: None })
+    Ok(WriteIntent { key, operation, shown, as_json, ttl: None, once: None })
 }
 
 fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteIntent, Failure> {
@@ -144,7 +144,7 @@ fn removal(key: Vec<u8>, condition: Condition, as_json: bool) -> Result<WriteInt
         Condition::Version(0) => return Err(Failure::bad_request("a delete of an absent key has no use")),
         Condition::Version(version) => Operation::CompareVersion { key: owned, version, value: None },
     };
-    Ok(WriteIntent { key, operation, shown: String::new(), as_json, ttl_ms: None, once: None })
+    Ok(WriteIntent { key, operation, shown: String::new(), as_json, ttl: None, once: None })
 }
 
 /// `DELETE`.
@@ -166,13 +166,17 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, patience: Duration
     if patience.is_zero() {
         return Err(Failure::new(Code::Unavailable, "this node did not say in time who leads the key's group"));
     }
-    let WriteIntent { key, operation, shown, as_json, ttl_ms, once } = intent;
-    let as_commands = ttl_ms.is_some() || once.is_some();
-    let operations = if as_commands { commands::operations(&operation, ttl_ms)? } else { vec![operation.clone()] };
+    let WriteIntent { key, operation, shown, as_json, ttl, once } = intent;
+    let as_commands = ttl.is_some() || once.is_some();
+    let operations = if as_commands {
+        write_as_commands(&operation, ttl).map_err(Failure::bad_request)?
+    } else {
+        vec![operation.clone()]
+    };
     let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(patience)).await?;
     let stand = Stand { position: answer.position, term: answer.term };
     let result = match as_commands {
-        true => Some(commands::result(&operation, &answer.value)?),
+        true => Some(result_of_commands(&operation, &answer.value).map_err(Failure::bad_request)?),
         false => answer.value.into_iter().next(),
     };
     let Some(result) = result else { return Err(no_result()) };

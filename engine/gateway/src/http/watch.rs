@@ -2,11 +2,12 @@
 //!
 //! ```text
 //!   id: 3f2a90c1-0:18,1:4              the cluster, and the resume index of each group
-//!   event: put                         put, delete, started, compacted or failed
+//!   event: put                         put, delete, started, compacted or failed; with a list reset and complete
 //!   data: {"group": 0, "index": 17, "key": "a", "value": "1", "version": 1114112}
 //! ```
 //! Invariant: a client that reconnects with its last id misses no change of the groups in that id. It may receive the
 //! latest changes again, because one index can span several events, and with many groups not every event has an id.
+//! A watch that begins with a list has no ids: a client that reconnects gets the list again.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -24,7 +25,7 @@ use super::query::Query;
 use crate::callers::CallerState;
 use crate::errors::Failure;
 use crate::state::GatewayState;
-use crate::watching::{self, WatchUpdate};
+use crate::watching::{self, WatchStart, WatchUpdate};
 
 /// The header in which a reconnecting browser sends its last event id.
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -37,14 +38,17 @@ const QUIET_MAX: u32 = 10;
 
 pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> HandlerResult {
     let headers = request.headers();
-    let query = Query::of(request.uri(), &["prefix", "from"])?;
+    let query = Query::of(request.uri(), &["prefix", "from", "list"])?;
     let prefix = query.bytes("prefix").unwrap_or_default().to_vec();
     let from = match headers.get(LAST_EVENT_ID).map(HeaderValue::to_str) {
         Some(Ok(id)) if !id.is_empty() => Some(id),
         Some(Err(_)) => return Err(Failure::bad_request("Last-Event-ID is no text")),
         _ => query.text("from")?,
     };
-    let mark = mark(&state);
+    let (mark, lists) = (mark(&state), query.switch("list")?);
+    if lists && from.is_some() {
+        return Err(Failure::bad_request("list=true begins with the present keys, so it takes no id to go on from"));
+    }
     let from = match from.map(|id| id.split_once('-').unwrap_or((&mark, id))) {
         None => None,
         Some((of, rest)) => Some((of == mark, positions(rest)?)),
@@ -56,8 +60,10 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
         return Err(Failure::bad_request(format!("there is no group {group}: the cluster has {groups}")));
     }
     let mut events = EventEncoder::new(mark, is_foreign, groups as usize, positions.clone().unwrap_or_default());
-    let from = positions.map_or(WatchFrom::Now, WatchFrom::Positions);
-    let stream = watching::begin(&state, prefix, from, move |update| events.text(update)).await?;
+    events.has_ids = !lists;
+    let start =
+        if lists { WatchStart::List } else { WatchStart::From(positions.map_or(WatchFrom::Now, WatchFrom::Positions)) };
+    let stream = watching::begin(&state, prefix, start, move |update| events.text(update)).await?;
     let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
     let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -85,6 +91,7 @@ struct EventEncoder {
     mark: String,
     /// The client resumed with an id from another cluster, so it must read all keys again.
     is_foreign: bool,
+    has_ids: bool,
     groups: usize,
     /// The resume index of each group.
     positions: BTreeMap<u32, u64>,
@@ -97,21 +104,23 @@ struct EventEncoder {
 
 impl EventEncoder {
     fn new(mark: String, is_foreign: bool, groups: usize, positions: BTreeMap<u32, u64>) -> Self {
-        Self { mark, is_foreign, groups, positions, has_all: false, since_id: 0, quiet: 0 }
+        Self { mark, is_foreign, has_ids: true, groups, positions, has_all: false, since_id: 0, quiet: 0 }
     }
 
     /// The text to send for a watch event, if any.
     fn text(&mut self, update: WatchUpdate<'_>) -> Option<String> {
         let message = match update {
             WatchUpdate::Message(message) => message,
-            WatchUpdate::Quiet(positions) => {
-                self.quiet += 1;
+            WatchUpdate::Reset => return Some(String::from("event: reset\ndata: {}\n\n")),
+            WatchUpdate::Complete => return Some(String::from("event: complete\ndata: {}\n\n")),
+            WatchUpdate::Time(seconds, positions) => {
+                self.quiet = self.quiet % QUIET_MAX + seconds;
                 for (group, next) in positions {
                     // Do not advance by just one: more changes with the last change's index may follow.
                     let known = self.positions.get_mut(group).filter(|known| **known + 1 < *next);
                     known.into_iter().for_each(|known| *known = *next);
                 }
-                return self.quiet.is_multiple_of(QUIET_MAX).then(|| format!("{}\n", self.id()));
+                return (self.quiet >= QUIET_MAX).then(|| format!("{}\n", self.id()));
             }
         };
         self.quiet = 0;
@@ -127,7 +136,7 @@ impl EventEncoder {
         let is_complete = !self.has_all && self.positions.len() == self.groups;
         self.has_all |= is_complete;
         self.since_id += if is_complete { self.groups } else { GROUPS_PER_EVENT };
-        let id = if self.since_id >= self.positions.len() { self.id() } else { String::new() };
+        let id = if self.has_ids && self.since_id >= self.positions.len() { self.id() } else { String::new() };
         Some(format!("{id}event: {name}\ndata: {}\n\n", Value::Object(data)))
     }
 
@@ -149,7 +158,7 @@ impl EventEncoder {
                 (if value.is_some() { "put" } else { "delete" }, group, index)
             }
         };
-        self.positions.insert(group, index);
+        self.positions.extend(self.has_ids.then_some((group, index)));
         data.insert("group".into(), group.into());
         data.insert("index".into(), index.into());
         name
@@ -191,7 +200,7 @@ mod tests {
         let ids = (0..1_000).filter(|_| events.text(change(0, 17)).unwrap().starts_with("id:")).count();
         assert_eq!(ids, 1_000 / 1_000_usize.div_ceil(GROUPS_PER_EVENT));
         let passed = BTreeMap::from([(0, 18), (1, 9)]);
-        let quiet = (0..QUIET_MAX).filter_map(|_| events.text(WatchUpdate::Quiet(&passed))).collect::<Vec<_>>();
+        let quiet = (0..QUIET_MAX).filter_map(|_| events.text(WatchUpdate::Time(1, &passed))).collect::<Vec<_>>();
         assert!(quiet.len() == 1 && quiet[0].starts_with("id: c-0:17,1:9,2:1,"), "{quiet:?}");
     }
 }

@@ -57,6 +57,8 @@ pub(crate) enum Event {
     Users,
     /// The tenant puts or deletes a value.
     Tenant,
+    /// The watchers look at their timers.
+    Watchers,
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   start --> faults and load --> heal --> load with the handicap alone --> load until all have caught up
-//!         --> calls end --> members settle (settle.rs) --> converge --> read everything --> compare
+//!         --> calls end --> members settle (settle.rs) --> converge --> read everything --> watches end --> compare
 //! ```
 //!
 //! Invariant: each phase ends within a bounded simulated time, or the run has found a violation of liveness.
@@ -14,6 +14,7 @@ use ringraft_net::wire::{Operation, OperationResult};
 
 use crate::checkers::log_replay::{self, Replayed};
 use crate::checkers::staleness;
+use crate::checkers::watches::LoggedChanges;
 use crate::checkers::{Checked, Violation, catch_up, commands, disk_logs, leaders, locks};
 use crate::events::Event;
 use crate::history::CallOutcome;
@@ -89,6 +90,7 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     converge(world, false)?;
     probe(world)?;
     converge(world, true)?;
+    end_of_watches(world)?;
     world.checkers.compare(&world.nodes)?;
     compare(world)
 }
@@ -103,6 +105,9 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
         world.events.after(delay_us, Event::ClientAsk { client, generation: 0 });
     }
     world.events.at(1_000_000, Event::Check);
+    if !world.watchers.is_empty() {
+        world.events.at(0, Event::Watchers);
+    }
     world.clear_handicap();
     if let Some(handicapped) = world.plan.handicapped {
         world.events.at(handicapped.from_us, Event::Act(FaultAction::Handicap));
@@ -185,6 +190,26 @@ fn end_of_calls(world: &mut World) -> Checked {
         world.run_until(world.now_us() + STEP_US)?;
     }
     Ok(())
+}
+
+/// Checks the watches against the log, and waits until they have all of it.
+fn end_of_watches(world: &mut World) -> Checked {
+    if world.watchers.is_empty() {
+        return Ok(());
+    }
+    let (until_us, mut logs) = (world.now_us() + CONVERGE_US, BTreeMap::new());
+    for group in 0..world.plan.groups {
+        let replayed = log_replay::replay(group, world.checkers.archive().entries(group), world.plan.limits)?;
+        logs.insert(group, LoggedChanges::of(group, &replayed));
+    }
+    loop {
+        let lacks: Vec<_> = world.watchers.values().map(|own| own.record.check(&logs)).collect::<Result<_, _>>()?;
+        let Some(lacks) = lacks.into_iter().flatten().next() else { return converge(world, true) };
+        if world.now_us() >= until_us {
+            return Err(Violation::new("a watch goes on", lacks));
+        }
+        world.run_until(world.now_us() + 10 * STEP_US)?;
+    }
 }
 
 /// Waits until all live replicas agree and every group has a leader. Until every group was `written` to, a leader may

@@ -31,6 +31,7 @@
 //! | a lock lasts its length in true time | `locks` | end |
 //! | the disks hold the committed entries, from their bases on | `disk_logs` | end |
 //! | acknowledged writes survive, refused ones have no effect, none applies twice | `log_replay` | end |
+//! | a watch reports every change of its keys, and loses none to other keys | `watches` | end |
 //! | a stale read respects its age bound | `staleness` | end |
 //! | the answers of all clients fit one order | `crate::linearizability` | end |
 //!
@@ -70,6 +71,7 @@ mod stalled_leader;
 mod state_hash;
 #[cfg(test)]
 mod testing;
+pub(crate) mod watches;
 
 use std::borrow::Cow;
 use std::fmt;

@@ -26,6 +26,7 @@ mod settle;
 mod sockets;
 mod tenant;
 mod users;
+mod watchers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,6 +36,7 @@ use self::commands::Commands;
 use self::operator::Operator;
 use self::tenant::Tenant;
 use self::users::AccessAdmin;
+use self::watchers::SimWatcher;
 use crate::checkers::{Checked, Checkers};
 use crate::disk::Medium;
 use crate::events::{Event, EventQueue};
@@ -82,6 +84,8 @@ pub(crate) struct World {
     pub(crate) network: Network,
     pub(crate) nodes: Vec<SimNode>,
     pub(crate) clients: Vec<SimClient>,
+    /// By client.
+    pub(crate) watchers: BTreeMap<usize, SimWatcher>,
     pub(crate) history: History,
     pub(crate) commands: Commands,
     /// Stale reads with an age bound: (index in the history, bound in milliseconds).
@@ -120,6 +124,7 @@ impl World {
             network: Network::new(hosts, plan.latency, Random::stream(seed, "network")),
             nodes: nodes.collect(),
             clients,
+            watchers: watchers::draw(&plan),
             history: History::default(),
             commands: Commands::new(&plan),
             bounded: Vec::new(),
@@ -211,6 +216,7 @@ impl World {
                 Ok(())
             }
             Event::Tenant => self.tenant_step(),
+            Event::Watchers => self.watchers_step(),
             Event::Act(action) => self.act(action),
             Event::Undo { undo, epoch } => self.undo(undo, epoch),
             Event::Check => {
@@ -285,6 +291,7 @@ impl World {
     pub(crate) fn deliver(&mut self, link: LinkId, side: Side, part: Delivery) -> Checked {
         let Some(found) = self.network.link(link) else { return Ok(()) };
         match found.party(side) {
+            Party::Client { client, .. } if self.is_watch_link(client, link) => self.watcher_part(client, link, part),
             Party::Client { client, generation } => self.client_part(client, generation, link, part),
             Party::Shard { node, .. } if self.nodes[node].state == SimNodeState::Paused => {
                 if let (Side::Acceptor, Delivery::Bytes(bytes)) = (side, &part) {

@@ -15,7 +15,7 @@ use ringraft_engine::ports::settings::LiveSettings;
 use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::shutdown::End;
-use ringraft_engine::shard::{Shard, ShardSettings};
+use ringraft_engine::shard::{Shard, ShardSettings, WatchSettings};
 use ringraft_engine::snapshot::{FileLoader, load_within};
 use ringraft_raft::{Config, NodeId};
 
@@ -247,6 +247,11 @@ impl World {
             report_ticks: plan.ticks(plan.report_us),
             incarnation: u64::from(place.incarnation),
             security: plan.security(),
+            watches: if plan.has_watchers() {
+                WatchSettings { watches_max: 64, ring_bytes: 0 }
+            } else {
+                WatchSettings::default()
+            },
             live: LiveSettings {
                 proposals_max: plan.proposals_max,
                 connections_max: plan.connections_max,

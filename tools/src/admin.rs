@@ -15,7 +15,7 @@ use ringraft_client::tokio::Connector;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
-use crate::credentials;
+use crate::{credentials, greeting};
 
 /// Longest wait for a connection or an answer.
 pub const PATIENCE: Duration = Duration::from_secs(2);
@@ -30,9 +30,11 @@ pub struct MayBeMade(pub String);
 /// Connects to one shard with the credentials of this process.
 ///
 /// # Errors
-/// Nobody answers there, or the shard refuses.
+/// Nobody answers there, the shard refuses, or it belongs to another cluster than the command's.
 pub fn connect(address: &str) -> Result<(ShardConnection, Welcome)> {
-    Ok(ShardConnection::open(address, &credentials::tls(address), PATIENCE)?)
+    let (connection, welcome) = ShardConnection::open(address, &credentials::tls(address), PATIENCE)?;
+    greeting::check(welcome.cluster)?;
+    Ok((connection, welcome))
 }
 
 /// Fetches the topology from the first of these addresses that answers.
@@ -61,7 +63,7 @@ pub fn ask_leader(
     deadline: Instant,
 ) -> Result<Option<AdminReply>> {
     let endpoints: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-    let connector = Connector { cluster: None, tls: credentials::tls_of(&endpoints), timeout: PATIENCE };
+    let connector = Connector { cluster: greeting::cluster(), tls: credentials::tls_of(&endpoints), timeout: PATIENCE };
     let ask = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let answer = runtime.block_on(connector.ask_leader(topology, group, request, deadline.into()));

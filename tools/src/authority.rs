@@ -16,7 +16,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context, Result, bail, ensure};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose,
+    Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use ringraft_access::{NAME_RULE, is_name};
 use ringraft_net::{text, tls};
@@ -66,7 +66,7 @@ impl Authority {
         let is_taken =
             ["authority.key", "authority.pem", "authority.json"].iter().any(|name| folder.join(name).exists());
         ensure!(!is_taken, "there is an authority in {} already: choose another folder", folder.display());
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let issuer = CertifiedIssuer::self_signed(
             parameters_of_authority(cluster_id),
             KeyPair::from_pem(&key.serialize_pem())?,
@@ -174,12 +174,17 @@ impl Authority {
         // An old and a new authority have the same name; this extension distinguishes them.
         parameters.use_authority_key_identifier_extension = true;
         valid_for(&mut parameters, days);
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let certificate = parameters.signed_by(&key, &self.issuer)?;
         write(&key_path, &key.serialize_pem(), self.renews)?;
         write(&path, &certificate.pem(), self.renews)?;
         Ok(path)
     }
+}
+
+/// A shard serves nobody while it signs and verifies for a handshake, and P-256 does that several times as fast as P-384.
+fn new_key() -> Result<KeyPair> {
+    Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
 }
 
 /// These must stay the same for a cluster: signing rebuilds them instead of reading the authority's certificate.

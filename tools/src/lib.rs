@@ -11,6 +11,8 @@ pub mod authority;
 pub mod chaos;
 pub mod credentials;
 pub mod folder;
+#[doc(hidden)]
+pub mod greeting;
 pub mod health;
 pub mod local_cluster;
 pub mod namespace;

@@ -19,6 +19,7 @@
 //! Flipped bits, damaged blocks and clock faults are left to `ringraft-sim`.
 
 mod cgroup;
+mod clocks;
 pub mod console;
 pub mod disk;
 pub mod history;

@@ -11,7 +11,6 @@ use serde::Serialize;
 use tempfile::TempDir;
 
 use super::cgroup::Cgroup;
-use super::history;
 use super::journal::{Journal, JournalEntry, milliseconds};
 use super::load::LoadOptions;
 use super::network::{Network, NetworkMember};
@@ -20,6 +19,7 @@ use super::scenario::ChaosScenario;
 use super::setup::Environment;
 use super::stage::ChaosStage;
 use super::verdict::{self, NotLinearizable, RunSummary};
+use super::{clocks, history};
 use crate::namespace;
 
 /// How a run ended.
@@ -150,6 +150,9 @@ impl<'a> Runner<'a> {
     fn missing(&mut self, scenario: &ChaosScenario) -> Option<String> {
         let (probed, parent) = (&mut self.probed, &self.parent);
         if let Some(Err(error)) = scenario.setup.memory_bytes.first().map(|bytes| Cgroup::create(0, *bytes)) {
+            return Some(format!("{error:#}"));
+        }
+        if let Some(Err(error)) = clocks::SCENARIOS.contains(&scenario.name).then(clocks::library) {
             return Some(format!("{error:#}"));
         }
         scenario.setup.needs.iter().find_map(|need| {

@@ -31,7 +31,7 @@ use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VER
 use ringraft_tools::{credentials, output};
 
 use self::admin::{access, backup, config, dashboard, members, snapshot, status, tls, transfer, wait};
-use self::client::{batch, cas, delete, get, list, put, shell, watch};
+use self::client::{batch, cas, delete, get, list, lock, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
 use self::help::{completions, man};
 use self::machine::{doctor, tune};
@@ -45,6 +45,7 @@ Examples:
   ringraft put --dir ./cluster greeting hello
   ringraft get --dir ./cluster greeting
   ringraft put-batch --dir ./cluster pairs.txt    many at once; get-batch and delete-batch too
+  ringraft lock --dir ./cluster job -- ./job.sh   runs a command while it holds a lock
   ringraft shell --dir ./cluster                  an interactive shell
   ringraft dashboard --dir ./cluster              a live view of the cluster
   ringraft cluster stop --dir ./cluster
@@ -58,8 +59,9 @@ Exit codes of client commands (`ringraft node --help` lists those of `node`):
    1 failed: the operation was not done
    2 wrong usage
    3 key not found
-   4 the key has another value or version than the expected one
+   4 the key has another value or version than the expected one, or somebody else has the lock
    5 outcome unknown: the operation may have been done
+   6 the lock was lost while its command ran
  141 the program that read standard output went away (`| head -1`); a change may have been made
 
 If standard output cannot be written, for example because the disk is full, a command that changes something exits \
@@ -103,6 +105,7 @@ enum CliCommand {
     Get(get::Get),
     Delete(delete::Delete),
     Cas(cas::Cas),
+    Lock(lock::RunLocked),
     PutBatch(batch::PutBatch),
     GetBatch(batch::GetBatch),
     DeleteBatch(batch::DeleteBatch),
@@ -165,7 +168,7 @@ impl CliCommand {
     fn makes_a_change(&self) -> bool {
         match self {
             Self::Put(_) | Self::Delete(_) | Self::Cas(_) | Self::PutBatch(_) | Self::DeleteBatch(_) => true,
-            Self::Transfer(_) | Self::Snapshot(_) => true,
+            Self::Lock(_) | Self::Transfer(_) | Self::Snapshot(_) => true,
             Self::Tls(command) => command.makes_a_change(),
             Self::Access(command) => command.makes_a_change(),
             Self::Cluster(command) => command.makes_a_change(),
@@ -219,6 +222,7 @@ fn execute(command: CliCommand) -> ExitCode {
         CliCommand::Get(arguments) => get::run(&arguments),
         CliCommand::Delete(arguments) => delete::run(arguments),
         CliCommand::Cas(arguments) => cas::run(arguments),
+        CliCommand::Lock(arguments) => lock::run(&arguments),
         CliCommand::PutBatch(arguments) => batch::put(&arguments),
         CliCommand::GetBatch(arguments) => batch::get(&arguments),
         CliCommand::DeleteBatch(arguments) => batch::delete(&arguments),

@@ -63,6 +63,8 @@ pub struct LocalCluster {
     children: BTreeMap<u64, Child>,
     /// The nodes that start in a cgroup of their own, and its list of processes.
     pub(crate) cgroups: BTreeMap<u64, PathBuf>,
+    /// Further environment variables of nodes, by id.
+    pub(crate) variables: BTreeMap<u64, Vec<(&'static str, std::ffi::OsString)>>,
 }
 
 impl LocalCluster {
@@ -103,6 +105,7 @@ impl LocalCluster {
             file,
             children: BTreeMap::new(),
             cgroups: BTreeMap::new(),
+            variables: BTreeMap::new(),
         }
     }
 
@@ -154,6 +157,7 @@ impl LocalCluster {
             return command;
         }
         let mut command = self.command();
+        command.envs(self.variables.get(&id).cloned().unwrap_or_default());
         let is_set = |name| std::env::var_os(name).is_some();
         if !is_set(BUDGET) && !is_set("RINGRAFT_CONFIG") && !arguments.iter().any(|flag| flag.starts_with("--config")) {
             let share = NodeConfig::default().memory_budget_bytes() / self.file.nodes.len().max(1) as u64;

@@ -1,17 +1,19 @@
 //! Watches and listings of a real cluster through the client library, while leaders are killed.
 
 use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use ringraft_client::tokio::Client;
-use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::watch::{ListWatchMessage, WatchFrom, WatchMessage};
 use ringraft_client::{Options, RangeQuery};
 use ringraft_tools::local_cluster::Shape;
 use rustix::process::Signal;
 use serde_json::Value;
 use tokio::runtime::Builder;
 
-use crate::harness::{TestCluster, ringraft, shape, text};
+use crate::harness::{TestCluster, binary, folder, ringraft, ringraft_within, shape, text};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const KEYS: u32 = 40;
@@ -125,4 +127,115 @@ fn list_and_watch_on_the_command_line() {
     let puts: Vec<_> = changes.iter().filter(|line| line["type"] == "put").collect();
     assert_eq!(puts.len(), 7);
     assert!(puts.iter().all(|put| put["key"].as_str().is_some_and(|key| key.starts_with("user:"))));
+}
+
+#[tokio::test]
+async fn a_list_and_its_changes_have_no_gap_while_keys_are_written() {
+    let cluster = TestCluster::start(&Shape { groups: 6, ..shape(3) });
+    let options = Options { request_timeout: PATIENCE, ..Options::default() };
+    let client = Client::connect(&cluster.file().endpoints(), options).await.unwrap();
+    write(&client, 0).await;
+    let last = 9;
+    let follow = async || {
+        let mut watch = client.list_and_watch("key-", PATIENCE).await.unwrap();
+        assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
+        let (mut rounds, mut is_complete) = (BTreeMap::new(), false);
+        while !is_complete || rounds.values().any(|round| *round < last) {
+            match watch.next().await.unwrap().unwrap() {
+                ListWatchMessage::Change(change) => {
+                    let round = change.value.unwrap()[0] - b'0';
+                    assert_eq!(rounds.insert(change.key, round), is_complete.then(|| round - 1));
+                }
+                ListWatchMessage::Complete => is_complete = rounds.len() == KEYS as usize,
+                other => panic!("{other:?}"),
+            }
+        }
+    };
+    let writes = async {
+        for round in 1..=last {
+            write(&client, round.into()).await;
+        }
+    };
+    let later = async |ms| {
+        tokio::time::sleep(Duration::from_millis(ms)).await;
+        follow().await;
+    };
+    tokio::time::timeout(PATIENCE, async { tokio::join!(writes, later(0), later(30), later(100)) }).await.unwrap();
+
+    let mut command = Command::new(binary());
+    command.args(["watch", "key-00", "--list", "--count", "1", "--endpoints", &cluster.address(1)]);
+    let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let listed: Vec<_> = lines.by_ref().take_while(|line| line != "complete").collect();
+    assert!(listed.len() == 11 && listed[0] == "reset", "{listed:?}");
+    client.delete("key-003").await.unwrap();
+    let changes: Vec<_> = lines.collect();
+    assert!(matches!(&changes[..], [line] if line.contains("delete") && line.contains("key-003")), "{changes:?}");
+    assert!(child.wait().unwrap().success());
+}
+
+#[tokio::test]
+async fn a_list_begins_again_when_changes_were_missed() {
+    let cluster = TestCluster::start(&shape(1));
+    let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
+    let mut watch = client.list_and_watch("key", PATIENCE).await.unwrap();
+    assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
+    assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Complete);
+    for round in 0..120 {
+        client.put("key", vec![round; 1_000_000]).await.unwrap();
+    }
+    let (mut resets, mut round) = (0, 0);
+    while round < 119 {
+        match watch.next().await.unwrap().unwrap() {
+            ListWatchMessage::Change(change) => round = change.value.unwrap()[0],
+            ListWatchMessage::Reset => resets += 1,
+            _ => {}
+        }
+    }
+    assert_eq!(resets, 1);
+}
+
+#[tokio::test]
+async fn a_watch_counts_once_however_many_groups_it_covers_and_a_refusal_is_told() {
+    let mut shape = Shape { groups: 6, ..shape(1) };
+    shape.node_arguments.push(String::from("--watches-max=20"));
+    let cluster = TestCluster::start(&shape);
+    let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
+    let mut watches = Vec::new();
+    for _ in 0..20 {
+        let mut watch = client.watch("key", WatchFrom::Now).await.unwrap();
+        for _ in 0..6 {
+            assert!(matches!(watch.next().await, Some(Ok(WatchMessage::Started { .. }))));
+        }
+        watches.push(watch);
+    }
+    for flags in [&[][..], &["--list"]] {
+        let (code, said) =
+            ringraft_within(PATIENCE, &[&["watch", "key", "--endpoints", &cluster.address(1)], flags].concat());
+        assert!(code == Some(1) && said.contains("watches_max"), "{code:?}: {said}");
+    }
+    client.put("key", "1").await.unwrap();
+    for watch in &mut watches {
+        assert!(matches!(watch.next().await, Some(Ok(WatchMessage::Change(_)))));
+    }
+    watches.pop();
+    let mut another = client.list_and_watch("key", PATIENCE).await.unwrap();
+    assert_eq!(another.next().await.unwrap().unwrap(), ListWatchMessage::Reset, "a dropped watch makes room");
+}
+
+#[tokio::test]
+async fn a_large_import_waits_for_its_turn_and_costs_a_watcher_of_other_keys_nothing() {
+    let (cluster, own) = (TestCluster::start(&Shape { groups: 6, ..shape(1) }), folder());
+    let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
+    let mut watch = client.list_and_watch("config/", PATIENCE).await.unwrap();
+    while watch.next().await.unwrap().unwrap() != ListWatchMessage::Complete {}
+    let line = |number| format!("config/{number}\t1\nblob/{number}\t{}\n", "x".repeat(1_000_000));
+    let file = own.path().join("pairs.tsv");
+    std::fs::write(&file, (0..100).map(line).collect::<String>()).unwrap();
+    let words = ["put-batch", file.to_str().unwrap(), "--timeout-ms", "60000", "--endpoints", &cluster.address(1)];
+    let output = ringraft(&words);
+    assert!(output.status.success(), "{output:?}");
+    for _ in 0..100 {
+        assert!(matches!(watch.next().await, Some(Ok(ListWatchMessage::Change(_)))));
+    }
 }

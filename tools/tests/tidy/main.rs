@@ -19,7 +19,7 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 9] = [
+const UNSAFE_FILES: [&str; 10] = [
     "bench/src/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
@@ -28,6 +28,7 @@ const UNSAFE_FILES: [&str; 9] = [
     "engine/src/host/waiting/ring.rs",
     "net/src/connection.rs",
     "net/src/glommio.rs",
+    "tools/src/command/client/lock/job.rs",
     "wal/src/lock.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.

@@ -8,6 +8,7 @@ mod disk;
 mod full_disk;
 mod kill;
 mod late;
+mod locks;
 mod members;
 mod nemesis;
 mod partition;
@@ -168,6 +169,9 @@ pub const SCENARIOS: &[ChaosScenario] = &[
     scenario("client-partition", "clients cannot reach the leader, which goes on to lead", partition::clients)
         .needs(NETWORK),
     scenario("flapping-partition", "links between random nodes fail and recover for a while", partition::flapping)
+        .needs(NETWORK),
+    scenario("locks", "holders of a lock are paused, among kills, partitions and wrong clocks: no old token writes", locks::fenced)
+        .groups(6)
         .needs(NETWORK),
     scenario("slow-disk-leader", "every request of the leader's disk takes 10 ms longer", disk::slow_leader).needs(DISK),
     scenario("crawling-disk-leader", "they take 100 ms longer: it hands over", disk::crawling_leader).needs(DISK),

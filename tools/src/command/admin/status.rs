@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use clap::Args;
 use comfy_table::Table;
+use ringraft_tools::admin;
+use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::status::{self, ClusterStatus, ShardStatus};
 
 use super::tls;
@@ -36,9 +38,12 @@ fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
     if target.dir.is_some() {
         return Ok(status::cluster(&target.all_addresses()?));
     }
-    let nodes = target.topology()?.nodes;
+    let nodes = match target.topology() {
+        Err(error) if error.is::<SeveralClusters>() => admin::welcome(&target.given_endpoints()?)?.nodes, // it shows both
+        topology => topology?.nodes,
+    };
     let mut addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-    let others = target.endpoints()?.into_iter().filter(|given| !addresses.contains(given)).collect::<Vec<_>>();
+    let others = target.given_endpoints()?.into_iter().filter(|given| !addresses.contains(given)).collect::<Vec<_>>();
     addresses.extend(others);
     let mut status = status::cluster(&addresses);
     status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.rest.get("cluster_id").cloned())); // two names of one address

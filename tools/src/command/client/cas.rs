@@ -5,21 +5,25 @@ use clap::{ArgGroup, Args};
 use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::{Value, json};
 
+use super::write::{self, FenceArgs, TtlArgs};
 use crate::command::shared::bytes::{argument_bytes, put_bytes};
-use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
+use crate::command::shared::client::{ClusterArgs, OperationAnswer};
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
-  ringraft cas --dir ./cluster lock --absent owner-1          takes the lock if it is free
+  ringraft cas --dir ./cluster seat --absent anna --ttl-ms 60000   takes the key for a minute if it is free
+  ringraft cas --dir ./cluster seat --expected anna ben --keep-ttl
   ringraft cas --dir ./cluster counter --expected 41 42
   ringraft cas --dir ./cluster --json counter --expected 41 42
   ringraft get --dir ./cluster --json counter                      shows the version
   ringraft cas --dir ./cluster counter --expected-version 458752 42
-  ringraft cas --dir ./cluster lock --expected-version 0 owner-1   the same as --absent
+  ringraft cas --dir ./cluster seat --expected-version 0 anna      the same as --absent
 
 The version of a key grows with every write and is never reused. So --expected-version also notices when a key was \
 changed and then changed back.
+
+Without --ttl-ms or --keep-ttl the key stays for good, also if it had a time to live. For a lock, use `ringraft lock`.
 
 Exit code 4: the key has another value or version, which is printed.";
 
@@ -44,6 +48,10 @@ pub(crate) struct Cas {
     /// The new value; `-` reads it from standard input.
     #[arg(allow_hyphen_values = true)]
     value: String,
+    #[command(flatten)]
+    ttl: TtlArgs,
+    #[command(flatten)]
+    fence: FenceArgs,
 }
 
 pub(crate) fn run(arguments: Cas) -> Result<CommandOutcome> {
@@ -52,7 +60,7 @@ pub(crate) fn run(arguments: Cas) -> Result<CommandOutcome> {
         Some(version) => Operation::CompareVersion { key, version, value: Some(value) },
         None => Operation::CompareAndSet { key, expected: arguments.expected.map(String::into_bytes), value },
     };
-    let answer = client::execute(&arguments.target, operation)?;
+    let answer = write::execute(&arguments.target, &operation, arguments.ttl.ttl(), &arguments.fence)?;
     let (swapped, object, text) = describe(&answer)?;
     if arguments.target.json {
         println!("{}", answer.with_position(object));

@@ -5,7 +5,8 @@ use clap::Args;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde_json::json;
 
-use crate::command::shared::client::{self, ClusterArgs};
+use super::write::{self, FenceArgs};
+use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::{CommandOutcome, NOT_FOUND, SUCCESS};
 
 const EXAMPLES: &str = "\
@@ -23,10 +24,17 @@ pub(crate) struct Delete {
     target: ClusterArgs,
     /// The key.
     key: String,
+    #[command(flatten)]
+    fence: FenceArgs,
 }
 
 pub(crate) fn run(arguments: Delete) -> Result<CommandOutcome> {
-    let answer = client::execute(&arguments.target, Operation::Delete { key: arguments.key.into_bytes() })?;
+    let answer = write::execute(
+        &arguments.target,
+        &Operation::Delete { key: arguments.key.into_bytes() },
+        None,
+        &arguments.fence,
+    )?;
     let OperationResult::Deleted { existed } = answer.result else { return Err(answer.unexpected()) };
     if arguments.target.json {
         println!("{}", answer.with_position(json!({ "existed": existed })));

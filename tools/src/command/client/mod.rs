@@ -5,6 +5,8 @@ pub(super) mod cas;
 pub(super) mod delete;
 pub(super) mod get;
 pub(super) mod list;
+pub(super) mod lock;
 pub(super) mod put;
 pub(super) mod shell;
 pub(super) mod watch;
+mod write;

@@ -1,8 +1,11 @@
 //! `ringraft watch`: every change of the keys with a prefix, as it happens.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_client::watch::{WatchFrom, WatchMessage};
+use ringraft_client::tokio::Client;
+use ringraft_client::watch::{ListWatchMessage, WatchFrom, WatchMessage};
 use serde_json::{Value, json};
 
 use super::list::for_people;
@@ -14,12 +17,16 @@ const EXAMPLES: &str = "\
 Examples:
   ringraft watch --dir ./cluster user:                  from now on, until Ctrl-C
   ringraft watch --dir ./cluster \"\"                     every key
+  ringraft watch --dir ./cluster user: --list           the present keys first
   ringraft watch --dir ./cluster user: --from 1         old changes too, if nodes still have them
   ringraft watch --dir ./cluster user: --json           one JSON object per line
   ringraft watch --dir ./cluster user: --count 1        the next change only
 
 Changes of a key arrive in order and exactly once, even when nodes fail. A line `compacted` means that the nodes \
-dropped some changes of a group before they could be sent: list the keys again.";
+dropped some changes of a group before they could be sent: list the keys again.
+
+--list does that by itself. It prints `reset`, a `put` for each key, `complete`, and then the changes. If changes were missed, \
+it begins again with `reset`.";
 
 /// Prints every change of keys that begin with a prefix.
 #[derive(Debug, Args)]
@@ -32,29 +39,63 @@ pub(crate) struct WatchKeys {
     /// Start with changes at this log index, in each group [default: only new changes].
     #[arg(long, value_name = "INDEX", value_parser = clap::value_parser!(u64).range(1..))]
     from: Option<u64>,
-    /// Exit after this many changes.
+    /// Begin with the present keys, and miss no change after them.
+    #[arg(long, conflicts_with = "from")]
+    list: bool,
+    /// Exit after this many changes. The present keys of --list do not count.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
 }
 
+impl WatchKeys {
+    fn print(&self, message: &WatchMessage) {
+        if let Some(line) = if self.target.json { Some(object(message).to_string()) } else { text(message) } {
+            println!("{line}");
+        }
+    }
+}
+
 pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
+    let mut left = arguments.count.unwrap_or(u64::MAX);
     client::with_client(&arguments.target, async |client| {
+        if arguments.list {
+            return list_and_watch(&client, arguments, left).await;
+        }
         let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
         let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;
-        let mut changes = 0;
-        while let Some(message) = watch.next().await {
+        while left > 0
+            && let Some(message) = watch.next().await
+        {
             let message = message.context("the watch ended")?;
-            if let Some(line) = if arguments.target.json { Some(object(&message).to_string()) } else { text(&message) }
-            {
-                println!("{line}");
-            }
-            changes += u64::from(matches!(message, WatchMessage::Change(_)));
-            if arguments.count.is_some_and(|count| changes >= count) {
-                break;
-            }
+            arguments.print(&message);
+            left -= u64::from(matches!(message, WatchMessage::Change(_)));
         }
         Ok(SUCCESS)
     })
+}
+
+async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64) -> Result<CommandOutcome> {
+    let mut watch = client.list_and_watch(arguments.prefix.clone(), Duration::MAX).await.context("cannot watch")?;
+    let mut is_complete = false;
+    while left > 0
+        && let Some(message) = watch.next().await
+    {
+        match message.context("the watch ended")? {
+            ListWatchMessage::Change(change) => {
+                arguments.print(&WatchMessage::Change(change));
+                left -= u64::from(is_complete);
+            }
+            mark => {
+                is_complete = mark == ListWatchMessage::Complete;
+                let word = if is_complete { "complete" } else { "reset" };
+                println!(
+                    "{}",
+                    if arguments.target.json { json!({ "type": word }).to_string() } else { word.to_owned() }
+                );
+            }
+        }
+    }
+    Ok(SUCCESS)
 }
 
 fn text(message: &WatchMessage) -> Option<String> {

@@ -19,9 +19,8 @@ use ringraft_bench::workload::{KEY_PREFIX, KEYS_MAX, number_of};
 use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, Floor, Protocol, RunArgs, RunSignals, TargetName};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
-use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::{ClusterFile, Http, LocalCluster, Shape};
-use ringraft_tools::{output, status};
+use ringraft_tools::{admin, credentials, greeting, output, status};
 
 use super::compare::{self, Compare};
 use super::local_run::{LocalRun, servers};
@@ -217,6 +216,11 @@ fn tell(
 fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) -> Result<(Ended, Option<Error>)> {
     let is_ringraft = bench.target == TargetName::Ringraft;
     let is_cleaned = is_ringraft && bench.protocol == Protocol::Native && !bench.keep_keys;
+    // The addresses of the gateways do not speak the native protocol.
+    let are_shards = matches!(bench.protocol, Protocol::Native | Protocol::Redis);
+    if is_ringraft && are_shards && bench.endpoints.len() > 1 {
+        greeting::greet(&bench.endpoints, None, admin::PATIENCE)?;
+    }
     if is_ringraft {
         let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };
         eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
@@ -227,8 +231,7 @@ fn in_cluster_of_others(bench: &BenchArgs, more: &RunArgs, stop: &AtomicBool) ->
     let bench = &BenchArgs { first_key, tls: credentials::tls_of(&bench.endpoints), ..bench.clone() };
     let cluster = ClusterUnderLoad { endpoints: &bench.endpoints, ..ClusterUnderLoad::default() };
     let watch: &WatchNodes<'_> = &|clock, stop, tell| nodes::watch(&bench.endpoints, clock, stop, tell);
-    // The addresses of the gateways answer no administrative requests of the native protocol.
-    let watch = matches!(bench.protocol, Protocol::Native | Protocol::Redis).then_some(watch);
+    let watch = are_shards.then_some(watch);
     let ended = measure(Run {
         args: bench,
         more,

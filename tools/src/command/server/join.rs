@@ -158,7 +158,7 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
 /// choose the same id, and the cluster gives it to only one.
 fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
-    let mut watch = TopologyPoller::new(seeds);
+    let mut watch = TopologyPoller::new(&ringraft_tools::greeting::greet(seeds, None, admin::PATIENCE)?);
     loop {
         let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
         let addresses = shard_addresses(std::slice::from_ref(&arguments.address), view.topology.shards())?;

@@ -30,6 +30,8 @@ const BODY_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
 /// All threads of the gateway share one client of the cluster, whose single task cannot keep more of them busy.
 const THREADS_MAX: usize = 8;
+/// Few connections do not lower the limit of watches below this.
+const GATEWAY_WATCHES_MIN: u32 = 256;
 
 /// Starts the configured services. Returns `None` if there are none.
 pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Result<Option<Running>> {
@@ -38,7 +40,9 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
         return Ok(None);
     }
     let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
-    let running = launch(Launch { settings, sources, threads })?;
+    // HTTP/2 carries many watches on one connection, and each takes about the memory of a connection.
+    let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
+    let running = launch(Launch { settings, sources, threads, watches_max })?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
     tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");

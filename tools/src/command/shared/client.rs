@@ -3,20 +3,24 @@
 //! Invariant: an error says whether the operation may have taken effect.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use ringraft_client::tokio::Client;
-use ringraft_client::{Options, addresses};
+use ringraft_client::{ClientError, Options, addresses};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position, Topology, items};
-use ringraft_tools::admin;
-use ringraft_tools::credentials;
 use ringraft_tools::local_cluster::ClusterFile;
+use ringraft_tools::{admin, credentials, greeting};
 use serde_json::{Value, json};
 use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout_at;
 
 use crate::command::shared::outcome::Usage;
+
+/// How long after its deadline a client may still say why it has not connected.
+const LAST_WORDS: Duration = Duration::from_millis(500);
 
 /// Where the cluster is and how to talk to it.
 #[derive(Debug, Args)]
@@ -28,17 +32,44 @@ pub(crate) struct ClusterArgs {
     /// Folder of a cluster made by `ringraft cluster start`; overrides --endpoints.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) dir: Option<PathBuf>,
+    /// The cluster that is meant, 32 hexadecimal digits as `ringraft status --json` shows them. Endpoints of other clusters
+    /// are skipped [default: that of the endpoints, which must agree].
+    #[arg(long, value_name = "ID", value_parser = cluster_id)]
+    cluster_id: Option<[u8; 16]>,
     /// Time limit for the whole operation, retries included, in milliseconds.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u64).range(1..=600_000))]
     timeout_ms: u64,
     /// Print one JSON object instead of plain text.
     #[arg(long)]
     pub(crate) json: bool,
+    /// The endpoints, once one of them has answered.
+    #[arg(skip)]
+    greeted: OnceLock<Vec<String>>,
+}
+
+fn cluster_id(text: &str) -> Result<[u8; 16], &'static str> {
+    let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let id = u128::from_str_radix(text, 16).ok().filter(|_| is_whole);
+    id.map(u128::to_be_bytes).ok_or("a cluster id has 32 hexadecimal digits")
 }
 
 impl ClusterArgs {
-    /// The initial addresses to connect to.
+    /// The initial addresses to connect to, those that answer first. They belong to one cluster.
     pub(crate) fn endpoints(&self) -> Result<Vec<String>> {
+        if let Some(greeted) = self.greeted.get() {
+            return Ok(greeted.clone());
+        }
+        let local = self.dir.as_deref().map(ClusterFile::read).transpose()?;
+        let wanted = self.cluster_id.or_else(|| cluster_id(&local?.cluster_id).ok());
+        let endpoints = greeting::greet(&self.given_endpoints()?, wanted, self.timeout().min(admin::PATIENCE))?;
+        if greeting::cluster().is_some() {
+            _ = self.greeted.set(endpoints.clone());
+        }
+        Ok(endpoints)
+    }
+
+    /// The addresses as the user has given them.
+    pub(crate) fn given_endpoints(&self) -> Result<Vec<String>> {
         match &self.dir {
             Some(directory) => Ok(ClusterFile::read(directory)?.endpoints()),
             None => addresses(&self.endpoints).map_err(|problem| {
@@ -73,7 +104,7 @@ pub(crate) struct OperationAnswer {
     /// Its result.
     pub(crate) result: OperationResult,
     /// Its position in the log.
-    position: Position,
+    pub(crate) position: Position,
 }
 
 impl OperationAnswer {
@@ -100,11 +131,6 @@ pub(crate) fn with_position(mut object: Value, position: Position) -> Value {
     object
 }
 
-/// Runs one linearizable operation.
-pub(crate) fn execute(target: &ClusterArgs, operation: Operation) -> Result<OperationAnswer> {
-    run(target, operation, Consistency::Linearizable, 0)
-}
-
 /// Runs one operation with the given consistency. `max_staleness_ms` bounds the age of a stale read; 0 is unbounded.
 pub(crate) fn run(
     target: &ClusterArgs,
@@ -112,11 +138,17 @@ pub(crate) fn run(
     consistency: Consistency,
     max_staleness_ms: u32,
 ) -> Result<OperationAnswer> {
-    runtime()?.block_on(async {
-        let deadline = Instant::now() + target.timeout();
-        let client = connect(target).await?;
-        let rest = deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1));
-        request(&client, operation, consistency, max_staleness_ms, rest).await
+    within_timeout(target, async |client, rest| request(&client, operation, consistency, max_staleness_ms, rest).await)
+}
+
+/// Runs `work` with a connected client and the time that is left.
+pub(crate) fn within_timeout<T>(
+    target: &ClusterArgs,
+    work: impl AsyncFnOnce(Client, Duration) -> Result<T>,
+) -> Result<T> {
+    let deadline = Instant::now() + target.timeout();
+    with_client(target, async |client| {
+        work(client, deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))).await
     })
 }
 
@@ -145,15 +177,23 @@ pub(crate) fn runtime() -> Result<ClientRuntime> {
 
 /// Connects a client to the cluster.
 pub(crate) async fn connect(target: &ClusterArgs) -> Result<Client> {
+    let deadline = Instant::now() + target.timeout();
     let endpoints = target.endpoints()?; // for a local cluster, this also loads the credentials
     let options = Options {
+        cluster: greeting::cluster(),
         request_timeout: target.timeout(),
         disk_full_patience: Duration::from_secs(1), // by then a node with free space leads, if there is one
         seed: u64::from(std::process::id()),
         tls: credentials::tls_of(&endpoints),
         ..Options::default()
     };
-    Client::connect(&endpoints, options).await.context("not done")
+    // The greeting has used some of the time. Otherwise the client gives up first, and knows the cause.
+    match timeout_at((deadline + LAST_WORDS).into(), Client::connect(&endpoints, options)).await {
+        Ok(connected) => connected.context("not done"),
+        Err(_) => {
+            bail!("not done: no node of the cluster answered within {:?}: {}", target.timeout(), endpoints.join(", "))
+        }
+    }
 }
 
 /// Sends one operation with the given consistency.
@@ -165,12 +205,17 @@ pub(crate) async fn request(
     timeout: Duration,
 ) -> Result<OperationAnswer> {
     let answer = client.request_with(vec![operation], consistency, max_staleness_ms, Some(timeout)).await;
-    let answer = client.explained(answer).await.map_err(|error| match error.error.is_outcome_unknown() {
-        true => anyhow::Error::new(error),
-        false => anyhow::Error::new(error).context("not done"),
-    })?;
+    let answer = explained(client, answer).await?;
     let result = answer.value.into_iter().next().context("the server answered without a result")?;
     Ok(OperationAnswer { result, position: answer.position })
+}
+
+/// Adds the cause to the error of a call, and says if the call was not done.
+pub(crate) async fn explained<T>(client: &Client, result: Result<T, ClientError>) -> Result<T> {
+    client.explained(result).await.map_err(|error| match error.error.is_outcome_unknown() {
+        true => anyhow::Error::new(error),
+        false => anyhow::Error::new(error).context("not done"),
+    })
 }
 
 /// Runs `work` with a connected client.

@@ -19,8 +19,15 @@ pub(crate) const NOT_FOUND: CommandOutcome = CommandOutcome(3);
 pub(crate) const COMPARE_FAILED: CommandOutcome = CommandOutcome(4);
 /// The operation may or may not have been done.
 pub(crate) const OUTCOME_UNKNOWN: CommandOutcome = CommandOutcome(5);
+/// A lock was lost while its command ran.
+pub(crate) const LOCK_LOST: CommandOutcome = CommandOutcome(6);
 
 impl CommandOutcome {
+    /// The exit code of another program.
+    pub(crate) fn passed_on(code: u8) -> Self {
+        Self(code)
+    }
+
     /// Success or failure.
     pub(crate) fn of(good: bool) -> Self {
         if good { SUCCESS } else { FAILURE }
@@ -42,6 +49,14 @@ impl Usage {
     }
 }
 
+/// A write was refused, because its lock has another token.
+#[derive(Debug, thiserror::Error)]
+#[error("not done: the lock {lock:?} does not have the token {token}: it was released, or somebody else has taken it")]
+pub(crate) struct OldToken {
+    pub(crate) lock: String,
+    pub(crate) token: u64,
+}
+
 impl From<CommandOutcome> for ExitCode {
     fn from(CommandOutcome(code): CommandOutcome) -> Self {
         Self::from(code)
@@ -60,6 +75,7 @@ pub(crate) fn exit_code(error: &anyhow::Error) -> u8 {
         true => OUTCOME_UNKNOWN.0,
         false if error.is::<MayBeMade>() => OUTCOME_UNKNOWN.0,
         false if error.is::<Usage>() => Usage::EXIT_CODE,
+        false if error.is::<OldToken>() => COMPARE_FAILED.0,
         false => FAILURE.0,
     }
 }

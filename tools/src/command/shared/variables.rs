@@ -8,6 +8,9 @@ use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
 const PREFIX: &str = "RINGRAFT_";
 /// The file for `--credentials`. clap does not know it, because an empty one counts as absent.
 pub(crate) const CREDENTIALS: &str = "RINGRAFT_CREDENTIALS";
+/// `ringraft lock` sets these for its command.
+pub(crate) const LOCK_NAME: &str = "RINGRAFT_LOCK_NAME";
+pub(crate) const LOCK_TOKEN: &str = "RINGRAFT_LOCK_TOKEN";
 /// A name that differs from a known one by at most this many edits is taken for a typing mistake.
 const EDITS_MAX: usize = 2;
 
@@ -22,7 +25,7 @@ pub(crate) fn unknown(
     if own.is_empty() {
         return Vec::new();
     }
-    let mut known = BTreeSet::from([CREDENTIALS.to_owned()]);
+    let mut known = BTreeSet::from([CREDENTIALS, LOCK_NAME, LOCK_TOKEN].map(String::from));
     collect(&program(), &mut known);
     let warning = |name: &String| {
         let shown = excerpt(name, VALUE_CHARS_MAX);

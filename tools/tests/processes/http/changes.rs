@@ -3,9 +3,11 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
+use ringraft_tools::local_cluster::Shape;
 use serde_json::{Value, json};
 
 use super::{call, connect, get, http, lead, three};
+use crate::harness::shape;
 
 const JSON: (&str, &str) = ("Accept", "application/json");
 
@@ -126,4 +128,38 @@ fn a_watch_on_a_node_that_is_cut_off_ends() {
     let (_, name, data) = events.next();
     assert_eq!((&name[..], &data["code"], &data["retryable"]), ("failed", &json!("unavailable"), &json!(true)));
     while events.line() != "0" {} // the last chunk of the body
+}
+
+#[test]
+fn a_watch_with_a_list_gives_the_present_keys_and_then_their_changes() {
+    let cluster = super::cluster(&Shape { groups: 6, ..shape(1) });
+    let node = http(&cluster, 1);
+    let put = |path: &str| call(&node, &format!("PUT /kv/{path}"), &[("Content-Type", "text/plain")], b"1");
+    (0..20).for_each(|number| _ = put(&format!("w/{number}")).ok());
+    put("other").ok();
+    let mut events = Events::open(&node, "/watch?prefix=w/&list=true", "");
+    let names: Vec<_> = (0..22).map(|_| events.next().1).collect();
+    assert_eq!(names, [&["reset"][..], &["put"; 20], &["complete"]].concat());
+    put("w/0?ttl_ms=2000").ok();
+    put("w/0?keep_ttl=true").ok();
+    for name in ["put", "put", "delete"] {
+        let event = events.next();
+        assert_eq!((&event.0[..], &event.1[..], &event.2["key"]), ("", name, &json!("w/0")));
+    }
+    assert_eq!(put("w/0?keep_ttl=true&ttl_ms=5").status, 400);
+    assert_eq!(get(&node, "/watch?list=true&from=0:1").status, 400);
+}
+
+#[test]
+fn a_node_takes_watches_max_watches_and_refuses_the_next() {
+    let mut shape = Shape { groups: 6, ..shape(1) };
+    shape.node_arguments.push(String::from("--watches-max=300"));
+    let cluster = super::cluster(&shape);
+    let node = http(&cluster, 1);
+    let mut watches: Vec<_> = (0..300).map(|_| Events::open(&node, "/watch?prefix=w&list=true", "")).collect();
+    watches.iter_mut().for_each(|events| assert_eq!([events.next().1, events.next().1], ["reset", "complete"]));
+    let refused = get(&node, "/watch");
+    assert_eq!((refused.status, refused.code().as_str()), (429, "overloaded"));
+    call(&node, "PUT /kv/w", &[("Content-Type", "text/plain")], b"1").ok();
+    watches.iter_mut().for_each(|events| assert_eq!(events.next().1, "put"));
 }

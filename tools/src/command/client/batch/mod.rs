@@ -9,6 +9,7 @@
 mod input;
 mod reading;
 mod run;
+mod window;
 
 use std::path::PathBuf;
 
@@ -102,7 +103,7 @@ struct BatchArgs {
     file: PathBuf,
     #[command(flatten)]
     reading: Reading,
-    /// How many requests to keep in flight.
+    /// The most requests to keep in flight. With long values or on a slow link there are fewer.
     #[arg(long, value_name = "N", default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     in_flight: u32,
 }

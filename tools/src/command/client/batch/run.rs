@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -18,6 +18,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::input::{Item, Items, line_of};
+use super::window::ByteWindow;
 use super::{BatchAction, BatchArgs};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client;
@@ -51,7 +52,13 @@ impl BatchSummary {
 }
 
 /// One line and its answer.
-type AnsweredLine = (Item, Result<OperationResult, ExplainedError>);
+struct AnsweredLine {
+    item: Item,
+    result: Result<OperationResult, ExplainedError>,
+    /// Its share of the window.
+    bytes: usize,
+    time: Duration,
+}
 
 pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome> {
     let (source, bytes) = open(&batch.file)?;
@@ -68,7 +75,8 @@ pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome
             }
         }
     });
-    let mut progress = BatchProgress { work, json: batch.target.json, bar, summary: BatchSummary::default() };
+    let window = ByteWindow::new(batch.target.timeout(), matches!(work, BatchAction::Get(_)));
+    let mut progress = BatchProgress { work, json: batch.target.json, bar, window, summary: BatchSummary::default() };
     let started = Instant::now();
     let ended = client::runtime()?.block_on(async {
         let client = client::connect(&batch.target).await?;
@@ -120,16 +128,21 @@ async fn drive(
                 break;
             }
         };
-        while running.len() >= batch.in_flight as usize || keys.contains(&item.key) {
-            let Some(answered) = running.join_next().await else { break };
-            progress.take(answered, &mut keys)?;
-        }
+        let bytes = loop {
+            if running.len() < batch.in_flight as usize
+                && !keys.contains(&item.key)
+                && let Some(bytes) = progress.window.take(item.key.len() + item.value.len())
+            {
+                break bytes;
+            }
+            progress.take(running.join_next().await.context("a line waits for no request")?, &mut keys)?;
+        };
         if progress.is_fatal() {
             ended = Err(anyhow!("no request succeeds: the batch stops before line {}", item.line));
             break;
         }
         keys.insert(item.key.clone());
-        running.spawn(ask(client.clone(), item, progress.work, batch.target.timeout()));
+        running.spawn(ask(client.clone(), item, bytes, progress.work, batch.target.timeout()));
     }
     while let Some(answered) = running.join_next().await {
         progress.take(answered, &mut keys)?;
@@ -137,16 +150,18 @@ async fn drive(
     ended
 }
 
-async fn ask(client: Client, mut item: Item, work: BatchAction, timeout: std::time::Duration) -> AnsweredLine {
+async fn ask(client: Client, mut item: Item, bytes: usize, work: BatchAction, timeout: Duration) -> AnsweredLine {
     let (key, value) = (item.key.clone(), std::mem::take(&mut item.value));
     let (operation, consistency) = match work {
         BatchAction::Put => (Operation::Put { key, value }, Consistency::Linearizable),
         BatchAction::Get(consistency) => (Operation::Get { key }, consistency),
         BatchAction::Delete => (Operation::Delete { key }, Consistency::Linearizable),
     };
+    let sent = Instant::now();
     let answer = client.request_within(vec![operation], consistency, Some(timeout)).await;
     let empty = || ClientError::BadRequest { message: "the server answered without a result".to_owned() };
-    (item, client.explained(answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty))).await)
+    let result = client.explained(answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty))).await;
+    AnsweredLine { item, result, bytes, time: sent.elapsed() }
 }
 
 /// The progress display and the running totals.
@@ -154,6 +169,7 @@ struct BatchProgress {
     work: BatchAction,
     json: bool,
     bar: ProgressBar,
+    window: ByteWindow,
     summary: BatchSummary,
 }
 
@@ -163,7 +179,9 @@ impl BatchProgress {
         answered: Result<AnsweredLine, tokio::task::JoinError>,
         keys: &mut BTreeSet<Vec<u8>>,
     ) -> Result<()> {
-        let (item, result) = answered.context("a request panicked")?;
+        let AnsweredLine { item, result, bytes, time } = answered.context("a request panicked")?;
+        let value_bytes = if let Ok(OperationResult::Value(Some(value))) = &result { value.len() } else { 0 };
+        self.window.give_back(bytes, time, value_bytes);
         keys.remove(&item.key);
         match result {
             Ok(result) => {

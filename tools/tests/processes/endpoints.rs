@@ -1,0 +1,48 @@
+//! Commands whose endpoints are not all what they should be: of another cluster, or frozen.
+
+use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
+use rustix::process::Signal;
+
+use crate::harness::{START_PATIENCE, TestCluster, binary, folder, ringraft, shape, text};
+
+#[test]
+fn endpoints_of_two_clusters_are_refused_unless_one_is_named() {
+    let (meant, own) = (TestCluster::start_alone(&shape(1)), folder());
+    let mut other = LocalCluster::create(own.path(), binary(), Lifetime::Tied, &shape(1)).unwrap();
+    other.start().unwrap();
+    other.wait_until_serving(START_PATIENCE).unwrap();
+    let (right, wrong, id) = (meant.address(1), other.file().endpoints().join(","), meant.file().cluster_id.clone());
+    let run = |line: &str, endpoints: &str| {
+        let output = ringraft(&line.split(' ').chain(["--endpoints", endpoints]).collect::<Vec<_>>());
+        (output.status.code(), text(&output) + &String::from_utf8_lossy(&output.stderr))
+    };
+    let backup = format!("backup --to {}", own.path().join("backup").display());
+    for both in [format!("{wrong},{right}"), format!("{right},{wrong}")] {
+        for line in
+            ["put k v", "list", "watch k", "lock k -- true", &backup, "wait --healthy --timeout-ms 2000", "bench"]
+        {
+            let (name, rest) = line.split_once(' ').unwrap_or((line, ""));
+            let output =
+                ringraft(&[name, "--endpoints", &both].into_iter().chain(rest.split_whitespace()).collect::<Vec<_>>());
+            let said = text(&output) + &String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.code() == Some(1) && said.contains("different clusters"), "{line}: {said}");
+            assert!(said.contains(&id) && said.contains(&wrong), "{line}: {said}");
+        }
+        assert_eq!(run(&format!("put k v --cluster-id {id}"), &both).0, Some(0));
+    }
+    assert_eq!((run("get k", &right).0, run("get k", &wrong).0), (Some(0), Some(3)));
+    let (code, said) = run(&format!("put k v --cluster-id {id}"), &wrong);
+    assert!(code == Some(1) && said.contains("no endpoint belongs"), "{said}");
+    assert_eq!(run("get k --cluster-id 12", &right).0, Some(2));
+}
+
+#[test]
+fn a_command_begins_with_an_endpoint_that_answers() {
+    let mut cluster = TestCluster::start(&shape(3));
+    let frozen = cluster.leader(0) % 3 + 1;
+    let endpoints = [vec![cluster.address(frozen)], cluster.addresses_without(&[frozen])].concat();
+    cluster.signal(frozen, Signal::STOP).unwrap();
+    let output = ringraft(&["put", "k", "v", "--endpoints", &endpoints.join(",")]);
+    cluster.signal(frozen, Signal::CONT).unwrap();
+    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+}

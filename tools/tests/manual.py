@@ -1,0 +1,164 @@
+"""Runs the examples of the manual as they stand, but on six groups and on free ports: manual.py BINARY FOLDER
+
+Every command of a shell block must succeed, and so must every request of curl and redis-cli.
+A Python block must print what the comments behind its calls of `print` say.
+The pages for operators are the job of life.py.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+CHECKOUT = Path(__file__).resolve().parents[2]
+BINARY, FOLDER = (Path(argument).resolve() for argument in sys.argv[1:])
+PAGES = ["README.md", *(f"tools/docs/{page}.md" for page in ("guide", "http", "redis", "recipes"))]
+PATIENCE_S = 300
+
+# These replace the programs of the examples, also in the commands that `ringraft lock` runs.
+PROGRAMS = {
+    "ringraft": f"""case "$1 $2" in
+        'cluster start') exec {BINARY} "$@" --groups 6 -- --segment-bytes 32MiB --segment-pool 1 ;;
+        watch*) timeout 1 {BINARY} "$@" || [ $? = 124 ] ;;
+        *) exec {BINARY} "$@" ;;
+    esac""",
+    "curl": f'exec {shutil.which("curl")} --silent --show-error --fail-with-body --noproxy localhost "$@"',
+    "redis-cli": f'exec {shutil.which("redis-cli")} -e "$@"',
+}
+
+# What each recipe of a lock must do beyond its example. `write` is conditional on the token.
+LOCK_TEST = """
+import concurrent.futures, time
+
+def work(number):
+    with held(f"worker-{number}") as (token, write, is_held):
+        inside.append(number)
+        time.sleep(2 * TTL if number == 0 else 0.02)
+        assert is_held() and write() and inside == [number], "it is renewed, and has one holder"
+        tokens.append(token)
+        inside.clear()
+
+TTL, inside, tokens = 2.0, [], []
+with concurrent.futures.ThreadPoolExecutor(8) as pool:
+    list(pool.map(work, range(8)))
+assert tokens == sorted(set(tokens)), tokens
+
+with held("old") as (old_token, old_write, old_is_held):
+    take_away()
+    with held("new") as (token, write, is_held):
+        assert token > old_token and not old_write() and write()
+        while old_is_held():
+            time.sleep(0.05)
+"""
+CLUSTER_LOCK = """
+import contextlib
+from cluster import execute
+from lock import lock
+
+@contextlib.contextmanager
+def held(value):
+    with lock("test", value, TTL) as (check, is_held):
+        yield check["test:token{test}"], lambda: execute(check, ["SET", "{test}x", 1]), is_held
+
+def take_away():
+    execute({}, ["DEL", "test"])
+"""
+REDIS_LOCK = """
+import contextlib
+from with_redis import client, lock
+
+@contextlib.contextmanager
+def held(value):
+    with lock("test", value, TTL) as (token, run, is_held):
+        yield token, lambda: run("SET", "{test}x", 1), is_held
+
+def take_away():
+    client.delete("{test}lock")
+"""
+
+
+def free_ports():
+    """The first of 200 free ports, below those that the kernel hands out."""
+    for first in range(21_000, 30_000, 200):
+        with contextlib.suppress(OSError), contextlib.ExitStack() as sockets:
+            for port in range(first, first + 200):
+                sockets.enter_context(socket.create_server(("127.0.0.1", port)))
+            return first
+    sys.exit("no ports are free")
+
+
+def blocks(page):
+    """(language, text) of each example. Those that build the project have steps of their own."""
+    first = free_ports()
+    text = (CHECKOUT / page).read_text().replace(" --groups 6", "")
+    text = re.sub(r"\b7000\b", str(first), text)
+    text = re.sub(r"\b808(\d)\b", lambda port: str(first + 190 + int(port[1])), text)
+    found = re.findall(r"^```(sh|python)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+    return [(language, text) for language, text in found if "cargo " not in text], first
+
+
+def run(folder, *command):
+    environment = {**os.environ, "PATH": f"{FOLDER / 'bin'}:{os.environ['PATH']}", "no_proxy": "localhost"}
+    ended = subprocess.run(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                           timeout=PATIENCE_S)
+    assert ended.returncode == 0, f"{command[-1]}\nexit code {ended.returncode}\n{ended.stdout}\n{ended.stderr}"
+    return ended.stdout
+
+
+def run_python(folder, text):
+    printed = run(folder, sys.executable, "-c", text).splitlines()
+    assert printed == re.findall(r"print\(.*\) +# (.*)", text), f"{text}\nprinted {printed}"
+
+
+def run_recipes(folder, programs):
+    files = {text.splitlines()[0].removeprefix("# "): text for text in programs}
+    proto = CHECKOUT / "engine/gateway/proto"
+    run(folder, sys.executable, "-m", "grpc_tools.protoc", f"-I{proto}", "--python_out=.", "--grpc_python_out=.", "kv/v1/kv.proto")
+    for name in ("configuration.py", "lock.py", "with_redis.py"):
+        (folder / name).write_text(files[name])
+    run_python(folder, files.pop("with_redis.py"))
+    run_python(folder, REDIS_LOCK + LOCK_TEST)
+    for cluster in (files.pop("cluster.py for HTTP"), files.pop("cluster.py for gRPC")):
+        (folder / "cluster.py").write_text(cluster)
+        for text in [*files.values(), CLUSTER_LOCK + LOCK_TEST]:
+            run_python(folder, text)
+
+
+def run_page(page, folder):
+    examples, port = blocks(page)
+    recipes = [text for language, text in examples if language == "python" and text.startswith("# ")]
+    for language, text in examples:
+        if language == "sh" and "--tls" not in text:
+            run(folder, "bash", "-euo", "pipefail", "-c", text)
+        elif recipes and text == recipes[0]:
+            run_recipes(folder, recipes)
+        elif language == "python" and text not in recipes and "ssl=True" not in text:
+            # The fragments of a page share its client. The cluster stands in for the one whose data is moved.
+            client = f'from redis.cluster import RedisCluster\nclient = RedisCluster("127.0.0.1", {port})\n'
+            run_python(folder, client + text.replace('"old-redis", 6379', f'"127.0.0.1", {port}'))
+    assert examples, f"{page} has no examples"
+    print(f"{page}: {len(examples)} examples")
+
+
+def main():
+    (FOLDER / "bin").mkdir()
+    for name, text in PROGRAMS.items():
+        assert name == "ringraft" or shutil.which(name), f"{name} is missing: `.ci/run packages` installs it"
+        (FOLDER / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
+        (FOLDER / "bin" / name).chmod(0o755)
+    for page in PAGES:
+        folder = FOLDER / Path(page).stem
+        folder.mkdir()
+        try:
+            run_page(page, folder)
+        finally:
+            for cluster in folder.glob("*/cluster.json"):
+                subprocess.run([BINARY, "cluster", "stop", "--dir", cluster.parent], stdout=subprocess.DEVNULL, check=True)
+            shutil.rmtree(folder)
+
+
+main()

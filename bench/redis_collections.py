@@ -1,0 +1,80 @@
+#!/usr/bin/env python3
+"""A node's CPU time for one change of a collection, for each binary in turns: bench/redis_collections.py BINARY...
+
+One node each. A client sends pipelines of 50 commands, in which the collection keeps its size.
+"""
+
+import contextlib
+import json
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+SIZES, ROUNDS, PIPELINES, PIPELINE = (1_000, 25_000), 5, 10, 50
+# How a member is added, and two commands that undo each other.
+KINDS = {
+    "ZADD": ("ZADD z {n} member-{n:08}", "ZADD z {n}.5 member-{n:08}", "ZADD z {n} member-{n:08}"),
+    "HSET": ("HSET h member-{n:08} a", "HSET h member-{n:08} b", "HSET h member-{n:08} a"),
+    "SADD, SREM": ("SADD s member-{n:08}", "SREM s member-{n:08}", "SADD s member-{n:08}"),
+    "RPUSH, LPOP": ("RPUSH l member-{n:08}", "RPUSH l member-{n:08}", "LPOP l"),
+}
+
+
+class Node:
+    def __init__(self, folder: str) -> None:
+        node = json.loads(Path(folder, "cluster.json").read_text())["nodes"][0]
+        host, port = node["addresses"][0].rsplit(":", 1)
+        self.pid = int(node["pid"])
+        self.stream = socket.create_connection((host, int(port)), 30).makefile("rwb")
+        self.send(["PING"])
+
+    def send(self, lines: list[str]) -> None:
+        for words in map(str.split, lines):
+            self.stream.write("".join([f"*{len(words)}\r\n", *(f"${len(word)}\r\n{word}\r\n" for word in words)]).encode())
+        self.stream.flush()
+        for line in lines:
+            reply = self.stream.readline()
+            if reply.startswith(b"$"):
+                self.stream.readline()
+            elif not reply.startswith((b":", b"+")):
+                sys.exit(f"{line[:40]}: {reply!r}")
+
+    def cpu_us(self) -> float:
+        return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{self.pid}/task").glob("*/schedstat")) / 1e3
+
+    def fill(self, add: str, size: int) -> None:
+        verb, key, member = add.split(maxsplit=2)
+        self.send([f"DEL {key}"])
+        for first in range(0, size, 500):
+            self.send([" ".join([verb, key, *(member.format(n=n) for n in range(first, first + 500))])])
+
+    def cost_us(self, changes: list[str], size: int) -> float:
+        before = self.cpu_us()
+        for first in range(0, PIPELINES * PIPELINE, PIPELINE):
+            self.send([change.format(n=n * 7919 % size) for n in range(first, first + PIPELINE, 2) for change in changes])
+        return (self.cpu_us() - before) / (PIPELINES * PIPELINE)
+
+
+@contextlib.contextmanager
+def started(binary: str) -> Iterator[Node]:
+    with tempfile.TemporaryDirectory(dir=".", prefix=".collections-") as folder:
+        subprocess.run([binary, "cluster", "start", "--dir", folder, "--nodes", "1"], check=True, stdout=subprocess.DEVNULL)
+        try:
+            yield Node(folder)
+        finally:
+            subprocess.run([binary, "cluster", "stop", "--dir", folder], check=True, stdout=subprocess.DEVNULL)
+
+
+with contextlib.ExitStack() as stack:
+    nodes = [stack.enter_context(started(binary)) for binary in sys.argv[1:]]
+    for name, (add, *changes) in KINDS.items():
+        for size in SIZES:
+            for node in nodes:
+                node.fill(add, size)
+            rounds = [[node.cost_us(changes, size) for node in nodes] for _ in range(ROUNDS)]
+            costs = [statistics.median(column) for column in zip(*rounds, strict=True)]
+            print(f"{name:12}{size:7} members:", *(f"{cost:6.0f} us ({cost / costs[0]:.2f})" for cost in costs), flush=True)

@@ -34,6 +34,11 @@ def check_keys(channels):
         kv_pb2.CompareAndSetRequest(key=b"python", value=b"2", expected_version=written.version), timeout=PATIENCE_S
     )
     assert swapped.swapped and swapped.version > written.version, swapped
+    ttl = kv_pb2.ExecuteRequest(commands=[kv_pb2.Command(words=[b"TTL", b"python"])])
+    for time_to_live, expires in (({"ttl_ms": 600_000}, True), ({"keep_ttl": True}, True), ({}, False)):
+        request = kv_pb2.CompareAndSetRequest(key=b"python", value=b"2", expected_value=b"2", **time_to_live)
+        assert first.CompareAndSet(request, timeout=PATIENCE_S).swapped
+        assert (first.Execute(ttl, timeout=PATIENCE_S).replies[0].integer > 0) == expires, time_to_live
     assert first.Delete(kv_pb2.DeleteRequest(key=b"python"), timeout=PATIENCE_S).existed
 
 

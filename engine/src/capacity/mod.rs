@@ -75,6 +75,8 @@ pub(crate) struct TickLimits {
     /// Those of the whole node, which has this many shards.
     pub(crate) memory: MemoryLimits,
     pub(crate) shards: u16,
+    /// The part of this shard's share of the memory that the other shards may spend instead.
+    pub(crate) lent_bytes: u64,
     pub(crate) disk: DiskLimits,
     /// The bytes that the log can take before only deletes get in.
     pub(crate) log_bytes: i64,
@@ -101,6 +103,7 @@ impl Default for Capacity {
         Self::new(TickLimits {
             memory: MemoryLimits::NONE,
             shards: 1,
+            lent_bytes: 0,
             disk: DiskLimits::NONE,
             log_bytes: i64::MAX,
             is_log_stuck: false,
@@ -227,7 +230,7 @@ impl Capacity {
     #[inline]
     pub(crate) fn growth_bytes(&self, ceiling: Ceiling) -> u64 {
         let share_bytes = self.node_growth_bytes(ceiling).max(0).unsigned_abs() / u64::from(self.limits.shards);
-        share_bytes.saturating_sub(self.claimed_bytes)
+        share_bytes.saturating_sub(self.claimed_bytes + self.limits.lent_bytes)
     }
 
     /// Notes that a replica has grown, or has set memory aside.
@@ -243,7 +246,7 @@ impl Capacity {
     /// Whether a new state that has `bytes` so far may go on growing beside the one that it replaces.
     pub(crate) fn fits_beside(&self, bytes: u64) -> bool {
         let share_bytes = self.limits.memory.spare_bytes / i64::from(self.limits.shards);
-        rules::fits_beside(share_bytes.saturating_sub_unsigned(self.claimed_bytes), bytes)
+        rules::fits_beside(share_bytes.saturating_sub_unsigned(self.claimed_bytes + self.limits.lent_bytes), bytes)
     }
 
     /// The most bytes of old values that a snapshot may keep. Their queue needs three times that while it grows.

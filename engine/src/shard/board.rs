@@ -105,6 +105,8 @@ struct ShardPost {
     added_sample: Option<AddedSample>,
     /// `None` while the shard loads its snapshots.
     memory: Option<MemoryUse>,
+    /// The memory that the node had left when this shard last took its share of it.
+    left_bytes: Option<i64>,
 }
 
 /// What the machine gives a node, as its host last saw it.
@@ -304,6 +306,14 @@ impl NodeBoard {
         self.places.iter().fold(MemoryUse::default(), |sum, place| sum + place.memory.unwrap_or(starting))
     }
 
+    /// A shard takes an equal share of the node's `left_bytes` until its next tick. Returns by how much the shares of the
+    /// others are larger, because they took them when more was left. They may have spent that without telling yet.
+    pub(super) fn take_share(&mut self, shard: u16, left_bytes: i64) -> u64 {
+        self.places.get_mut(usize::from(shard)).into_iter().for_each(|place| place.left_bytes = Some(left_bytes));
+        let earlier = self.places.iter().filter_map(|place| place.left_bytes);
+        earlier.map(|bytes| bytes.saturating_sub(left_bytes).max(0).unsigned_abs() / self.places.len() as u64).sum()
+    }
+
     /// The newest topology that a shard of this node knows.
     #[must_use]
     pub fn topology(&self) -> &Arc<Topology> {
@@ -438,6 +448,15 @@ mod tests {
             topology = topology.add(NodeId(90 + node), &addresses, 0).unwrap().unwrap();
         }
         Arc::new(topology)
+    }
+
+    #[test]
+    fn the_shares_of_all_shards_fit_into_what_is_left() {
+        let mut board = NodeBoard::new(topology(3, 0));
+        assert_eq!([board.take_share(0, 1_000), board.take_share(1, 1_000)], [0, 0]);
+        // Shard 0 has spent its 500 bytes. Shard 1 may have spent the other 500.
+        assert_eq!(board.take_share(0, 500), 500 / 2);
+        assert_eq!([board.take_share(1, 500), board.take_share(0, 500)], [0, 0]);
     }
 
     #[test]

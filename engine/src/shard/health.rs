@@ -98,6 +98,7 @@ impl HealthMonitor {
             node: self.node,
         });
         let mut limits = self.limit_disk(memory, supply, shard);
+        limits.lent_bytes = board.take_share(shard.settings.shard, memory.catch_up_bytes);
         if memory.spare_bytes > 0 || memory.free_bytes <= 0 {
             self.memory_fitted_at = shard.ticks;
         }
@@ -188,7 +189,17 @@ impl HealthMonitor {
             ..capacity::UNBOUNDED
         };
         let shards = shard.settings.shards;
-        TickLimits { memory, shards, disk, log_bytes, is_log_stuck, is_held_by_backup, health, credit_bytes: 0 }
+        TickLimits {
+            memory,
+            shards,
+            lent_bytes: 0,
+            disk,
+            log_bytes,
+            is_log_stuck,
+            is_held_by_backup,
+            health,
+            credit_bytes: 0,
+        }
     }
 
     /// Sends this shard's health report to all peers.

@@ -48,7 +48,7 @@ pub(crate) struct SimWatcher {
 impl RunPlan {
     /// Whether the clients watch. Their nodes then keep so little history that other keys overrun it all the time.
     pub(crate) fn has_watchers(&self) -> bool {
-        self.seed.is_multiple_of(3)
+        self.seed % 5 == 1
     }
 }
 

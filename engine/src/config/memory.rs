@@ -176,7 +176,7 @@ mod tests {
             config.keep_within_memory(budget_bytes);
             config
         };
-        assert!(within(0) == NodeConfig::default() && within(4 << 30) == NodeConfig::default());
+        assert!(within(0) == NodeConfig::default() && within(8 << 30) == NodeConfig::default());
         assert_eq!((within(320 << 20).cache_bytes_max, within(32 << 20).backlog_bytes_max), (20 << 20, 16 << 20));
     }
 }

@@ -148,7 +148,8 @@ impl Watches {
         self.feed_bytes_max = FEED_GENERATIONS * recent.generation_bytes() as u64;
         let history = if from < next { recent.since(from, &request.prefix).collect() } else { Vec::new() };
         let history_bytes: u64 = history.iter().map(|change| change.bytes.len() as u64).sum();
-        if history_bytes > LAG_BYTES_FREE && self.feeds.bytes() > self.feed_bytes_max {
+        self.burst_bytes = self.burst_bytes.max(history_bytes);
+        if history_bytes > LAG_BYTES_FREE && self.feeds.bytes() + history_bytes > self.bytes_max() {
             let message = "this replica has too many changes to send; ask another node, or try again";
             return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
         }
@@ -156,7 +157,6 @@ impl Watches {
             let message = "this shard has reached watches_max, or its user a quarter of that";
             return end_watch(requester, group, WatchEnd::Overloaded, 0, message, clients);
         }
-        self.burst_bytes = self.burst_bytes.max(history_bytes);
         let reader = self.feeds.join(&request.prefix, from, &history);
         self.watchers.insert(id_of(requester), Watcher { reader, lacks_position: true });
         self.ready.push_back(id_of(requester));
@@ -251,9 +251,14 @@ impl Watches {
         self.ready.extend(unsent.map(|_| id));
     }
 
+    /// What the feeds may hold.
+    fn bytes_max(&self) -> u64 {
+        self.feed_bytes_max + 2 * self.burst_bytes + LAG_BYTES_FREE * self.watchers.len() as u64
+    }
+
     /// If the feeds are too large, ends the watches that lag most, first those whose connections are full.
     fn end_slowest(&mut self, clients: &mut Clients) {
-        let bytes_max = self.feed_bytes_max + 2 * self.burst_bytes + LAG_BYTES_FREE * self.watchers.len() as u64;
+        let bytes_max = self.bytes_max();
         if self.feeds.bytes() <= bytes_max {
             return;
         }

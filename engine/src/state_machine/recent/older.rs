@@ -9,6 +9,8 @@
 //! Invariants: the ranges are sorted and do not overlap. Every absorbed change is kept in the range of its key, or that
 //! range's `lost` is at least its index. Which keys share a range decides only how much is kept.
 
+use std::cmp::Reverse;
+
 use ringraft_net::wire::items::{self, index_of_version};
 use ringraft_raft::Index;
 
@@ -129,24 +131,29 @@ impl Older {
         });
     }
 
-    /// The place of the range that holds a key. If there is none, it extends a neighbour with the same prefix, or makes one.
+    /// The place of the range that holds a key. If there is none, it extends a neighbour that it continues, or makes one.
     fn range_for(&mut self, key: &[u8]) -> usize {
         let at = self.ranges.partition_point(|range| range.last.as_slice() < key);
-        let is_similar = |range: &KeyRange| range.first != range.last && key.starts_with(&range.first[..range.depth()]);
+        let is_similar = |range: &KeyRange, end: &[u8]| {
+            range.first != range.last && nearness(end, key) >= (range.depth(), Reverse(1))
+        };
         match (at.checked_sub(1).map(|before| &self.ranges[before]), self.ranges.get(at)) {
             (_, Some(range)) if range.first.as_slice() <= key => {}
-            (Some(before), _) if is_similar(before) => {
+            (Some(before), _) if is_similar(before, &before.last) => {
                 key.clone_into(&mut self.ranges[at - 1].last);
                 return at - 1;
             }
-            (_, Some(range)) if is_similar(range) => key.clone_into(&mut self.ranges[at].first),
+            (_, Some(range)) if is_similar(range, &range.first) => key.clone_into(&mut self.ranges[at].first),
             _ => self.ranges.insert(at, KeyRange { first: key.to_vec(), last: key.to_vec(), ..KeyRange::default() }),
         }
         at
     }
 
     fn join_most_similar(&mut self) {
-        let shared = |at: &usize| shared_bytes(&self.ranges[*at - 1].first, &self.ranges[*at].last);
+        let shared = |at: &usize| {
+            let (one, next) = (&self.ranges[*at - 1], &self.ranges[*at]);
+            (shared_bytes(&one.first, &next.last), nearness(&one.last, &next.first))
+        };
         if let Some(at) = (1..self.ranges.len()).max_by_key(shared) {
             let mut next = self.ranges.remove(at);
             self.ranges[at - 1].join(&mut next, self.range_bytes_max);
@@ -176,6 +183,12 @@ impl Older {
 
 fn shortened(key: &[u8]) -> &[u8] {
     &key[..key.len().min(KEY_BYTES_MAX)]
+}
+
+/// Greater for keys that are closer: the length of their common prefix, and the distance of the bytes behind it.
+fn nearness(one: &[u8], other: &[u8]) -> (usize, Reverse<u8>) {
+    let shared = shared_bytes(one, other);
+    (shared, Reverse(one.get(shared).zip(other.get(shared)).map_or(0, |(one, other)| one.abs_diff(*other))))
 }
 
 /// The length of the common prefix.

@@ -33,9 +33,9 @@ fn other_scripts_evict_none_that_was_loaded_or_is_in_use() {
     client.ask(&mut cluster, "SCRIPT LOAD return(-1)");
     client.ask(&mut cluster, "EVAL return(-2) 0");
     for number in 0..1_100 {
-        assert_eq!(client.ask(&mut cluster, &format!("EVAL return({number}) 0")), format!(":{number}\r\n"));
+        assert_eq!(client.answer(&mut cluster, &["EVAL", &format!("return({number})"), "0"]), format!(":{number}"));
         if number % 500 == 0 {
-            assert_eq!(client.ask(&mut cluster, &format!("EVALSHA {} 0", name("return(-2)"))), ":-2\r\n");
+            assert_eq!(client.answer(&mut cluster, &["EVALSHA", &name("return(-2)"), "0"]), ":-2");
         }
     }
     let exists = format!("SCRIPT EXISTS {} {} {}", name("return(-1)"), name("return(-2)"), name("return(0)"));

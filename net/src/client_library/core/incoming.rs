@@ -54,7 +54,7 @@ impl Core {
                 }
                 Ok(None) => return Ok(consumed),
                 Err(error) => {
-                    self.note_refusal(place, &error);
+                    self.note_refusal(place, &error, now_us);
                     return Err(error.to_string());
                 }
             }

@@ -91,14 +91,15 @@ impl Core {
     }
 
     /// Fails the requests that wait for the cluster if `error` shows that no node will accept this client.
-    pub(super) fn note_refusal(&mut self, place: u32, error: &ProtocolError) {
+    pub(super) fn note_refusal(&mut self, place: u32, error: &ProtocolError, now_us: u64) {
         if self.connections[place as usize].endpoint == NO_ENDPOINT
             && let Some(refusal) = error.lasting_refusal()
         {
             // A seed address may belong to another cluster by now, while the others are still right.
             let is_stranger = matches!(refusal, ClientError::Refused { code: RefusalCode::Cluster, .. });
             if is_stranger && self.bootstrap.next_endpoint < self.options.endpoints.len() {
-                return;
+                self.bootstrap.connection = None;
+                return self.look_again(now_us);
             }
             self.fail_unrouted(&refusal);
             self.refusal = Some(refusal);

@@ -165,7 +165,7 @@ impl ListWatch {
         group: u32,
         start: &[u8],
     ) -> Result<(Answer<(Vec<u8>, bool)>, OwnedSemaphorePermit), ClientError> {
-        let room = Arc::clone(&self.client.watch_links.room).acquire_many_owned(RANGE_BYTES_MAX as u32);
+        let room = Arc::clone(&self.client.watch_links.page_room).acquire_many_owned(RANGE_BYTES_MAX as u32);
         let room = timeout(self.client.request_timeout, room).await.ok().and_then(Result::ok);
         let room = room.ok_or(ClientError::Overloaded { what: "keys that its watches have not read" })?;
         let (start, end) = (start.to_vec(), prefix_end(&self.prefix));

@@ -118,7 +118,7 @@ impl Client {
     /// once, and [`Duration::MAX`] waits for good. Waiters get the lock in no particular order.
     ///
     /// While the lock is held, the key `name` has `value`. So an election is a lock whose value names the leader.
-    /// If the holder dies, or cancels this call at the wrong moment, the lock is free again after `ttl`.
+    /// If the holder dies, or this call is cancelled or loses its answer just as it wins, the lock is free again after `ttl`.
     /// It needs the rights to read, write and watch the keys that begin with `name`.
     ///
     /// # Errors
@@ -139,15 +139,21 @@ impl Client {
         let mut holder = Holder { client: self.clone(), name, token_key, value: value.into(), ttl, token: 0 };
         let mut changes = None;
         loop {
-            match holder.take().await {
+            let waited = match holder.take().await {
                 Ok(Ok(sent)) => return Ok(Some(holder.into_lock(sent))),
                 Ok(Err(_)) if Instant::now() >= deadline => return Ok(None),
                 Ok(Err(refused_at)) => match timeout_at(deadline, holder.freed(refused_at, &mut changes)).await {
-                    Ok(freed) => freed?,
+                    Ok(freed) => freed,
                     Err(_) => return Ok(None),
                 },
-                Err(error) if may_pass(&error) && Instant::now() < deadline => sleep(RETRY_PAUSE).await,
-                Err(error) => return Err(error),
+                Err(error) => Err(error),
+            };
+            match waited {
+                Err(error) if may_pass(&error) && Instant::now() < deadline => {
+                    changes = None;
+                    sleep(RETRY_PAUSE).await;
+                }
+                waited => waited?,
             }
         }
     }
@@ -175,7 +181,8 @@ impl Holder {
         // After a late answer, as in an election, little of the time may be left.
         if sent.elapsed() > self.ttl / 3 {
             sent = Instant::now();
-            if !self.renew().await? || sent.elapsed() > self.ttl / 2 {
+            if !matches!(self.renew().await, Ok(true)) || sent.elapsed() > self.ttl / 2 {
+                _ = self.release().await; // else the next attempt waits until the time is over
                 return Err(ClientError::DeadlineExceeded { outcome_unknown: true });
             }
         }

@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::panic::RefUnwindSafe;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -20,8 +21,8 @@ use crate::tls::Tls;
 use crate::wire::{RefusalCode, WatchEvent, WatchRequest};
 use ::tokio::runtime::Handle;
 use ::tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
-use ::tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use ::tokio::time::{Instant, sleep_until, timeout};
+use ::tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError};
+use ::tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::shard::ShardConnection;
 use super::stream::NodeStream;
@@ -36,8 +37,11 @@ const PROBED_GROUP: u32 = u32::MAX;
 /// The most commands that a link sends in one write.
 const COMMANDS_MAX: usize = 256;
 
-/// The memory for the unread events of all watches. A watch that has some of it gets more only while half is free.
+/// The memory for the unread events of all watches. A watch that has some of it gets more only while a quarter is free, and
+/// one that is behind only while half is.
 const ROOM_BYTES: usize = 64 << 20;
+/// The memory for the unread pages of all listings. It is apart, because a watch keeps its events while it waits for a page.
+const PAGES_BYTES: usize = 32 << 20;
 /// This much of a watch's unread events needs no room.
 pub(super) const FREE_BYTES: usize = 16 << 10;
 /// What an event takes beside its changes.
@@ -45,7 +49,8 @@ const EVENT_BYTES: usize = 256;
 /// A link waits this long for room, because the readers may just be busy. If that is in vain, it does not wait again for
 /// ten times as long.
 const ROOM_PATIENCE: Duration = Duration::from_millis(200);
-/// It does not wait for a watch with this many unread bytes.
+const ROOM_PAUSE: Duration = Duration::from_millis(2);
+/// A watch with this many unread bytes is behind. No link waits for it.
 const BEHIND_BYTES: usize = 2 << 20;
 
 /// What a watch hears of a link.
@@ -131,17 +136,29 @@ impl Drop for Subscription {
 #[derive(Debug)]
 pub(super) struct WatchLinks {
     links: Mutex<Vec<(Address, Destination, WeakUnboundedSender<LinkCommand>)>>,
-    pub(super) room: Arc<Semaphore>,
+    room: Arc<Semaphore>,
+    pub(super) page_room: Arc<Semaphore>,
     subscriptions: AtomicU64,
     /// That of the client, because a link may outlive the runtime of the watch that has opened it.
     runtime: Handle,
     tls: Tls,
 }
 
+// A client and its watches are unwind safe. With tokio's feature `parking_lot`, its semaphores do not say that they are.
+impl RefUnwindSafe for WatchLinks {}
+impl RefUnwindSafe for EventRoom {}
+
 impl WatchLinks {
     pub(super) fn new(tls: Tls) -> Self {
-        let room = Arc::new(Semaphore::new(ROOM_BYTES));
-        Self { links: Mutex::default(), room, subscriptions: AtomicU64::new(0), runtime: Handle::current(), tls }
+        let [room, page_room] = [ROOM_BYTES, PAGES_BYTES].map(|bytes| Arc::new(Semaphore::new(bytes)));
+        Self {
+            links: Mutex::default(),
+            room,
+            page_room,
+            subscriptions: AtomicU64::new(0),
+            runtime: Handle::current(),
+            tls,
+        }
     }
 
     /// Joins the link to a shard, and opens it if need be. Its events carry `link`.
@@ -276,31 +293,35 @@ impl LinkTask {
             }
         };
         let (link, Inbox { events, unread_bytes }) = (subscriber.link, subscriber.inbox.clone());
-        let unread = unread_bytes.load(Ordering::Relaxed);
-        let permit = if unread + bytes <= FREE_BYTES {
-            None
-        } else {
-            let Some(permit) = self.room_for(bytes, unread).await else { return self.dismiss(number, connection) };
-            Some(permit)
-        };
+        let Ok(permit) = self.room_for(bytes, &unread_bytes).await else { return self.dismiss(number, connection) };
         unread_bytes.fetch_add(bytes, Ordering::Relaxed);
         _ = events.send(LinkEvent::Received(link, event, EventRoom { bytes, unread_bytes, _permit: permit }));
     }
 
-    /// Takes room for an event of a watch that has `unread` bytes.
-    async fn room_for(&mut self, bytes: usize, unread: usize) -> Option<OwnedSemaphorePermit> {
-        let needed = (bytes + if unread > FREE_BYTES { ROOM_BYTES / 2 } else { 0 }) as u32;
-        let mut permit = Arc::clone(&self.room).try_acquire_many_owned(needed).ok();
-        if permit.is_none() && unread < BEHIND_BYTES && Instant::now() >= self.patient_from {
-            permit = timeout(ROOM_PATIENCE, Arc::clone(&self.room).acquire_many_owned(needed))
-                .await
-                .ok()
-                .and_then(Result::ok);
-            if permit.is_none() {
+    /// Takes room for an event, unless it needs none. While it waits, the watch may read and others may make room.
+    async fn room_for(
+        &mut self,
+        bytes: usize,
+        unread_bytes: &AtomicUsize,
+    ) -> Result<Option<OwnedSemaphorePermit>, TryAcquireError> {
+        let mut since = None;
+        loop {
+            let unread = unread_bytes.load(Ordering::Relaxed);
+            let spare_bytes = match unread {
+                _ if unread + bytes <= FREE_BYTES => return Ok(None),
+                BEHIND_BYTES.. => ROOM_BYTES / 2,
+                FREE_BYTES.. => ROOM_BYTES / 4,
+                _ => 0,
+            };
+            let permit = Arc::clone(&self.room).try_acquire_many_owned((bytes + spare_bytes) as u32);
+            if permit.is_ok() || unread >= BEHIND_BYTES || Instant::now() < self.patient_from {
+                return permit.map(|mut permit| permit.split(bytes));
+            }
+            sleep(ROOM_PAUSE).await;
+            if since.get_or_insert_with(Instant::now).elapsed() > ROOM_PATIENCE {
                 self.patient_from = Instant::now() + 10 * ROOM_PATIENCE;
             }
         }
-        permit?.split(bytes)
     }
 }
 

@@ -144,6 +144,8 @@ fn the_command_gets_the_token_and_its_exit_code_is_passed_on() {
     assert_eq!(code(&["lock", "job", "--", "sh", "-c", "exit 42"]), Some(42));
     assert_eq!(code(&["lock", "job", "--", "/no/such/program"]), Some(127));
     assert_eq!(code(&["lock", "a{", "--", "true"]), Some(2));
+    let hangs_up = ["lock", "job", "--endpoints", &endpoints, "--", "sh", "-c", "kill -HUP $PPID $$; sleep 0.2"];
+    assert!(Command::new("nohup").arg(binary()).args(hangs_up).output().unwrap().status.success());
 
     let (mut child, token) = holder(&endpoints, &["--value", "here"], "echo $RINGRAFT_LOCK_TOKEN; exec sleep 600");
     assert_eq!(text(&run(&["get", "job"])).trim(), "here");

@@ -175,14 +175,20 @@ async fn a_list_and_its_changes_have_no_gap_while_keys_are_written() {
 }
 
 #[tokio::test]
-async fn a_list_begins_again_when_changes_were_missed() {
+async fn a_list_begins_again_when_changes_were_missed_and_other_watches_miss_none() {
     let cluster = TestCluster::start(&shape(1));
     let client = Client::connect(&cluster.file().endpoints(), Options::default()).await.unwrap();
     let mut watch = client.list_and_watch("key", PATIENCE).await.unwrap();
     assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Reset);
     assert_eq!(watch.next().await.unwrap().unwrap(), ListWatchMessage::Complete);
+    // The first watch is not read meanwhile, which must not hold up the second.
+    let mut reader = client.list_and_watch("key", PATIENCE).await.unwrap();
+    while reader.next().await.unwrap().unwrap() != ListWatchMessage::Complete {}
     for round in 0..120 {
         client.put("key", vec![round; 1_000_000]).await.unwrap();
+        for _ in 0..2 * (round % 2) {
+            assert!(matches!(reader.next().await, Some(Ok(ListWatchMessage::Change(_)))));
+        }
     }
     let (mut resets, mut round) = (0, 0);
     while round < 119 {

@@ -83,6 +83,15 @@ impl Job {
     }
 }
 
+/// Whether this process ignores a signal.
+pub(super) fn is_ignored(signal: Signal) -> bool {
+    let status = fs::read("/proc/self/status").unwrap_or_default();
+    let mask = String::from_utf8_lossy(&status)
+        .lines()
+        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & (1 << (signal.as_raw() - 1)) != 0)
+}
+
 /// The parent in `/proc/PID/stat`: `PID (NAME) STATE PARENT ...`, where the name may have any bytes.
 fn parent_in(stat: &[u8]) -> Option<i32> {
     let rest = &stat[stat.iter().rposition(|byte| *byte == b')')? + 1..];

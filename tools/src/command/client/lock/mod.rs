@@ -33,7 +33,7 @@ The command gets the lock's name in RINGRAFT_LOCK_NAME, and its fencing token in
 that of every earlier holder. `put`, `cas` and `delete` with --lock and --token write only while it is the newest.
 
 If the lock is lost, the command and the processes that it has started get SIGTERM, and SIGKILL after a tenth of --ttl-ms. \
-SIGTERM, SIGINT and SIGHUP are passed on to them, and the lock is held until they have ended. If this process is killed, so \
+SIGTERM, SIGINT and SIGHUP are passed on to them, and the lock is held until they have ended; on a terminal, SIGINT is left to Ctrl-C, which reaches them all. If this process is killed, so \
 is the command, but not the processes that it has started.
 
 The exit code is that of the command, or 128 plus the signal that ended it. Else it is 4 if somebody else still has the lock \
@@ -97,7 +97,8 @@ async fn take(client: &Client, arguments: &RunLocked) -> Result<Option<Lock>> {
 
 async fn run_command(arguments: &RunLocked, lock: &Lock) -> Result<CommandOutcome> {
     let signal = Arc::new(AtomicUsize::new(0));
-    for (number, forwarded) in (1..).zip(FORWARDED) {
+    // What `nohup` or a shell has set to be ignored stays so, also for the command.
+    for (number, forwarded) in (1..).zip(FORWARDED).filter(|(_, signal)| !job::is_ignored(*signal)) {
         let handler = signal_hook::flag::register_usize(forwarded.as_raw(), Arc::clone(&signal), number);
         handler.context("cannot set up a signal handler")?;
     }

@@ -52,16 +52,17 @@ pub fn greet(endpoints: &[String], wanted: Option<[u8; 16]>, patience: Duration)
     let only = clusters.keys().next().copied().filter(|_| clusters.len() == 1);
     let meant = wanted.or(only);
     let own = meant.and_then(|meant| clusters.remove(&meant)).unwrap_or_default();
-    let others = clusters.iter().map(|(id, endpoints)| format!("{} to {}", endpoints.join(" and "), ClusterId(*id)));
+    let others =
+        clusters.iter().map(|(id, endpoints)| format!("cluster {} is at {}", ClusterId(*id), endpoints.join(", ")));
     let others = others.collect::<Vec<_>>().join("; ");
     let silent = endpoints.iter().filter(|endpoint| answers.iter().all(|(answered, _)| answered != *endpoint));
     let usable: Vec<String> = own.into_iter().map(str::to_owned).chain(silent.cloned()).collect();
     match meant.map(ClusterId) {
         _ if others.is_empty() => {}
         None => bail!(SeveralClusters(others)),
-        Some(meant) if usable.is_empty() => bail!("no endpoint belongs to cluster {meant}, but {others}"),
+        Some(meant) if usable.is_empty() => bail!("no endpoint belongs to cluster {meant}: {others}"),
         Some(meant) => {
-            eprintln!("ringraft: warning: endpoints are skipped that belong not to cluster {meant}, but {others}");
+            eprintln!("ringraft: warning: skipping endpoints that do not belong to cluster {meant}: {others}");
         }
     }
     _ = meant.map(|meant| CLUSTER.set(meant));

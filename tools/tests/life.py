@@ -33,7 +33,7 @@ id = {id}
 cluster_id = "{cluster}"
 data_dir = "/var/lib/ringraft/data"
 peers = "{peers}"
-groups = 2
+groups = 6
 replication_factor = 5
 open_network = "on"
 segment_bytes = "32MiB"
@@ -316,7 +316,7 @@ def wait_until_healthy(life, endpoints):
 
 def form(life, binary):
     """Three founders, by the steps that `cluster prepare` prints. The third machine gets its address late, as after a power cut."""
-    settings = "--groups 4 --replication-factor 5 --segment-bytes 32MiB --segment-pool 1"
+    settings = "--groups 6 --replication-factor 5 --segment-bytes 32MiB --segment-pool 1"
     printed = life.operator.run(documented(SEVERAL, "ringraft cluster prepare", {"--cores 32": "--cores 2"}) + f" -- {settings}")
     assert "with 2 shard(s) each" in printed, printed
     steps = [line.strip() for line in printed.splitlines() if line.startswith("  ")]

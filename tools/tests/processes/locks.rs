@@ -144,6 +144,11 @@ fn the_command_gets_the_token_and_its_exit_code_is_passed_on() {
     assert_eq!(code(&["lock", "job", "--", "sh", "-c", "exit 42"]), Some(42));
     assert_eq!(code(&["lock", "job", "--", "/no/such/program"]), Some(127));
     assert_eq!(code(&["lock", "a{", "--", "true"]), Some(2));
+    let deletes = ["lock", "job", "--", binary().to_str().unwrap(), "delete", "job", "--endpoints", &endpoints];
+    assert_eq!(code(&deletes), Some(6), "the loss shows only when the lock is given back");
+    run(&["put", "plain", "data"]);
+    let blocked = run(&["lock", "plain", "--wait-ms", "0", "--", "true"]);
+    assert!(String::from_utf8_lossy(&blocked.stderr).contains("no time to live"), "{blocked:?}");
     let hangs_up = ["lock", "job", "--endpoints", &endpoints, "--", "sh", "-c", "kill -HUP $PPID $$; sleep 0.2"];
     assert!(Command::new("nohup").arg(binary()).args(hangs_up).output().unwrap().status.success());
 

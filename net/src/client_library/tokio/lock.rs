@@ -142,10 +142,10 @@ impl Client {
             let waited = match holder.take().await {
                 Ok(Ok(sent)) => return Ok(Some(holder.into_lock(sent))),
                 Ok(Err(_)) if Instant::now() >= deadline => return Ok(None),
-                Ok(Err(refused_at)) => match timeout_at(deadline, holder.freed(refused_at, &mut changes)).await {
-                    Ok(freed) => freed,
-                    Err(_) => return Ok(None),
-                },
+                // A last attempt at the deadline tells a lock that is taken from a cluster that is down.
+                Ok(Err(refused_at)) => {
+                    timeout_at(deadline, holder.freed(refused_at, &mut changes)).await.unwrap_or(Ok(()))
+                }
                 Err(error) => Err(error),
             };
             match waited {

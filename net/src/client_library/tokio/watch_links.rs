@@ -8,7 +8,7 @@
 //! - Every subscription ends with exactly one [`LinkEvent::Closed`], after all its other events.
 //! - Unread events take at most [`ROOM_BYTES`], plus [`FREE_BYTES`] for each watch. A watch that gets no room loses its
 //!   subscription, and asks again when its reader has caught up. So a slow reader does not hold up the others.
-//! - A link to a node that has stopped answering ends after twice [`SILENCE`], even if its socket stays open.
+//! - A link to a node that has stopped answering ends after [`SILENCE`] and [`ANSWER_TIMEOUT`], even if its socket stays open.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -29,8 +29,9 @@ use super::stream::NodeStream;
 use crate::client_library::core::{Destination, WatchLinkId};
 use crate::client_library::{Address, ClientError, ConnectionError};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// After this time without an event, a link sends a probe. It waits as long for the answer.
+/// The time for a greeting, and for the answer to a request or a probe.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// After this time without an event, a link sends a probe.
 const SILENCE: Duration = Duration::from_secs(3);
 /// A probe is a watch of this group. No cluster has it, so every shard refuses it at once.
 const PROBED_GROUP: u32 = u32::MAX;
@@ -188,7 +189,7 @@ struct LinkTask {
     /// It has the prefix of a watch, because a node audits a prefix that the user may not read.
     probe: WatchRequest,
     probe_at: Instant,
-    /// The bytes that the connection had received when the last probe was sent.
+    /// The bytes that the connection had received when the last request or probe was sent.
     probed_at_bytes: Option<u64>,
     room: Arc<Semaphore>,
     /// It waits for no room before this time.
@@ -215,7 +216,7 @@ impl LinkTask {
             let stream = NodeStream::to(&address, &tls).await.map_err(|_| None)?;
             ShardConnection::greet(stream, to).await.map_err(refusal_in)
         };
-        let refusal = match timeout(CONNECT_TIMEOUT, connect).await {
+        let refusal = match timeout(ANSWER_TIMEOUT, connect).await {
             Ok(Ok((mut connection, _))) => {
                 while self.relay(&mut connection).await.is_some() {}
                 None
@@ -247,13 +248,21 @@ impl LinkTask {
                 self.probe_at = Instant::now() + SILENCE;
             }
             () = sleep_until(self.probe_at) => {
-                let received = connection.received_bytes();
-                (self.probed_at_bytes.replace(received) != Some(received)).then_some(())?;
+                self.expect_answer(connection).then_some(())?;
                 connection.conversation().watch_as(0, &self.probe);
-                self.probe_at = Instant::now() + SILENCE;
             }
         }
         timeout(2 * SILENCE, connection.send()).await.ok()?.ok()
+    }
+
+    /// Starts to wait for an answer. Returns `false` if nothing has come since the last such wait began.
+    fn expect_answer(&mut self, connection: &ShardConnection) -> bool {
+        let received = Some(connection.received_bytes());
+        let has_answered = std::mem::replace(&mut self.probed_at_bytes, received) != received;
+        if has_answered {
+            self.probe_at = Instant::now() + ANSWER_TIMEOUT;
+        }
+        has_answered
     }
 
     /// Returns `None` when the correlations are used up.
@@ -267,6 +276,7 @@ impl LinkTask {
                 self.routes.insert(self.correlation, number);
                 connection.conversation().watch_as(self.correlation, &request);
                 self.probe.prefix = request.prefix;
+                self.expect_answer(connection);
             }
             LinkCommand::Leave(number) => self.dismiss(number, connection),
         }

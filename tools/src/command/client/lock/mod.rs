@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::{Args, value_parser};
+use ringraft_client::Value;
 use ringraft_client::tokio::{Client, Lock, token_key};
 use rustix::process::Signal;
 use serde_json::json;
@@ -31,6 +32,8 @@ Examples:
 
 The command gets the lock's name in RINGRAFT_LOCK_NAME, and its fencing token in RINGRAFT_LOCK_TOKEN. The token is higher than \
 that of every earlier holder. `put`, `cas` and `delete` with --lock and --token write only while it is the newest.
+
+The lock is given back when the command ends, so the command must wait for its own background processes.
 
 If the lock is lost, the command and the processes that it has started get SIGTERM, and SIGKILL after a tenth of --ttl-ms. \
 SIGTERM, SIGINT and SIGHUP are passed on to them, and the lock is held until they have ended; on a terminal, SIGINT is left to Ctrl-C, which reaches them all. If this process is killed, so \
@@ -53,7 +56,8 @@ pub(crate) struct RunLocked {
     target: ClusterArgs,
     /// The key of the lock.
     name: String,
-    /// The lock ends this many milliseconds after its last renewal. Keep it well above the time of an election.
+    /// The lock ends this many milliseconds after its last renewal, from 500 to a day. Keep it well above the time of an
+    /// election.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = value_parser!(u64).range(500..=86_400_000))]
     ttl_ms: u64,
     /// Give up if somebody else has the lock for this many milliseconds [default: wait for good].
@@ -79,8 +83,15 @@ pub(crate) fn run(arguments: &RunLocked) -> Result<CommandOutcome> {
             println!("{}", json!({ "lock": name, "token": lock.token() }));
         }
         let outcome = run_command(arguments, &lock).await;
-        if let Err(error) = lock.release().await {
-            eprintln!("ringraft: warning: the lock {name:?} may be taken until its time is over: {error}");
+        match lock.release().await {
+            Ok(false) if outcome.as_ref().is_ok_and(|outcome| *outcome != LOCK_LOST) => {
+                eprintln!("ringraft: the lock {name:?} was lost before the command ended");
+                return Ok(LOCK_LOST);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}")
+            }
         }
         outcome
     })
@@ -90,6 +101,13 @@ async fn take(client: &Client, arguments: &RunLocked) -> Result<Option<Lock>> {
     let own = || format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), std::process::id());
     let (value, ttl) = (arguments.value.clone().unwrap_or_else(own), Duration::from_millis(arguments.ttl_ms));
     let patience = arguments.wait_ms.map_or(Duration::MAX, Duration::from_millis);
+    let ttl_of_key = client.command(&[b"PTTL", arguments.name.as_bytes()]).await;
+    if ttl_of_key.is_ok_and(|answer| answer.value == Value::Integer(-1)) {
+        eprintln!(
+            "ringraft: warning: the key {:?} exists and has no time to live, so the lock is free only when it is deleted",
+            arguments.name
+        );
+    }
     let lock = client.explained(client.lock(arguments.name.clone(), value, ttl, patience).await).await;
     // The command has not run, whatever became of the request.
     lock.map_err(|error| anyhow::anyhow!("cannot take the lock {:?}: {error}", arguments.name))

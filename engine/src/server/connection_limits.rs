@@ -86,7 +86,8 @@ impl ConnectionsByAddress {
     }
 }
 
-/// Gap between TLS handshakes from one address. Each handshake blocks the shard for 0.3 ms.
+/// Gap between TLS handshakes from one address. Each handshake blocks the shard, for up to about 2 ms if the
+/// client wants P-384 for the key exchange.
 const HANDSHAKE_GAP_US: u64 = 1_000;
 /// Burst of handshakes allowed without a gap, because all clients of a machine may connect at once.
 const HANDSHAKES_AT_ONCE: u64 = 256;

@@ -274,6 +274,7 @@ impl<D: Disk> Shard<D> {
             self.health.tell_all(&self.fitness, &mut port!(self));
             starved::tell_changes(&mut self.told_sizes, &mut port!(self));
             self.stragglers.look(&mut port!(self));
+            watches::check_progress(self.stalled, &mut port!(self));
             self.groups.iter().for_each(|group| group.repeat_log_time(&mut self.io.peers, self.io.now_us));
         }
         self.fitness.ask_peers(self.repair.has_log(), &mut port!(self));

@@ -44,6 +44,22 @@ pub(super) fn watch<D: Disk>(requester: Requester, request: &WatchRequest, shard
     }
 }
 
+/// Once a second: sends away the watches of replicas that hear their leader but get no further, as with a stalled or full disk.
+pub(super) fn check_progress<D: Disk>(is_stalled: bool, shard: &mut ShardPort<'_, D>) {
+    let stuck = shard.groups.iter().filter(|group| {
+        let applied = group.state.last_applied();
+        let is_behind = shard.io.peers.health.newest_state(group.id()).is_some_and(|newest| newest.applied > applied);
+        group.watches.check_progress(applied, is_behind, is_stalled)
+    });
+    for id in stuck.map(|group| group.id()).collect::<Vec<_>>() {
+        if let Some(group) = shard.groups.get_mut(id) {
+            group
+                .watches
+                .end_all("this replica does not get the changes of its group; ask another node", &mut shard.io.clients);
+        }
+    }
+}
+
 /// Ends a watch, if there is one.
 pub(super) fn unwatch<D: Disk>(requester: Requester, shard: &mut ShardPort<'_, D>) {
     let group = shard.groups.iter().find(|group| group.watches.contains(requester)).map(|group| group.id());

@@ -6,7 +6,7 @@
 //!   waits in its feed ── a change of its keys ──▶ ready ── a turn ──▶ Changes
 //!                                                   ├── the connection is full ──▶ blocked ── a tick ──▶ ready
 //!                                                   └── the feeds are full, and it lags most ──▶ Ended: TooSlow
-//!   no contact with a leader, a snapshot replaces the state, or the replica goes away ──▶ Ended: Unavailable
+//!   no contact with a leader or no progress, a snapshot replaces the state, or the replica goes away ──▶ Ended: Unavailable
 //! ```
 //! Invariants:
 //! - A watch gets every committed change from its start on, in order and once, until it is told that it has ended.
@@ -16,6 +16,7 @@
 
 mod feeds;
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ringraft_net::wire::{WatchEnd, WatchEventRef, WatchRequest};
@@ -71,6 +72,10 @@ pub(crate) struct Watches {
     burst_bytes: u64,
     /// The bytes that the feeds may hold beyond bursts.
     feed_bytes_max: u64,
+    /// The applied index at the last check, if another replica was ahead then.
+    behind_at: Cell<Option<Index>>,
+    /// At the last check the replica could not follow its group. Both are cells, so that the check wakes no idle replica.
+    is_stuck: Cell<bool>,
 }
 
 fn id_of(requester: Requester) -> WatchId {
@@ -133,7 +138,8 @@ impl Watches {
             }
         }
         self.take_news(&mut state.machine, clients);
-        let (group, next, serves) = (self.group, self.seen + 1, state.is_serving() && is_current);
+        let (group, next, serves) =
+            (self.group, self.seen + 1, state.is_serving() && is_current && !self.is_stuck.get());
         let Some(recent) = state.machine.recent().filter(|_| serves) else {
             let message = "this replica cannot tell how current it is; ask another node, or try again";
             return end_watch(requester, group, WatchEnd::Unavailable, 0, message, clients);
@@ -282,6 +288,14 @@ impl Watches {
             self.end_all("this replica has no contact with a leader, or cannot follow it; ask another node", clients);
         }
         self.ready.extend(std::mem::take(&mut self.blocked));
+    }
+
+    /// Once a second. Returns whether watches must end, because the replica is stalled, or is behind and has applied nothing
+    /// since the last check.
+    pub(crate) fn check_progress(&self, applied: Index, is_behind: bool, is_stalled: bool) -> bool {
+        let was_behind_at = self.behind_at.replace(is_behind.then_some(applied));
+        self.is_stuck.set(is_stalled || (is_behind && was_behind_at == Some(applied)));
+        self.is_stuck.get() && !self.watchers.is_empty()
     }
 
     /// Whether the user of a watch has lost the right to it.

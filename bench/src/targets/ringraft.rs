@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use ringraft_client::{Action, Address, ClientError, ConnectionId, Core, Options, Results, Submission};
 use ringraft_net::limits::RANGE_KEYS_MAX;
-use ringraft_net::tls::Tls;
+use ringraft_net::tls::{Mode, Tls};
 use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef, items};
 
 use super::socket::{BufferedSocket, Poller, in_turn, resolve};
@@ -27,6 +27,8 @@ use crate::workload::{Operation, OperationKind};
 
 /// Timeout for discovering the cluster at startup.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// What a TLS handshake may take a generator that is short of CPU.
+const HANDSHAKE: Duration = Duration::from_millis(50);
 /// Maximum interval between checks of the cores' timers.
 const TICK: Duration = Duration::from_millis(5);
 const IN_FLIGHT_MAX: usize = 16_384;
@@ -110,6 +112,8 @@ impl RingraftTarget {
     ) -> Result<Self, TargetError> {
         let addresses = endpoints.iter().map(|endpoint| resolve(endpoint)).collect::<Result<Vec<_>, _>>()?;
         let mut clients = Vec::with_capacity(connections);
+        // One thread works on all handshakes at once, so each lasts as long as all of them.
+        let handshakes = if tls.mode() == Mode::Off { Duration::ZERO } else { HANDSHAKE * connections as u32 };
         for number in 0..connections {
             let mut endpoints = addresses.clone();
             endpoints.rotate_left(number % addresses.len().max(1));
@@ -118,6 +122,7 @@ impl RingraftTarget {
                 connections: 1,
                 in_flight_max: IN_FLIGHT_MAX,
                 request_timeout: timeout.max(Duration::from_millis(1)),
+                connect_timeout: Options::default().connect_timeout + handshakes,
                 seed: u64::from(std::process::id()) << 16 | number as u64,
                 ..Options::default()
             };
@@ -127,12 +132,12 @@ impl RingraftTarget {
         }
         let (poller, ready, touched, refused) = (Poller::new()?, Vec::new(), Vec::new(), Vec::new());
         let mut target = Self { clock, poller, ready, clients, touched, due_us: 0, consistency, refused };
-        target.find_cluster().map_err(|reason| failed(&addresses, &reason))?;
+        target.find_cluster(START_TIMEOUT + handshakes).map_err(|reason| failed(&addresses, &reason))?;
         Ok(target)
     }
 
-    fn find_cluster(&mut self) -> Result<(), String> {
-        let deadline = Instant::now() + START_TIMEOUT;
+    fn find_cluster(&mut self, patience: Duration) -> Result<(), String> {
+        let deadline = Instant::now() + patience;
         let now_us = self.clock.now() / 1_000;
         for client in &mut self.clients {
             client.core.start(now_us);
@@ -141,7 +146,7 @@ impl RingraftTarget {
         while let Some(waiting) = self.clients.iter().find(|client| !client.core.is_ready()) {
             if Instant::now() > deadline {
                 let problem = waiting.core.problem().unwrap_or("no node answered");
-                return Err(format!("no node told the cluster's topology within {START_TIMEOUT:?}: {problem}"));
+                return Err(format!("no node told the cluster's topology within {patience:?}: {problem}"));
             }
             self.poll(TICK, &mut none).map_err(|error| error.to_string())?;
         }

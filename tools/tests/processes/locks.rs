@@ -21,15 +21,15 @@ fn start() -> TestCluster {
 
 async fn connect(cluster: &TestCluster) -> Client {
     let options = Options { request_timeout: START_PATIENCE, ..Options::default() };
-    Client::connect(&cluster.file().endpoints(), options).await.unwrap()
+    Client::connect(&cluster.file().endpoints(), options).await.expect("a client")
 }
 
 async fn take(client: &Client, ttl: Duration) -> Lock {
-    client.lock("job", "me", ttl, START_PATIENCE).await.unwrap().expect("the lock")
+    client.lock("job", "me", ttl, START_PATIENCE).await.expect("an answer").expect("the lock")
 }
 
 async fn writes(client: &Client, check: (&[u8], u64)) -> bool {
-    client.commands(&[check], &[&[b"INCR", b"{job}count"]]).await.unwrap().value.is_some()
+    client.commands(&[check], &[&[b"INCR", b"{job}count"]]).await.expect("an answer").value.is_some()
 }
 
 #[tokio::test]
@@ -118,14 +118,14 @@ async fn a_write_sets_keeps_or_drops_a_time_to_live() {
 fn holder(endpoints: &str, flags: &[&str], script: &str) -> (Child, String) {
     let mut command = Command::new(binary());
     command.args(["lock", "job", "--endpoints", endpoints]).args(flags).args(["--", "sh", "-c", script]);
-    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("the binary runs");
     let mut line = String::new();
-    BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
+    BufReader::new(child.stdout.take().expect("a pipe")).read_line(&mut line).expect("a line");
     (child, line.trim().to_owned())
 }
 
 fn exit_code(child: &mut Child) -> Option<i32> {
-    eventually(START_PATIENCE, || child.try_wait().unwrap()).expect("it ends").code()
+    eventually(START_PATIENCE, || child.try_wait().expect("a child")).expect("it ends").code()
 }
 
 #[track_caller]

@@ -90,7 +90,7 @@ pub(crate) fn run(arguments: &RunLocked) -> Result<CommandOutcome> {
             }
             Ok(_) => {}
             Err(error) => {
-                eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}")
+                eprintln!("ringraft: warning: cannot give the lock {name:?} back, so it will expire: {error}");
             }
         }
         outcome

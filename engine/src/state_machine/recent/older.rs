@@ -10,13 +10,14 @@
 //! range's `lost` is at least its index. Which keys share a range decides only how much is kept.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use ringraft_net::wire::items::{self, index_of_version};
 use ringraft_raft::Index;
 
 use super::super::RESERVED;
 
-/// Beyond this many ranges, the two with the most similar keys become one.
+/// Beyond this many ranges, two of the most crowded prefix become one.
 const RANGES_MAX: usize = 32;
 /// Only this much of a key tells its range.
 const KEY_BYTES_MAX: usize = 128;
@@ -49,6 +50,8 @@ struct KeyRange {
     lost: Index,
     /// The entry of the latest change.
     newest: Index,
+    /// How many changes it took.
+    taken: u64,
     kept: Vec<u8>,
     /// The number of each kept change. It gives the order of changes in different ranges.
     numbers: Vec<u64>,
@@ -75,6 +78,7 @@ impl KeyRange {
         self.last = std::mem::take(&mut next.last);
         self.lost = self.lost.max(next.lost);
         self.newest = self.newest.max(next.newest);
+        self.taken += next.taken;
         if self.kept.len() + next.kept.len() <= bytes_max {
             self.kept.append(&mut next.kept);
             self.numbers.append(&mut next.numbers);
@@ -113,9 +117,10 @@ impl Older {
                 range.lost = change.index;
             }
             range.newest = change.index;
+            range.taken += 1;
             self.absorbed += 1;
             if self.ranges.len() > RANGES_MAX {
-                self.join_most_similar();
+                self.join_in_crowd();
             }
         }
         // Busy ranges whose prefixes differ only in their last byte become one. Under a usual load the search is then
@@ -149,12 +154,31 @@ impl Older {
         at
     }
 
-    fn join_most_similar(&mut self) {
-        let shared = |at: &usize| {
+    /// The places of the ranges of the most crowded prefix. From the empty prefix on, it follows the longer prefix that has
+    /// the most ranges, while that has several. So a prefix with few ranges keeps them, however many another one needs.
+    fn crowd(&self) -> Range<usize> {
+        let mut crowd = 0..self.ranges.len();
+        loop {
+            let (ranges, mut end) = (&self.ranges[crowd.clone()], crowd.start);
+            let depth = shared_bytes(&ranges[0].first, &ranges[ranges.len() - 1].last);
+            let parts = ranges.chunk_by(|one, next| shared_bytes(&one.first, &next.last) > depth).map(|part| {
+                end += part.len();
+                end - part.len()..end
+            });
+            match parts.max_by_key(Range::len) {
+                Some(part) if part.len() > 1 => crowd = part,
+                _ => return crowd,
+            }
+        }
+    }
+
+    /// Joins the two busiest neighbours in the crowd; among equals, the nearest.
+    fn join_in_crowd(&mut self) {
+        let fitness = |at: &usize| {
             let (one, next) = (&self.ranges[*at - 1], &self.ranges[*at]);
-            (shared_bytes(&one.first, &next.last), nearness(&one.last, &next.first))
+            (one.taken.min(next.taken), nearness(&one.last, &next.first))
         };
-        if let Some(at) = (1..self.ranges.len()).max_by_key(shared) {
+        if let Some(at) = self.crowd().skip(1).max_by_key(fitness) {
             let mut next = self.ranges.remove(at);
             self.ranges[at - 1].join(&mut next, self.range_bytes_max);
         }

@@ -112,6 +112,7 @@ impl HandshakeError {
 pub struct Acceptor<'a> {
     identity: &'a Identity,
     proven: Option<&'a Proven>,
+    shared: &'a [(String, String)],
 }
 
 /// A dialer that passed the handshake.
@@ -129,13 +130,20 @@ impl<'a> Acceptor<'a> {
     /// For one new connection.
     #[must_use]
     pub fn new(identity: &'a Identity) -> Self {
-        Self { identity, proven: None }
+        Self { identity, proven: None, shared: &[] }
     }
 
     /// Sets the dialer's authenticated identity. The dialer may then only claim to be the node in its certificate.
     #[must_use]
     pub fn proven(self, proven: Option<&'a Proven>) -> Self {
         Self { proven, ..self }
+    }
+
+    /// Sets the values behind the configuration digest, which a dialer with another digest is told.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sharing(self, shared: &'a [(String, String)]) -> Self {
+        Self { shared, ..self }
     }
 
     /// Processes all bytes received so far; `Ok(None)` means that more are needed. Writes the response to `out`. On
@@ -157,10 +165,13 @@ impl<'a> Acceptor<'a> {
                 Ok(Some(accepted))
             }
             Err(error) => {
-                let refused = match &error {
+                let mut refused = match &error {
                     HandshakeError::Mismatch(refused) | HandshakeError::WantsOther { refused, .. } => refused.clone(),
                     other => Refused { code: RefusalCode::NotHello, message: other.to_string() },
                 };
+                if refused.code == RefusalCode::Config {
+                    crate::shared_settings::append(&mut refused.message, self.shared);
+                }
                 refused.append_frame(out);
                 Err(error)
             }

@@ -38,6 +38,7 @@ pub mod pending;
 pub mod redis;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
+mod shared_settings;
 pub mod slots;
 pub mod socket;
 pub mod text;

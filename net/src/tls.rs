@@ -35,6 +35,7 @@ pub use self::{
 
 mod chain;
 mod keys;
+pub(crate) mod lineage;
 mod names;
 mod pem;
 mod session;
@@ -180,6 +181,13 @@ impl Tls {
             own.token.iter().for_each(|token| token.append_frame(&mut first));
             (own.client.into(), name_of(own.cluster, None), first)
         })
+    }
+
+    /// Like [`proven`], but a user of a cluster that this one has succeeded is a user of this one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn proven(&self, connection: &ServerConnection) -> Option<Proven> {
+        Some(self.keys()?.lineage.adopt(&proven(connection)?))
     }
 
     /// A tokio acceptor for HTTP connections that begin with [`FIRST_BYTE`]; `None` if TLS is off.

@@ -37,6 +37,9 @@ pub const USER_DAYS: u32 = 365;
 #[derive(Debug, Serialize, Deserialize)]
 struct AuthorityFile {
     cluster_id: String,
+    /// The clusters that it signed for before a restore, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    former_cluster_ids: Vec<String>,
 }
 
 /// `node-3.json`: a file for `--credentials`, plus the default hosts for a renewed certificate.
@@ -51,6 +54,7 @@ struct NodeFile {
 pub struct Authority {
     folder: PathBuf,
     cluster_id: String,
+    former_cluster_ids: Vec<String>,
     issuer: Issuer<'static, KeyPair>,
     renews: bool,
 }
@@ -61,20 +65,42 @@ impl Authority {
     /// # Errors
     /// When the folder already has one, the id is invalid, or the files cannot be written.
     pub fn create(folder: &Path, cluster_id: &str) -> Result<Self> {
-        cluster(cluster_id)?;
+        let key = new_key()?.serialize_pem();
+        let issuer = CertifiedIssuer::self_signed(parameters_of_authority(cluster_id), KeyPair::from_pem(&key)?)?;
+        let file = AuthorityFile { cluster_id: cluster_id.to_owned(), former_cluster_ids: Vec::new() };
+        Self::store(folder, &key, &issuer.pem(), &file)
+    }
+
+    /// Copies this authority to a folder, for a cluster that is restored from a backup of the present one. The nodes
+    /// that the copy signs serve the present cluster's users, and refuse its nodes.
+    ///
+    /// # Errors
+    /// See [`Authority::create`].
+    #[doc(hidden)]
+    pub fn succeeded_by(&self, folder: &Path, cluster_id: &str) -> Result<Self> {
+        let path = self.folder.join("authority.pem");
+        let certificate =
+            text::read(&path, text::FILE_BYTES_MAX).with_context(|| format!("cannot read {}", path.display()))?;
+        let former_cluster_ids = self.cluster_ids().map(str::to_owned).collect();
+        let file = AuthorityFile { cluster_id: cluster_id.to_owned(), former_cluster_ids };
+        Self::store(folder, &self.issuer.key().serialize_pem(), &certificate, &file)
+    }
+
+    /// The clusters that it has signed for, the present one last.
+    #[doc(hidden)]
+    pub fn cluster_ids(&self) -> impl Iterator<Item = &str> {
+        self.former_cluster_ids.iter().chain([&self.cluster_id]).map(String::as_str)
+    }
+
+    fn store(folder: &Path, key: &str, certificate: &str, file: &AuthorityFile) -> Result<Self> {
+        cluster(&file.cluster_id)?;
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         let is_taken =
             ["authority.key", "authority.pem", "authority.json"].iter().any(|name| folder.join(name).exists());
         ensure!(!is_taken, "there is an authority in {} already: choose another folder", folder.display());
-        let key = new_key()?;
-        let issuer = CertifiedIssuer::self_signed(
-            parameters_of_authority(cluster_id),
-            KeyPair::from_pem(&key.serialize_pem())?,
-        )?;
-        write(&folder.join("authority.key"), &key.serialize_pem(), false)?;
-        write(&folder.join("authority.pem"), &issuer.pem(), false)?;
-        let file = AuthorityFile { cluster_id: cluster_id.to_owned() };
-        write(&folder.join("authority.json"), &serde_json::to_string_pretty(&file)?, false)?;
+        write(&folder.join("authority.key"), key, false)?;
+        write(&folder.join("authority.pem"), certificate, false)?;
+        write(&folder.join("authority.json"), &serde_json::to_string_pretty(file)?, false)?;
         Self::open(folder)
     }
 
@@ -91,11 +117,12 @@ impl Authority {
                 path.display()
             )
         })?;
-        let AuthorityFile { cluster_id } = serde_json::from_str(&text).context("authority.json is damaged")?;
+        let AuthorityFile { cluster_id, former_cluster_ids } =
+            serde_json::from_str(&text).context("authority.json is damaged")?;
         let key =
             KeyPair::try_from(&tls::read_key(&folder.join("authority.key"))?).context("authority.key is damaged")?;
-        let issuer = Issuer::new(parameters_of_authority(&cluster_id), key);
-        Ok(Self { folder: folder.to_owned(), cluster_id, issuer, renews: false })
+        let issuer = Issuer::new(parameters_of_authority(former_cluster_ids.first().unwrap_or(&cluster_id)), key);
+        Ok(Self { folder: folder.to_owned(), cluster_id, former_cluster_ids, issuer, renews: false })
     }
 
     /// Sets whether existing certificates may be replaced.
@@ -123,7 +150,10 @@ impl Authority {
         } else {
             hosts.to_vec()
         };
-        let names = [tls::name(cluster, Some(id)), tls::name(cluster, None)];
+        let mut names = vec![tls::name(cluster, Some(id)), tls::name(cluster, None)];
+        for former in &self.former_cluster_ids {
+            names.extend(ringraft_net::internal::successor_names(cluster, self::cluster(former)?));
+        }
         let path = self.sign(&format!("node-{id}"), names.into_iter().chain(hosts.iter().cloned()).collect(), days)?;
         let credentials = self.credentials(&format!("node-{id}"));
         write(&file, &serde_json::to_string_pretty(&NodeFile { credentials, hosts })?, self.renews)?;
@@ -187,7 +217,7 @@ fn new_key() -> Result<KeyPair> {
     Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
 }
 
-/// These must stay the same for a cluster: signing rebuilds them instead of reading the authority's certificate.
+/// These must stay the same for a cluster and its successors: signing rebuilds them instead of reading the authority's certificate.
 fn parameters_of_authority(cluster_id: &str) -> CertificateParams {
     let mut parameters = CertificateParams::default();
     parameters.distinguished_name = DistinguishedName::new();

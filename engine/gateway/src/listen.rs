@@ -25,7 +25,7 @@ use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use ringraft_net::socket::{self, SocketOptions};
-use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained, proven};
+use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained};
 use rustix::net::{RecvFlags, recv};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -178,7 +178,7 @@ impl Acceptor {
                         connection(stream, client, is_http2, admission, &settings).await
                     }
                     Ok(Ok(Begun::Secured(stream, is_http2))) => {
-                        let client = match proven(stream.get_ref().1) {
+                        let client = match tls.proven(stream.get_ref().1) {
                             Some(proven) => {
                                 ClientIdentity::Named(ClientNames { proven, from: Some(from), unverified: None })
                             }

@@ -228,7 +228,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             return self.refuse(connection, &ConnectionRefusal::UnknownProtocol, answer);
         }
         let identity = board.with(|board| self.identity(board));
-        let acceptor = Acceptor::new(&identity).proven(connection.proven());
+        let acceptor = Acceptor::new(&identity).proven(connection.proven()).sharing(self.shard.shared_settings());
         let seen = acceptor.receive(received.filled(), || self.shard.client_topology(), answer);
         let accepted = match seen {
             Ok(None) => return Greeting::Read,

@@ -343,7 +343,8 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             _ => {}
         }
         if is_news {
-            self.tell(Notice::NotLinked { node: id.node, reason: why.reason });
+            let reason = ringraft_net::internal::with_differences(why.reason, self.shard.shared_settings());
+            self.tell(Notice::NotLinked { node: id.node, reason });
         }
     }
 

@@ -157,6 +157,11 @@ impl<D: Disk> Shard<D> {
         }
     }
 
+    /// The settings that all nodes must share.
+    pub(crate) fn shared_settings(&self) -> &[(String, String)] {
+        &self.settings.shared
+    }
+
     fn cluster_id(&self) -> String {
         let shared = self.settings.shared.iter().find(|(key, _)| key == "cluster_id");
         shared.map(|(_, id)| id.clone()).unwrap_or_default()

@@ -33,6 +33,7 @@ use rustls::{
 
 use super::{
     chain::{ChainValidity, examine},
+    lineage::Lineage,
     names::{Proven, name_of},
     pem,
     token::Token,
@@ -143,6 +144,7 @@ pub struct Keys {
     /// The server configuration for HTTP, which negotiates the version with ALPN.
     pub(super) http: Arc<ServerConfig>,
     pub(super) dialing: Dialing,
+    pub(super) lineage: Arc<Lineage>,
     /// Whether clients may present a token instead of a certificate.
     takes_tokens: Arc<AtomicBool>,
     own: CertificateDer<'static>,
@@ -182,13 +184,15 @@ impl Keys {
         let takes_tokens = Arc::<AtomicBool>::default();
         let wrong = |error: String| unusable(&error);
         let client = dialing(cluster, &authorities, Some((&chain, &key))).map_err(wrong)?;
-        let server = accepting(cluster, &authorities, &chain, &key, &takes_tokens).map_err(wrong)?;
+        let lineage = Arc::new(Lineage::of(cluster, &Proven::of(&own)));
+        let admitted = Admitted { takes_tokens: Arc::clone(&takes_tokens), lineage: Arc::clone(&lineage) };
+        let server = accepting(cluster, &authorities, &chain, &key, admitted).map_err(wrong)?;
         let mut http = server.clone();
         http.alpn_protocols = HTTP_PROTOCOLS.map(Vec::from).to_vec();
         let (server, http) = (Arc::new(server), Arc::new(http));
         let dialing = Dialing { cluster, client: Arc::new(client), token: None, left_out: left_out.into() };
         known.extend(chain);
-        Ok(Self { server, http, dialing, takes_tokens, own, read: known, examined })
+        Ok(Self { server, http, dialing, lineage, takes_tokens, own, read: known, examined })
     }
 
     /// See [`Dialing::left_out`].
@@ -324,8 +328,7 @@ type Own<'a> = (&'a [CertificateDer<'static>], &'a PrivateKeyDer<'static>);
 fn dialing(cluster: [u8; 16], authorities: &Arc<RootCertStore>, own: Option<Own<'_>>) -> Result<ClientConfig, String> {
     let text = |error: &dyn fmt::Display| error.to_string();
     let nodes = WebPkiServerVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
-    let nodes =
-        GracePeriodVerifier { cluster, strict: nodes.map_err(|error| text(&error))?, takes_tokens: Arc::default() };
+    let nodes = GracePeriodVerifier { cluster, strict: nodes.map_err(|error| text(&error))?, admitted: () };
     let client = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13]);
     let client = client.map_err(|error| text(&error))?.dangerous().with_custom_certificate_verifier(Arc::new(nodes));
     let mut client = match own {
@@ -349,12 +352,11 @@ fn accepting(
     authorities: &Arc<RootCertStore>,
     chain: &[CertificateDer<'static>],
     key: &PrivateKeyDer<'static>,
-    takes_tokens: &Arc<AtomicBool>,
+    admitted: Admitted,
 ) -> Result<ServerConfig, String> {
     let text = |error: &dyn fmt::Display| error.to_string();
     let clients = WebPkiClientVerifier::builder_with_provider(Arc::clone(authorities), provider()).build();
-    let takes_tokens = Arc::clone(takes_tokens);
-    let clients = GracePeriodVerifier { cluster, strict: clients.map_err(|error| text(&error))?, takes_tokens };
+    let clients = GracePeriodVerifier { cluster, strict: clients.map_err(|error| text(&error))?, admitted };
     let server = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13]);
     let server = server.map_err(|error| text(&error))?.with_client_cert_verifier(Arc::new(clients));
     let mut server = server.with_single_cert(chain.to_vec(), key.clone_key()).map_err(|error| text(&error))?;
@@ -365,11 +367,18 @@ fn accepting(
 
 /// A verifier that checks a recently expired certificate again as of its expiry time.
 #[derive(Debug)]
-struct GracePeriodVerifier<V: ?Sized> {
+struct GracePeriodVerifier<V: ?Sized, A = ()> {
     cluster: [u8; 16],
     strict: Arc<V>,
-    /// Whether clients may present a token instead of a certificate. Unused when verifying a server.
+    admitted: A,
+}
+
+/// Which clients a node admits.
+#[derive(Debug)]
+struct Admitted {
+    /// Whether clients may present a token instead of a certificate.
     takes_tokens: Arc<AtomicBool>,
+    lineage: Arc<Lineage>,
 }
 
 /// Verifies as of `now`, or as of the expiry time if that is within the grace period.
@@ -429,9 +438,9 @@ impl ServerCertVerifier for GracePeriodVerifier<WebPkiServerVerifier> {
     }
 }
 
-impl ClientCertVerifier for GracePeriodVerifier<dyn ClientCertVerifier> {
+impl ClientCertVerifier for GracePeriodVerifier<dyn ClientCertVerifier, Admitted> {
     fn client_auth_mandatory(&self) -> bool {
-        !self.takes_tokens.load(Ordering::Relaxed)
+        !self.admitted.takes_tokens.load(Ordering::Relaxed)
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
@@ -445,6 +454,9 @@ impl ClientCertVerifier for GracePeriodVerifier<dyn ClientCertVerifier> {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         check_length(between)?;
+        if self.admitted.lineage.is_former_node(&Proven::of(certificate)) {
+            return Err(CertificateError::NotValidForName.into());
+        }
         let verify = |at| self.strict.verify_client_cert(certificate, between, at);
         if is_named(certificate, &name_of(self.cluster, None)) { in_grace(now, verify) } else { verify(now) }
     }

@@ -13,6 +13,7 @@ use rustls::{
 
 use super::{
     keys::{Dialing, Keys},
+    lineage::Lineage,
     names::{Proven, name_of},
 };
 use crate::buffer::ReceiveBuffer;
@@ -20,9 +21,9 @@ use crate::buffer::ReceiveBuffer;
 /// Minimum buffer space for each read of decrypted bytes.
 const OPENED_BYTES: usize = 16 << 10;
 
-/// One connection's TLS.
+/// One connection's TLS. An incoming one also knows the predecessors of its cluster.
 #[derive(Debug)]
-pub struct Session(Box<Connection>);
+pub struct Session(Box<Connection>, Option<Arc<Lineage>>);
 
 fn failed(error: rustls::Error) -> io::Error {
     explained(io::Error::new(io::ErrorKind::InvalidData, error))
@@ -82,7 +83,7 @@ impl Session {
     /// An error from rustls.
     pub fn accepting(keys: &Keys) -> io::Result<Self> {
         let connection = ServerConnection::new(Arc::clone(&keys.server)).map_err(failed)?;
-        Ok(Self::of(Connection::Server(connection)))
+        Ok(Self::of(Connection::Server(connection), Some(Arc::clone(&keys.lineage))))
     }
 
     /// A session for dialing `node`, or any node of the cluster if `None`. Sends the token first, if there is one.
@@ -91,7 +92,7 @@ impl Session {
     /// An error from rustls.
     pub fn dialing(own: &Dialing, node: Option<u64>) -> io::Result<Self> {
         let connection = ClientConnection::new(Arc::clone(&own.client), name_of(own.cluster, node)).map_err(failed)?;
-        let mut session = Self::of(Connection::Client(connection));
+        let mut session = Self::of(Connection::Client(connection), None);
         if let Some(token) = &own.token {
             let mut first = Vec::new();
             token.append_frame(&mut first);
@@ -100,9 +101,9 @@ impl Session {
         Ok(session)
     }
 
-    fn of(mut connection: Connection) -> Self {
+    fn of(mut connection: Connection, lineage: Option<Arc<Lineage>>) -> Self {
         connection.set_buffer_limit(None); // encrypted bytes are drained at once
-        Self(Box::new(connection))
+        Self(Box::new(connection), lineage)
     }
 
     /// Whether the handshake is still in progress.
@@ -114,7 +115,8 @@ impl Session {
     /// The identity in the remote certificate, after the handshake; `None` if none was presented.
     #[must_use]
     pub fn proven(&self) -> Option<Proven> {
-        Some(Proven::of(self.0.peer_certificates()?.first()?))
+        let proven = Proven::of(self.0.peer_certificates()?.first()?);
+        Some(self.1.as_ref().map(|lineage| lineage.adopt(&proven)).unwrap_or(proven))
     }
 
     /// Decrypts received bytes. Returns `false` if the remote side closed the session. This may produce bytes to send,

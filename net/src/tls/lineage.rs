@@ -1,0 +1,85 @@
+//! The clusters that a restored cluster has succeeded, as the certificate of one of its nodes names them.
+//!
+//! ```text
+//!   former-OLD.NEW.ringraft.internal    the users of OLD are users of NEW, and the nodes of OLD are refused
+//!   OLD.ringraft.internal               the name that a client with credentials of OLD verifies
+//! ```
+//! Invariant: without a name of the first kind, no certificate means anything else than it says.
+
+use super::names::{Proven, name};
+
+const FORMER: &str = "former-";
+const DOMAIN: &str = ".ringraft.internal";
+
+/// The further names in the certificate of a node whose cluster has succeeded `former`.
+#[must_use]
+pub fn successor_names(cluster: [u8; 16], former: [u8; 16]) -> [String; 2] {
+    [format!("{FORMER}{}.{}", crate::hex(&former), name(cluster, None)), name(former, None)]
+}
+
+/// A cluster and its predecessors, each by the name that all its nodes have.
+#[derive(Debug)]
+pub(super) struct Lineage {
+    own: String,
+    former: Vec<String>,
+}
+
+impl Lineage {
+    /// Reads the names in the own certificate.
+    pub(super) fn of(cluster: [u8; 16], certificate: &Proven) -> Self {
+        let own = name(cluster, None);
+        let former = certificate.names().iter().filter_map(|name| {
+            let (id, rest) = name.strip_prefix(FORMER)?.split_once('.')?;
+            (rest == own).then(|| format!("{id}{DOMAIN}"))
+        });
+        Self { former: former.collect(), own }
+    }
+
+    /// Whether this is a node of a former cluster.
+    pub(super) fn is_former_node(&self, other: &Proven) -> bool {
+        !other.names().contains(&self.own) && other.names().iter().any(|name| self.former.contains(name))
+    }
+
+    /// Makes a user of a former cluster the user of the same name in this one.
+    pub(super) fn adopt(&self, other: &Proven) -> Proven {
+        Proven::named(other.names().iter().map(|name| match name.split_once('.') {
+            Some((user, cluster)) if user.starts_with("user-") && self.former.iter().any(|one| one == cluster) => {
+                format!("{user}.{}", self.own)
+            }
+            _ => name.clone(),
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NEW: [u8; 16] = [1; 16];
+    const OLD: [u8; 16] = [2; 16];
+    const OTHER: [u8; 16] = [3; 16];
+
+    fn node(cluster: [u8; 16], more: &[String]) -> Proven {
+        Proven::named([name(cluster, Some(1)), name(cluster, None)].into_iter().chain(more.iter().cloned()))
+    }
+
+    fn ada(cluster: [u8; 16]) -> Proven {
+        Proven::named([format!("user-ada.{}", name(cluster, None))])
+    }
+
+    #[test]
+    fn the_users_of_a_former_cluster_are_adopted_and_its_nodes_are_not() {
+        let successor = node(NEW, &successor_names(NEW, OLD));
+        let lineage = Lineage::of(NEW, &successor);
+        assert_eq!([OLD, NEW, OTHER].map(|cluster| lineage.adopt(&ada(cluster))), [NEW, NEW, OTHER].map(ada));
+        assert_eq!(lineage.adopt(&node(OLD, &[])), node(OLD, &[]));
+        assert_eq!([node(OLD, &[]), successor, ada(OLD)].map(|one| lineage.is_former_node(&one)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_certificate_that_serves_two_clusters_joins_nothing() {
+        let lineage = Lineage::of(NEW, &node(NEW, &successor_names(OTHER, OLD)));
+        assert_eq!(lineage.adopt(&ada(OLD)), ada(OLD));
+        assert!(!lineage.is_former_node(&node(OLD, &[])));
+    }
+}

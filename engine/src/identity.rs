@@ -177,7 +177,16 @@ impl NodeIdentity {
         Ok(Some(Self { stored, _lock: lock }))
     }
 
-    fn reopen(config: &ValidNodeConfig, expected: &IdentityFile) -> Result<Self, IdentityError> {
+    /// Checks that the directories hold the node of this configuration. It changes and locks nothing.
+    ///
+    /// # Errors
+    /// What a start would say.
+    #[doc(hidden)]
+    pub fn check(config: &ValidNodeConfig) -> Result<(), IdentityError> {
+        Self::checked(config, &IdentityFile::of(config)).map(drop)
+    }
+
+    fn checked(config: &ValidNodeConfig, expected: &IdentityFile) -> Result<IdentityFile, IdentityError> {
         let data_directory = config.data_dir.as_path();
         may_start(data_directory)?;
         let stored = check(data_directory, expected)?;
@@ -192,6 +201,12 @@ impl NodeIdentity {
                 });
             }
         }
+        Ok(stored)
+    }
+
+    fn reopen(config: &ValidNodeConfig, expected: &IdentityFile) -> Result<Self, IdentityError> {
+        let data_directory = config.data_dir.as_path();
+        let stored = Self::checked(config, expected)?;
         let lock = lock(data_directory)?;
         may_start(data_directory)?; // the previous lock holder may have given the data away
         sync_directory(data_directory)?; // the file may have been renamed just before a crash

@@ -19,7 +19,7 @@ pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError
 /// # Errors
 /// [`StartError`].
 pub fn start_on_threads(settings: Settings, sources: Sources, threads: NonZero<usize>) -> Result<Running, StartError> {
-    launch(Launch { settings, sources, threads, watches_max: WATCHES_MAX })
+    launch(Launch { settings, sources, threads, watches_max: WATCHES_MAX, stopping: std::sync::Arc::default() })
 }
 
 /// Messages, clients and servers of the gRPC services. They get no new fields or calls: for those, generate code from

@@ -7,7 +7,8 @@ use std::future;
 use std::io;
 use std::net::SocketAddr;
 use std::num::NonZero;
-use std::sync::mpsc;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
@@ -123,13 +124,15 @@ pub struct Launch {
     pub threads: NonZero<usize>,
     /// The most watches at a time.
     pub watches_max: usize,
+    /// Set when the node is told to stop. It is no longer ready then.
+    pub stopping: Arc<AtomicBool>,
 }
 
 /// Starts the gateway on threads of its own; returns when everything is bound.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn launch(Launch { settings, sources, threads, watches_max }: Launch) -> Result<Running, StartError> {
+pub fn launch(Launch { settings, sources, threads, watches_max, stopping }: Launch) -> Result<Running, StartError> {
     check(&settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
@@ -140,7 +143,7 @@ pub fn launch(Launch { settings, sources, threads, watches_max }: Launch) -> Res
     let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
     let serve = move || match builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build() {
         Ok(runtime) => {
-            runtime.block_on(run(settings, sources, watches_max, stopped, &bound));
+            runtime.block_on(run(settings, sources, watches_max, stopping, stopped, &bound));
             runtime.shutdown_timeout(LEFT_BEHIND_AFTER);
         }
         Err(error) => _ = bound.send(Err(StartError::Thread(error))),
@@ -183,6 +186,7 @@ async fn run(
     settings: Settings,
     sources: Sources,
     watches_max: usize,
+    stopping: Arc<AtomicBool>,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
@@ -190,7 +194,7 @@ async fn run(
     match listeners.and_then(|listeners| Ok((listeners, client(&settings)?, spans(&settings)?))) {
         Ok((listeners, client, spans)) => {
             let addresses = listeners.addresses();
-            let state = GatewayState::with_watches(settings, sources.clone(), client, watches_max);
+            let state = GatewayState::of_node(settings, sources.clone(), client, watches_max, stopping);
             let _ = bound.send(Ok(addresses));
             tokio::select! {
                 () = end_watches(&state, stopped.clone()) => {}

@@ -4,6 +4,7 @@
 //! It forwards only requests that the caller is allowed to make, and decides which node a write goes to.
 
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -82,6 +83,8 @@ struct Inner {
     /// Limits concurrent watches.
     watches: Arc<Semaphore>,
     watches_max: usize,
+    /// The node is told to stop.
+    stopping: Arc<AtomicBool>,
     /// The gateway is told to stop.
     is_ending: watch::Sender<bool>,
     /// The limits for client requests and for operator requests.
@@ -139,11 +142,17 @@ pub enum WriteRoute {
 impl GatewayState {
     /// Creates the state around a running client.
     pub fn new(settings: Settings, sources: Sources, client: Client) -> Self {
-        Self::with_watches(settings, sources, client, WATCHES_MAX)
+        Self::of_node(settings, sources, client, WATCHES_MAX, Arc::default())
     }
 
     /// Like `new`, for a gateway that takes so many watches at a time.
-    pub(crate) fn with_watches(settings: Settings, sources: Sources, client: Client, watches_max: usize) -> Self {
+    pub(crate) fn of_node(
+        settings: Settings,
+        sources: Sources,
+        client: Client,
+        watches_max: usize,
+        stopping: Arc<AtomicBool>,
+    ) -> Self {
         let operator = Operator::new(client.clone(), &settings);
         let views = Arc::new(Views::new(operator.clone(), settings.node));
         let (groups, is_ending) = (OnceLock::new(), watch::Sender::new(false));
@@ -156,6 +165,7 @@ impl GatewayState {
             operator,
             watches: Arc::new(Semaphore::new(watches_max)),
             watches_max,
+            stopping,
             is_ending,
             lanes,
             views,
@@ -384,6 +394,11 @@ impl GatewayState {
         self.take(1, 0)?;
         let watch = self.inner.client.list_and_watch(prefix, WATCH_PATIENCE).await;
         Ok(self.inner.client.explained(watch).await?)
+    }
+
+    /// Whether the node is about to stop.
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.inner.stopping.load(Ordering::Relaxed)
     }
 
     /// Ends all watches: their answers would not end by themselves.

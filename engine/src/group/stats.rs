@@ -58,6 +58,8 @@ impl ReplicaStats {
         if matches!(core.role(), Role::Candidate | Role::Leader) && term > self.election_term {
             self.election_term = term;
             self.count(metrics, |tally| tally.elections += 1);
+            // A handover skips the pre-vote.
+            metrics.unplanned_elections += u64::from(self.role == ReplicaState::PreCandidate);
         }
         if leader.is_some() && term > self.leader_term {
             (self.leader_term, self.leader_since_us) = (term, now_us);

@@ -97,25 +97,34 @@ pub(super) fn not_built(shard: u16, config: &NodeConfig, error: &GlommioError<()
         }
         (GlommioError::IoError(error), _) if error.kind() == io::ErrorKind::Unsupported && !lacks_memory => {
             let setting = fs::read_to_string("/proc/sys/kernel/io_uring_disabled").unwrap_or_default();
-            return HostError::Refused { cause: refusal(setting.trim()) };
+            return HostError::Refused { cause: refusal(setting.trim(), &text) };
         }
         _ => text,
     };
     HostError::Executor { shard, reason }
 }
 
-/// Explains why io_uring is refused and how to allow it, given the value of `kernel.io_uring_disabled`.
-fn refusal(setting: &str) -> String {
+/// Explains why io_uring is refused and how to allow it, given the value of `kernel.io_uring_disabled` and the error.
+fn refusal(setting: &str, error: &str) -> String {
+    const SELINUX: &str = "under SELinux, as on RHEL 9, the policy must allow create, map, read and write on anon_inode \
+                           of type io_uring_t (`ausearch -m avc` shows what it denies)";
+    let is = |code| error.contains(&io::Error::from_raw_os_error(code).to_string());
     match setting {
+        // Every kernel with the setting has io_uring.
+        "" if is(libc::ENOSYS) => String::from(
+            "its kernel seems to be built without io_uring, as those of RHEL 9 are before 9.3: use another kernel. In a \
+             container, a seccomp profile that does not allow io_uring_setup can look the same",
+        ),
+        "" | "0" if is(libc::EACCES) => format!("a security module denies it: {SELINUX}"),
         "" | "0" => String::from(
             "allow io_uring_setup, io_uring_enter and io_uring_register in the seccomp profile of its container or service \
-             (to see whether that is it: `docker run --security-opt seccomp=unconfined`); Linux must be 5.8 or newer",
+             (for Docker: tools/deploy/seccomp.json); Linux must be 5.8 or newer",
         ),
-        "1" => String::from(
+        "1" => format!(
             "kernel.io_uring_disabled = 1 allows it to the members of kernel.io_uring_group only: run this process in that \
-             group, or run `sysctl -w kernel.io_uring_disabled=0`",
+             group, or run `sysctl -w kernel.io_uring_disabled=0`; {SELINUX}"
         ),
-        other => format!("kernel.io_uring_disabled = {other}: run `sysctl -w kernel.io_uring_disabled=0`"),
+        other => format!("kernel.io_uring_disabled = {other}: run `sysctl -w kernel.io_uring_disabled=0`; {SELINUX}"),
     }
 }
 
@@ -125,10 +134,16 @@ mod tests {
 
     #[test]
     fn a_refusal_names_who_refuses_and_the_remedy() {
-        for (setting, cause) in
-            [("", "seccomp"), ("0", "seccomp"), ("1", "io_uring_group"), ("2", "io_uring_disabled = 2")]
-        {
-            let said = HostError::Refused { cause: refusal(setting) }.to_string();
+        for (setting, code, cause) in [
+            ("", libc::EPERM, "in the seccomp profile"),
+            ("0", libc::ENOSYS, "in the seccomp profile"),
+            ("", libc::ENOSYS, "built without io_uring"),
+            ("0", libc::EACCES, "denies it: under SELinux"),
+            ("1", libc::EPERM, "io_uring_group"),
+            ("2", libc::EPERM, "io_uring_disabled=0`; under SELinux"),
+        ] {
+            let error = format!("failed to create an io_uring: {}", io::Error::from_raw_os_error(code));
+            let said = HostError::Refused { cause: refusal(setting, &error) }.to_string();
             assert!(
                 said.contains("does not let this process use io_uring") && said.contains(cause),
                 "{setting}: {said}"

@@ -6,6 +6,7 @@ mod audit;
 mod clock;
 mod environment;
 mod executor;
+mod journal;
 mod keeper;
 mod load;
 mod lookup;
@@ -18,6 +19,7 @@ mod repair;
 mod repeats;
 pub mod restore;
 mod service;
+mod signals;
 pub mod standard_error;
 mod start;
 mod supply;
@@ -231,10 +233,8 @@ pub fn run_as(
 ) -> Result<(), HostError> {
     end_on_panic();
     let stop = Arc::new(AtomicBool::new(false));
-    for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
-        signal_hook::flag::register(signal, Arc::clone(&stop))
-            .map_err(|error| HostError::Setup { what: "a signal handler", reason: error.to_string() })?;
-    }
+    signals::stop_after(Duration::from_millis(config.added().stop_delay_ms), observer.stopping(), Arc::clone(&stop))
+        .map_err(|error| HostError::Setup { what: "a signal handler", reason: error.to_string() })?;
     if config.open_network == Switch::Off
         && let Some(address) = config.open_address()
     {

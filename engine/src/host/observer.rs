@@ -4,6 +4,7 @@
 //! Invariant: a reader blocks a shard only for the time it takes to copy a pointer and the counters of each shard.
 
 use std::fs;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -25,6 +26,7 @@ pub struct Observer {
     node: Arc<OnceLock<Arc<NodeContext>>>,
     /// The access rights that apply until the node runs.
     access: Arc<Access>,
+    stopping: Arc<AtomicBool>,
 }
 
 impl Observer {
@@ -34,6 +36,13 @@ impl Observer {
         let is_open = config.tls == Mode::Off;
         let access = if is_open { Access::default() } else { Access::unknown(config.cluster_id.0) };
         Self { access: Arc::new(access), ..Self::default() }
+    }
+
+    /// A flag that is set when the node is told to stop.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stopping(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.stopping)
     }
 
     /// Attaches the running node.

@@ -14,7 +14,9 @@ use ringraft_net::tls::{Keys, Tls};
 use tracing::{info, warn};
 
 use super::{HostError, NodeContext};
-use crate::config::ValidNodeConfig;
+use crate::config::{SETTINGS, ValidNodeConfig};
+use crate::identity::NodeIdentity;
+use crate::internal::RELOAD_WARNING;
 use crate::shard::board::Reloaded;
 
 /// The process's callbacks for reloading the configuration.
@@ -144,6 +146,13 @@ impl Reloader {
                 String::from("memory budget"),
                 format!("{} MiB, after the limit of the cgroup", budget_bytes >> 20),
             ));
+        }
+        if let Err(error) = NodeIdentity::check(&read) {
+            let is_fixed = |key: &str| key == "id" || SETTINGS.iter().any(|info| info.shared && info.key == key);
+            reloaded.restart.retain(|key| !is_fixed(key));
+            let warning = format!("do not restart this node, it would not start: {error}");
+            warn!("{warning}");
+            reloaded.changed.push((String::from(RELOAD_WARNING), warning));
         }
         (self.source.take)(&next);
         (self.current, self.budget_at) = (next, None);

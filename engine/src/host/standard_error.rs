@@ -11,7 +11,7 @@
 use std::fmt::Display;
 use std::io;
 use std::os::fd::AsFd;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
+use super::journal;
 use super::repeats::Repeats;
 
 /// Bound on the bytes of queued lines, including the overhead per line.
@@ -34,6 +35,8 @@ const LAST_WORDS_MAX: Duration = Duration::from_secs(3);
 
 /// The process-wide queue.
 static LINES: OnceLock<Lines> = OnceLock::new();
+/// Whether standard error is systemd's journal.
+static IS_JOURNAL: AtomicBool = AtomicBool::new(false);
 
 /// Starts the writer thread. From now on, output goes through it.
 ///
@@ -41,6 +44,7 @@ static LINES: OnceLock<Lines> = OnceLock::new();
 /// The thread could not be started.
 pub fn begin() -> io::Result<()> {
     if LINES.get().is_none() {
+        IS_JOURNAL.store(journal::is_at(io::stderr()), Ordering::Relaxed);
         let _ = LINES.set(Lines::to(io::stderr())?);
     }
     Ok(())
@@ -195,15 +199,18 @@ impl<W: AsFd> Writer<W> {
         let left_out = self.left_out();
         if left_out > 0 {
             self.reported += left_out;
-            let line =
-                format!("ringraft: {left_out} lines are missing here: standard error was not read fast enough\n");
+            let line = format!(
+                "ringraft: warning: {left_out} lines are missing here: standard error was not read fast enough\n"
+            );
             write(&self.output, line.as_bytes(), &self.counts.writes);
         }
     }
 }
 
 /// Blocks until all bytes are written or the output fails. Increments `writes` for each successful write.
-fn write(output: impl AsFd, mut bytes: &[u8], writes: &AtomicU64) {
+fn write(output: impl AsFd, message: &[u8], writes: &AtomicU64) {
+    let for_journal = IS_JOURNAL.load(Ordering::Relaxed).then(|| journal::with_priority(message));
+    let mut bytes = for_journal.as_deref().unwrap_or(message);
     while !bytes.is_empty() {
         match rustix::io::write(&output, bytes) {
             Ok(0) => return,
@@ -270,7 +277,7 @@ mod tests {
         lines.finish();
         drop(lines);
         let said = reading.join().unwrap();
-        assert!(said.contains(&format!("ringraft: {left_out} lines are missing here")), "{}", said.len());
+        assert!(said.contains(&format!("ringraft: warning: {left_out} lines are missing here")), "{}", said.len());
         assert_eq!(said.lines().filter(|line| line.ends_with('y')).count() as u64, 8_000 - left_out);
         assert!(said.contains("\ntime last\n"));
     }

@@ -40,6 +40,9 @@ pub(crate) struct AddedSample {
     pub(crate) is_slow: bool,
     pub(crate) is_drained: bool,
     pub(crate) needs_operator: bool,
+    pub(crate) unplanned_elections: u64,
+    /// When a backup has last read its final group here, in milliseconds since 1970, or 0.
+    pub(crate) backup_ms: u64,
 }
 
 /// Everything that the metrics of a node are made of.

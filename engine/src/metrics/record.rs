@@ -219,6 +219,10 @@ pub(crate) struct Recorder {
     /// The most requests that waited in a single group.
     pub(crate) waiting: Maximum,
     pub(crate) timeline: Timeline,
+    /// Elections that began because no leader was heard.
+    pub(crate) unplanned_elections: u64,
+    /// When a backup has last read each group to its end, in milliseconds since 1970.
+    pub(crate) backed_up_ms: std::collections::BTreeMap<u32, u64>,
     /// Flushes in flight: batch sequence and submission time.
     flushes: VecDeque<(u64, u64)>,
     transitions: VecDeque<Transition>,

@@ -196,6 +196,11 @@ pub(crate) struct Replies<'a> {
 }
 
 impl Replies<'_> {
+    /// Notes that a backup has got the last piece of a group.
+    pub(crate) fn note_backup(&mut self, group: u32) {
+        self.metrics.backed_up_ms.insert(group, self.now.unix_ms);
+    }
+
     /// Replies to a write that was applied. `term` is the term of the entry at `position`.
     pub(crate) fn written(&mut self, requester: Requester, position: Position, term: Term, outcome: Applied<'_>) {
         self.counters.replies += 1;

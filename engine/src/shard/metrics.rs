@@ -18,12 +18,16 @@ impl<D: Disk> Shard<D> {
 
     /// What [`Self::sample`] has no field for.
     pub(super) fn added_sample(&self) -> AddedSample {
+        // A backup reads the groups in order, and gives up at the first that it cannot get.
+        let final_group = self.settings.topology.groups().saturating_sub(1);
         AddedSample {
             counters: self.counters(),
             log_time_behind_ms: self.clocks.behind_ms,
             is_slow: self.fitness.is_slow(),
             is_drained: self.fitness.is_drained,
             needs_operator: self.io.warnings.needs_operator(),
+            unplanned_elections: self.io.metrics.unplanned_elections,
+            backup_ms: self.io.metrics.backed_up_ms.get(&final_group).copied().unwrap_or(0),
         }
     }
 

@@ -1,6 +1,6 @@
 //! `grpc.health.v1.Health`: reports on demand whether this node is serving.
 //!
-//! Invariant: the status is serving if the node responds and every replica has applied what was committed before it
+//! Invariant: the status is serving if the node responds, is not stopping, and every replica has applied what was committed before it
 //! started. A leader is not required: without one the node still serves stale reads, and other calls report the error.
 
 use std::pin::Pin;
@@ -36,6 +36,9 @@ impl HealthService {
         let known = ["", kv::kv_service_server::SERVICE_NAME, admin::admin_service_server::SERVICE_NAME];
         if !known.contains(&service) {
             return None;
+        }
+        if self.state.is_stopping() {
+            return Some(ServingStatus::NotServing);
         }
         let view = self.state.view().await;
         let serves = view.is_some_and(|view| !view.repairing && view.replicas.values().all(|replica| replica.serving));

@@ -29,13 +29,15 @@ pub(super) async fn livez() -> Response<Body> {
     json_ok(&json!({ "status": "ok" }))
 }
 
-/// The node is ready if it has applied what it knew to be committed, its disk works, and all its groups have a known
-/// leader.
+/// The node is ready if it has applied what it knew to be committed, its disk works, all its groups have a known
+/// leader, and it is not stopping.
 pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Response<Body> {
     let node = state.settings().node;
-    let reasons = match state.view().await {
-        Some(view) => unready(&view),
-        None => vec![String::from("the shards of this node do not answer")],
+    let reasons = if state.is_stopping() {
+        vec![String::from("this node is stopping")]
+    } else {
+        let silent = || vec![String::from("the shards of this node do not answer")];
+        state.view().await.map_or_else(silent, |view| unready(&view))
     };
     if reasons.is_empty() {
         return json_ok(&json!({ "status": "ok", "id": node }));

@@ -135,6 +135,7 @@ impl BackupReaders {
             replies.admin(requester, &AdminReply::SnapshotPiece { file_bytes, bytes });
             self.readers[at].stage = PieceStage::Sent;
             if is_last {
+                replies.note_backup(done.snapshot.group);
                 self.readers.swap_remove(at);
             }
         } else {

@@ -160,7 +160,7 @@ pub(crate) fn serve(
         }
     }
     own_addresses::wait(&node.config);
-    let services = match services::serve(&node.config, &tls, services::sources(&observer)) {
+    let services = match services::serve(&node.config, &tls, &observer) {
         Ok(services) => services,
         Err(error) => {
             eprintln!("ringraft: {error:#}");

@@ -34,7 +34,7 @@ const THREADS_MAX: usize = 8;
 const GATEWAY_WATCHES_MIN: u32 = 256;
 
 /// Starts the configured services. Returns `None` if there are none.
-pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Result<Option<Running>> {
+pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &Observer) -> Result<Option<Running>> {
     let settings = settings(config, tls)?;
     if !settings.is_on() {
         return Ok(None);
@@ -42,7 +42,8 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, sources: Sources) -> Re
     let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
     // HTTP/2 carries many watches on one connection, and each takes about the memory of a connection.
     let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
-    let running = launch(Launch { settings, sources, threads, watches_max })?;
+    let (sources, stopping) = (sources(observer), observer.stopping());
+    let running = launch(Launch { settings, sources, threads, watches_max, stopping })?;
     let addresses = running.addresses();
     let Addresses { http, grpc, metrics, pprof } = addresses;
     tracing::info!(?http, ?grpc, ?metrics, ?pprof, threads, "the gateway listens");
@@ -62,7 +63,7 @@ fn threads(shards: u16, pinned: &[u16], allowed: &CpuSet) -> NonZero<usize> {
 }
 
 /// The gateway's data sources, backed by the node's observer.
-pub(crate) fn sources(observer: &Observer) -> Sources {
+fn sources(observer: &Observer) -> Sources {
     let (metrics, changes) = (observer.clone(), observer.clone());
     let (access, audit) = (observer.clone(), observer.clone());
     Sources {

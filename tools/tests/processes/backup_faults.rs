@@ -96,7 +96,10 @@ fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
         });
         let target = folder();
         let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
-        let lines = [format!("group 0 is not copied from {address}: no room"), format!("group 0: {address}: no room")];
+        let lines = [
+            format!("group 0: trying again after a failure of {address}: no room"),
+            format!("group 0: {address}: no room"),
+        ];
         assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{code:?}: {said}");
     }
 }

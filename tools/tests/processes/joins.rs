@@ -71,6 +71,7 @@ fn a_prepared_node_is_started_by_its_file_alone() {
     expect(&first.output().expect("it runs"), 0, "ringraft node --config");
     let (id, before) = (id_in(place.path()), fs::read_to_string(&file).expect("a file"));
     assert_eq!(id, 2);
+    assert!(before.contains("\nrepair = \"auto\"\n"), "as the founders of `cluster prepare` have it: {before}");
     fs::remove_file(&file).expect("a file");
     expect(&first.output().expect("it runs"), 0, "node 2 has joined");
     assert_eq!(fs::read_to_string(&file).expect("a file"), before, "the same node again");

@@ -106,7 +106,7 @@ pub(crate) fn run(arguments: &Backup) -> Result<CommandOutcome> {
 }
 
 /// Reads and checks the backup in a file, or on standard input.
-fn verify(path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
+pub(crate) fn verify(path: &Path) -> Result<(BackupHead, Vec<BackupGroup>)> {
     if path == Path::new("-") {
         return verify_from(io::stdin().lock(), path);
     }
@@ -217,15 +217,17 @@ async fn copy_group(
         let problem = match taken.and_then(|(connection, index)| copy_from(connection, group, index, out)) {
             Ok(()) => return Ok(()),
             Err(error) if error.is::<BackupTargetError>() => return Err(error),
+            Err(error) if error.is::<NoReplica>() => continue,
             Err(error) => format!("{address}: {error:#}"),
         };
         if !problems.contains(&problem) {
-            eprintln!("ringraft: group {group} is not copied from {problem}");
+            eprintln!("ringraft: group {group}: trying again after a failure of {problem}");
             problems.push(problem);
         }
         failed.insert(node.node);
         out.go_back(bytes_before, &reader_before).with_context(|| problems.join("; "))?;
     }
+    ensure!(!problems.is_empty(), "no node has a replica of group {group} just now: try again");
     bail!("no node gives all of group {group}: {}", problems.join("; "))
 }
 
@@ -254,7 +256,7 @@ fn await_snapshot(address: &str, group: u32, needed: u64, deadline: Instant) -> 
                 thread::sleep(PAUSE);
             }
             AdminReply::Refused { message, .. } => bail!("{message}"),
-            AdminReply::NotLeader { .. } => bail!("it has no replica of the group"),
+            AdminReply::NotLeader { .. } => bail!(NoReplica),
             other => bail!("it answered with {other:?}"),
         }
     }
@@ -276,6 +278,11 @@ fn copy_from(mut connection: ShardConnection, group: u32, index: u64, out: &mut 
     }
     Ok(())
 }
+
+/// No failure: with more nodes than replicas, most groups are missing somewhere.
+#[derive(Debug, thiserror::Error)]
+#[error("it has no replica of the group")]
+struct NoReplica;
 
 /// The target of a backup has failed. Another node would not help.
 #[derive(Debug, thiserror::Error)]

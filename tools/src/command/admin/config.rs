@@ -4,7 +4,9 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
-use ringraft_engine::config::{Format, NodeArgs, SETTINGS, default_file};
+use ringraft_engine::config::{Format, NodeArgs, SETTINGS, ValidNodeConfig, default_file};
+use ringraft_engine::identity::{IdentityError, NodeIdentity};
+use ringraft_engine::internal::RELOAD_WARNING;
 use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, TopologyPoller};
@@ -36,7 +38,7 @@ Examples:
   ringraft config check raft.yaml --json
 
 Required settings that the file leaves out, such as the node id, are listed but are no error: flags may give them. \
-The environment is ignored. If the file is complete, its certificates are read too, and a fault in them is a warning.
+The environment is ignored. If the file is complete, its certificates and its data directory are read too, and what would keep a node from starting with them is a warning.
 
 Exit code 1: a node would refuse the file; the message names the setting, its value and what is allowed.";
 
@@ -162,6 +164,8 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
         Ok(keys) => keys.map(|keys| config.tls_warnings(&keys)).unwrap_or_default(),
         Err(problem) => vec![format!("a node would not start here: {problem}")],
     }));
+    let misfit = valid.as_ref().and_then(misfit);
+    warnings.extend(misfit.clone());
     let problem = checked.err().map(|error| error.to_string());
     if arguments.json {
         println!(
@@ -172,6 +176,7 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
         warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
         match &problem {
             Some(problem) => eprintln!("ringraft: {problem}"),
+            None if misfit.is_some() => println!("valid as a file, but not for the data directory that it names"),
             None if missing.is_empty() => println!("valid"),
             None => println!("valid; flags or environment must still give: {}", missing.join(", ")),
         }
@@ -179,8 +184,18 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(problem.is_none()))
 }
 
+/// A warning if the data directory holds a node that cannot start with this configuration.
+fn misfit(config: &ValidNodeConfig) -> Option<String> {
+    match NodeIdentity::check(config).err()? {
+        IdentityError::NotInitialised { path } if path == config.data_dir => None, // the node may be still to come
+        IdentityError::Io { .. } => None, // only the node's user can read the directory
+        error => Some(format!("a node would not start here: {error}")),
+    }
+}
+
 fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
-    let resolved = arguments.node.resolve()?;
+    let mut resolved = arguments.node.resolve()?;
+    resolved.warnings.extend(resolved.validate().ok().as_ref().and_then(misfit));
     let problem = resolved.validate().err().map(|error| error.to_string());
     let values = resolved.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
@@ -220,8 +235,11 @@ fn reload(arguments: &Reload) -> Result<CommandOutcome> {
         let reply = admin::ask_node(address, &AdminRequest::Reload, target.timeout());
         let row = match reply {
             Ok(AdminReply::Reloaded { changed, restart }) => {
+                let (warnings, changed): (Vec<_>, Vec<_>) =
+                    changed.into_iter().partition(|(key, _)| key == RELOAD_WARNING);
+                let warnings: Vec<String> = warnings.into_iter().map(|(_, warning)| warning).collect();
                 let changed: Vec<String> = changed.into_iter().map(|(key, value)| format!("{key} = {value}")).collect();
-                json!({ "node": node.id.0, "changed": changed, "needs_restart": restart })
+                json!({ "node": node.id.0, "changed": changed, "needs_restart": restart, "warnings": warnings })
             }
             Ok(AdminReply::Refused { message, .. }) => json!({ "node": node.id.0, "error": message }),
             Ok(other) => json!({ "node": node.id.0, "error": format!("answered with {other:?}") }),
@@ -255,11 +273,9 @@ fn line(row: &Value) -> String {
     }
     let (changed, restart) = (list("changed"), list("needs_restart"));
     let changed = if changed.is_empty() { "nothing changed".to_owned() } else { format!("in effect: {changed}") };
-    if restart.is_empty() {
-        format!("node {node}: {changed}")
-    } else {
-        format!("node {node}: {changed}; needs a restart: {restart}")
-    }
+    let more = [("needs a restart", restart), ("WARNING", list("warnings"))];
+    let more = more.into_iter().filter(|(_, text)| !text.is_empty());
+    more.fold(format!("node {node}: {changed}"), |line, (what, text)| format!("{line}; {what}: {text}"))
 }
 
 #[cfg(test)]

@@ -51,14 +51,21 @@ fn look(target: &ClusterArgs) -> Result<ClusterStatus> {
         return Ok(status); // the same id is another node there
     }
     let found: BTreeSet<(u64, u16)> = status.shards.iter().map(|shard| (shard.node, shard.shard)).collect();
+    let is_silent = |at: &String| status.unreachable.iter().any(|silent| silent.address == *at);
+    let reaches_any = !nodes.iter().flat_map(|node| &node.addresses).all(is_silent);
     status.unreachable.retain(|silent| {
         let mut shards = nodes.iter().flat_map(|node| (0..).zip(&node.addresses).map(|(shard, at)| (node.node, shard, at)));
         let moved = shards.find(|(node, shard, at)| **at == silent.address && found.contains(&(*node, *shard)));
-        if let Some((node, _, at)) = moved {
-            eprintln!(
-                "ringraft: node {node} answers, but the cluster expects it at {at}: `ringraft node move` tells it the new \
-                 address"
-            );
+        match moved {
+            Some((node, _, at)) if reaches_any => eprintln!(
+                "ringraft: node {node} answers, but the cluster expects it at {at}: if it has moved, `ringraft node move` \
+                 tells the cluster its new address"
+            ),
+            Some((node, _, at)) => eprintln!(
+                "ringraft: node {node} answers at the address that you gave, but this machine reaches no node at its own, \
+                 such as {at}. That is normal through a tunnel; most other commands need those addresses"
+            ),
+            None => {}
         }
         moved.is_none()
     });

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::addresses;
-use ringraft_engine::config::{SETTINGS, ValidNodeConfig, complete_file};
+use ringraft_engine::config::{NodeArgs, Repair, SETTINGS, ValidNodeConfig, complete_file};
 use ringraft_engine::exit;
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::NodeIdentity;
@@ -43,6 +43,7 @@ Examples:
   ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 --replace 3
   ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 -- --log-level debug
   ringraft join --data-dir /data --address 10.0.0.4:7100 --seed 10.0.0.1:7100 --prepare node.toml
+  ringraft join --config /etc/ringraft/node.toml --seed 10.0.0.1:7100
 
 The command prints the flags for `ringraft node`. Use `ringraft node` with them to start the node from then on. With \
 --prepare, it writes them to a file instead and does not run the node: a service can start it.
@@ -62,12 +63,12 @@ const PORT_PATIENCE: Duration = Duration::from_secs(2);
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Join {
     /// Data directory of the new node; must be empty or absent, or hold a node whose joining was interrupted.
-    #[arg(long, value_name = "FOLDER", aliases = ["raft-dir", "raft_dir"])]
-    data_dir: PathBuf,
+    #[arg(long, value_name = "FOLDER", aliases = ["raft-dir", "raft_dir"], required_unless_present = "config")]
+    data_dir: Option<PathBuf>,
     /// Address at which the other nodes reach this one: `host:port` of its first shard; the other shards use the next
     /// ports.
-    #[arg(long)]
-    address: String,
+    #[arg(long, required_unless_present = "config")]
+    address: Option<String>,
     /// Address to listen on, if it differs from --address.
     #[arg(long)]
     listen: Option<String>,
@@ -83,6 +84,10 @@ pub(crate) struct Join {
     /// Do not run the node: write its configuration to this new file, and exit when the cluster has accepted it.
     #[arg(long, value_name = "FILE")]
     prepare: Option<PathBuf>,
+    /// The complete configuration of the new node, as `cluster prepare --add` writes it. The command shows the node's own
+    /// certificate, does not run the node, and exits when the cluster has accepted it.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["data_dir", "address", "listen", "id", "prepare", "node_arguments"])]
+    config: Option<String>,
     /// How long to try until the cluster accepts the node, in seconds.
     #[arg(long, value_name = "SECONDS", alias = "timeout", default_value_t = 30)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
@@ -95,8 +100,30 @@ pub(crate) struct Join {
 impl Join {
     /// Whether the command only makes and reports a change, instead of running the node.
     pub(crate) fn makes_a_change(&self) -> bool {
-        self.prepare.is_some()
+        self.prepare.is_some() || self.config.is_some()
     }
+
+    /// Where the new node is, by its file or by the flags.
+    fn newcomer(&self) -> Result<Newcomer> {
+        let Some(file) = &self.config else {
+            let (data_dir, address) =
+                self.data_dir.clone().zip(self.address.clone()).expect("the parser requires them");
+            return Ok(Newcomer { data_dir, address, id: self.id });
+        };
+        let config = NodeArgs { config: Some(file.into()), ..NodeArgs::default() }.resolve()?.validate()?;
+        if matches!(config.tls, Mode::Prefer | Mode::Require) {
+            credentials::take(file.as_ref())?; // unless the operator has given others
+        }
+        let address = config.peers.0.get(&config.id).context("peers does not name this node")?.of_shard(0);
+        Ok(Newcomer { data_dir: config.data_dir.clone(), address, id: Some(config.id) })
+    }
+}
+
+/// What is known of a node before the cluster is asked.
+struct Newcomer {
+    data_dir: PathBuf,
+    address: String,
+    id: Option<u64>,
 }
 
 /// A node that the cluster has accepted.
@@ -119,7 +146,8 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     let file = arguments.prepare.as_deref().map(NewFile::plan).transpose()?;
     standard_error::begin().context("cannot start a thread")?;
     let seeds = addresses(&arguments.seed).map_err(|problem| Usage::of(format_args!("--seed: {problem}")))?;
-    let AcceptedNode { node, identity, flags } = match join(arguments, &seeds) {
+    let newcomer = arguments.newcomer()?;
+    let AcceptedNode { node, identity, flags } = match join(arguments, &newcomer, &seeds) {
         Ok(Ok(member)) => member,
         Err(error) if error.is::<CannotListen>() => {
             eprintln!(
@@ -130,14 +158,14 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
         Err(error) => return Err(error),
         Ok(Err(reply)) => {
             let outcome = refused(&reply, false);
-            eprintln!("ringraft: the node did not join; {} was created for it", arguments.data_dir.display());
+            eprintln!("ringraft: the node did not join; {} was created for it", newcomer.data_dir.display());
             return Ok(outcome.into());
         }
     };
     let (id, instance) = (node.config.id, identity.instance());
-    if let Some(file) = file {
-        let path = file.write(&complete_file(&node.resolve()?)?);
-        let path = path.with_context(|| format!("node {id} has joined, but its configuration is missing"))?;
+    let written = file.map(|file| file.write(&prepared_text(&node)?)).transpose();
+    let written = written.with_context(|| format!("node {id} has joined, but its configuration is missing"))?;
+    if let Some(path) = written.or_else(|| arguments.config.as_ref().map(PathBuf::from)) {
         let path = path.display();
         println!("node {id} has joined with instance {instance}; its configuration is in {path}");
         println!(
@@ -152,23 +180,32 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
     Ok(node::serve(node, |config, tls, reload, observer| host::run_as(config, identity, tls, reload, observer)))
 }
 
+/// The file of `--prepare`. Like those of `cluster prepare`, it lets the node repair itself unless told otherwise.
+fn prepared_text(node: &Configured) -> Result<String> {
+    let mut resolved = node.resolve()?;
+    if resolved.origins.insert("repair", String::from("--prepare")).is_none() {
+        resolved.config.repair = Repair::Auto;
+    }
+    Ok(complete_file(&resolved)?)
+}
+
 /// Creates the data directory and asks the cluster to admit the node. The inner error is the cluster's refusal.
 ///
 /// An existing directory keeps its id, unless another node got that id meanwhile: two nodes that join at the same time
 /// choose the same id, and the cluster gives it to only one.
-fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
+fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
     let mut watch = TopologyPoller::new(&ringraft_tools::greeting::greet(seeds, None, admin::PATIENCE)?);
     loop {
         let view = until(deadline, || watch.look().cloned()).context("cannot join")?;
-        let addresses = shard_addresses(std::slice::from_ref(&arguments.address), view.topology.shards())?;
-        let made = NodeIdentity::node_in(&arguments.data_dir)?;
-        let id = arguments.id.or(made).unwrap_or_else(|| view.unused_id());
-        let flags = node_flags(arguments, id, &view)?;
+        let addresses = shard_addresses(std::slice::from_ref(&newcomer.address), view.topology.shards())?;
+        let made = NodeIdentity::node_in(&newcomer.data_dir)?;
+        let id = newcomer.id.or(made).unwrap_or_else(|| view.unused_id());
+        let flags = node_flags(arguments, newcomer, id, &view)?;
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
         let identity = NodeIdentity::join(&node.config, &view.shared, &view.topology)?;
-        until(Instant::now() + PORT_PATIENCE, || check_addresses(&node.config, arguments.prepare.is_some()))?;
+        until(Instant::now() + PORT_PATIENCE, || check_addresses(&node.config, arguments.makes_a_change()))?;
         let instance = identity.instance();
         let request = match arguments.replace {
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },
@@ -179,7 +216,7 @@ fn join(arguments: &Join, seeds: &[String]) -> Result<Result<AcceptedNode, Admin
             Changed::Refused(reply) => reply,
         };
         let is_lost = watch.look().is_ok_and(|view| is_of_another(&view.topology, id, instance));
-        if arguments.id.is_some() || !is_lost || !identity.give_up(&node.config)? {
+        if newcomer.id.is_some() || !is_lost || !identity.give_up(&node.config)? {
             return Ok(Err(reply));
         }
         eprintln!("ringraft: another node got the id {id}: trying the next one");
@@ -218,10 +255,11 @@ fn until<T>(deadline: Instant, mut attempt: impl FnMut() -> Result<T>) -> Result
 /// Checks that the node can listen on all its addresses, before the cluster relies on it. A prepared node may get its
 /// address, or the right to a low port, only when it starts.
 fn check_addresses(config: &ValidNodeConfig, is_prepared: bool) -> Result<()> {
-    let further_shards = (1..config.shards).map(|shard| config.listen_address(shard));
+    let shards = (0..config.shards).map(|shard| (config.listen_address(shard), true));
+    let services = own_addresses::of(config).into_iter().skip(1).map(|(_, address)| (address, false));
     let mut held = Vec::new(); // so that two settings with one port are found
-    for address in own_addresses::of(config).into_iter().map(|(_, address)| address).chain(further_shards) {
-        match TcpListener::bind(&address) {
+    for (address, is_of_shard) in shards.chain(services) {
+        match if is_of_shard { own_addresses::listen_as_shard(&address) } else { TcpListener::bind(&address) } {
             Ok(listener) => held.push(listener),
             Err(error) if is_prepared && error.kind() != ErrorKind::AddrInUse => {
                 eprintln!("ringraft: warning: nobody can listen on {address} here and now: {error}");
@@ -252,10 +290,13 @@ fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
 }
 
 /// The flags with which `ringraft node` runs this node.
-fn node_flags(arguments: &Join, id: u64, view: &TopologyView) -> Result<Vec<String>> {
-    let data = std::path::absolute(&arguments.data_dir).context("no such directory")?;
+fn node_flags(arguments: &Join, newcomer: &Newcomer, id: u64, view: &TopologyView) -> Result<Vec<String>> {
+    if let Some(file) = &arguments.config {
+        return Ok(vec![format!("--config={file}")]);
+    }
+    let data = std::path::absolute(&newcomer.data_dir).context("no such directory")?;
     let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
-    let peers = format!("{id}={}", arguments.address.trim());
+    let peers = format!("{id}={}", newcomer.address.trim());
     let mut flags: Vec<String> =
         [flag("--id", id.to_string()), flag("--data-dir", data), flag("--peers", peers)].concat();
     flags.extend(shared_flags(&view.shared));

@@ -1,28 +1,34 @@
-//! `ringraft cluster prepare`: turns a list of machines into the files of a new cluster.
+//! `ringraft cluster prepare`: turns a list of machines into the files of a new cluster, or of more nodes for one.
 //!
 //! ```text
-//! D/node-1/     node.toml, node-1.pem, node-1.key, authority.pem      for the first machine, and so on
-//! D/operator/   the authority, the credentials admin.json, and steps.txt: what remains to do
+//! D/node-1/        node.toml, node-1.pem, node-1.key, authority.pem      for the first machine, and so on
+//! D/operator/      the authority, the credentials admin.json, plan.json, and steps.txt: what remains to do
+//! D/prometheus/    prometheus.yml, alerts.yml, and a certificate
+//! D/inventory.yml  for Ansible
 //! ```
 //! Invariants: it connects to nothing, looks up no name and overwrites nothing. It checks every configuration before it
 //! writes the first file.
 
+mod files;
+mod host;
+mod plan;
 mod steps;
 
-use std::fs;
-use std::net::IpAddr;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use clap::{Args, FromArgMatches};
-use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig, complete_file};
-use ringraft_net::tls::{self, Mode};
+use clap::Args;
+use ringraft_net::text;
 use ringraft_tools::authority::{self, Authority, NODE_DAYS, USER_DAYS};
 
+use self::files::SCRAPER;
+use self::host::Host;
+use self::plan::{Plan, PreparedNode};
 use self::steps::steps;
-use crate::command::machine::cores::{pinned, shards_for};
+use crate::command::admin::backup::verify;
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
-use crate::command::shared::own_addresses;
 use crate::command::shared::permissions::keep_files_private;
 
 const EXAMPLES: &str = "\
@@ -30,6 +36,8 @@ Examples:
   ringraft cluster prepare --dir ./prod --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
   ringraft cluster prepare --dir ./prod db1.example=32 db2.example=32 db3.example=16
   ringraft cluster prepare --dir ./prod --cores 8 10.0.0.1 10.0.0.2 10.0.0.3 -- --wal-dir /mnt/nvme/ringraft
+  ringraft cluster prepare --dir ./prod --add --cores 32 10.0.0.4
+  ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
 
 Every node gets as many shards as the smallest machine can run. With four cores or more, each shard is pinned to a core, \
 and one core in eight stays free for the kernel and HTTP. The number of shards cannot be changed later, except by a \
@@ -39,12 +47,15 @@ backup and a restore.";
 const CONFIG_DIR: &str = "/etc/ringraft";
 /// The user whose credentials the operator gets.
 const ADMIN: &str = "admin";
+const INVENTORY: &str = "inventory.yml";
+const SCRAPE: &str = "prometheus/prometheus.yml";
+const PLAN: &str = "operator/plan.json";
 
 /// Writes the files of a new cluster on several machines: a folder for each machine, and one for the operator.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Prepare {
-    /// Folder for the files; must be empty or absent.
+    /// Folder for the files; must be empty or absent, except with --add.
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
     /// The machines, by the names or addresses at which nodes and clients reach them.
@@ -71,6 +82,17 @@ pub(crate) struct Prepare {
     /// Make no certificates: whoever can connect to a node can read and change all data.
     #[arg(long)]
     open: bool,
+    /// Write the files of further nodes for the cluster in --dir. They get the next ids and the settings of the first nodes.
+    #[arg(long, conflicts_with_all = ["shards", "port", "http_port", "data_dir", "config_dir", "open", "restore"])]
+    add: bool,
+    /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
+    /// the backups of `ringraft recover backup`.
+    #[arg(long, value_name = "BACKUP")]
+    restore: Vec<PathBuf>,
+    /// Folder of the authority of the backup's cluster. Its clients then keep their certificates and tokens, and its nodes
+    /// are refused.
+    #[arg(long, value_name = "FOLDER", requires = "restore", conflicts_with_all = ["open", "add"])]
+    authority: Option<PathBuf>,
     /// More settings for every node; `ringraft node --help` lists them.
     #[arg(last = true, value_name = "NODE ARGUMENTS")]
     node_arguments: Vec<String>,
@@ -80,190 +102,146 @@ fn on_a_machine(path: &str) -> Result<String, &'static str> {
     if path.starts_with('/') { Ok(path.to_owned()) } else { Err("a path on another machine must begin with /") }
 }
 
-/// One machine of the list.
-struct Host {
-    /// A name in lower case, or an address without brackets.
-    name: String,
-    cores: u16,
-}
-
-impl Host {
-    fn read(text: &str, cores: Option<u16>) -> Result<Self, String> {
-        let (name, cores) = match text.split_once('=') {
-            Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=1_024).contains(cores))),
-            None => (text, cores),
-        };
-        let name = name.trim().trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
-        let address = name.parse::<IpAddr>().ok();
-        if !tls::is_host(&name) || address.is_some_and(|address| address.is_unspecified()) {
-            return Err(format!("{text:?} names no machine: write HOST or HOST=CORES, and a port as --port"));
-        }
-        let cores = cores.ok_or_else(|| {
-            format!("{text:?}: how many cores has it (1 to 1024)? Run `nproc` there, and give --cores or HOST=CORES")
-        })?;
-        Ok(Self { name: address.map_or(name, |address| address.to_string()), cores })
-    }
-
-    fn at(&self, port: u16) -> String {
-        format!("{}:{port}", self.bracketed())
-    }
-
-    fn is_loopback(&self) -> bool {
-        self.name == "localhost" || self.name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
-    }
-
-    /// Settings behind `--` go to every machine, so they must not name what only one of them has.
-    fn check(&self, config: &ValidNodeConfig) -> Result<(), String> {
-        if let Some(core) = config.cpus.0.iter().find(|core| **core >= self.cores) {
-            return Err(format!("cpus names core {core}, but {} has the cores 0 to {}", self.name, self.cores - 1));
-        }
-        let everywhere = [&self.bracketed(), "0.0.0.0", "[::]", "127.0.0.1", "[::1]", "localhost"];
-        let is_there = |address: &str| address.rsplit_once(':').is_some_and(|(host, _)| everywhere.contains(&host));
-        match own_addresses::of(config).into_iter().find(|(_, address)| !is_there(address)) {
-            Some((setting, address)) => Err(format!(
-                "{setting} = {address} would go to every machine, also to {}: use 0.0.0.0, or edit each node.toml",
-                self.name
-            )),
-            None => Ok(()),
-        }
-    }
-
-    fn bracketed(&self) -> String {
-        if self.name.contains(':') { format!("[{}]", self.name) } else { self.name.clone() }
-    }
-
-    /// Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses.
-    fn listens_at(&self, port: u16) -> String {
-        let is_address = self.name == "localhost" || self.name.parse::<IpAddr>().is_ok();
-        if is_address { self.at(port) } else { format!("0.0.0.0:{port}") }
-    }
-}
-
-/// A machine, with its checked configuration and the text of that.
-struct PreparedNode {
-    host: Host,
-    config: ValidNodeConfig,
-    text: String,
-}
-
 pub(super) fn run(arguments: &Prepare) -> Result<CommandOutcome> {
     keep_files_private();
-    let cluster_id = format!("{:032x}", rand::random::<u128>());
-    let nodes = configure(arguments, &cluster_id).map_err(Usage::of)?;
-    let dir = &arguments.dir;
-    if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
-        let problem = format_args!("{} is not empty, and nothing is overwritten: name another folder", dir.display());
-        return Err(Usage::of(problem).into());
-    }
-    let steps = steps(arguments, &nodes);
-    write(dir, &cluster_id, &nodes, &steps).with_context(|| format!("the files in {} are not whole", dir.display()))?;
+    let hosts = Host::read_all(&arguments.hosts, arguments.cores).map_err(Usage::of)?;
+    let steps = if arguments.add { add(arguments, hosts)? } else { found(arguments, hosts)? };
     print!("{steps}");
     Ok(SUCCESS)
 }
 
-/// Chooses the settings of all nodes.
-fn configure(arguments: &Prepare, cluster_id: &str) -> Result<Vec<PreparedNode>, String> {
-    let listed = arguments.hosts.iter().filter(|text| !text.trim().is_empty());
-    let hosts: Vec<Host> = listed.map(|text| Host::read(text, arguments.cores)).collect::<Result<_, _>>()?;
-    if let Some(twice) = hosts.iter().find(|host| hosts.iter().filter(|other| other.name == host.name).count() > 1) {
-        let remedy = "`ringraft cluster start` runs several nodes on one machine";
-        return Err(format!("{} is named twice, but a machine gets one node; {remedy}", twice.name));
+/// Writes the files of a new cluster. Returns what remains to do.
+fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
+    let dir = &arguments.dir;
+    if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
+        let remedy = "name another folder, or give --add for more nodes";
+        return Err(
+            Usage::of(format_args!("{} is not empty, and nothing is overwritten: {remedy}", dir.display())).into()
+        );
     }
-    if let Some(local) = hosts.iter().find(|host| host.is_loopback()).filter(|_| !hosts.iter().all(Host::is_loopback)) {
-        return Err(format!(
-            "the other machines cannot reach {}: name that machine by its address in the network",
-            local.name
-        ));
-    }
-    let cores = hosts.iter().map(|host| host.cores).min().ok_or("no machine is named")?;
-    let shards = arguments.shards.unwrap_or_else(|| shards_for(cores.into()));
-    if shards > cores {
-        return Err(format!("--shards {shards} is more than the {cores} core(s) of the smallest machine"));
-    }
-    let peers: Vec<String> =
-        hosts.iter().zip(1..).map(|(host, id)| format!("{id}={}", host.at(arguments.port))).collect();
-    // Every shard of every node can then lead a group.
-    let groups = u32::from(shards) * NodeConfig::default().groups.max(hosts.len() as u32);
-    let node = |(host, id): (Host, u64)| {
-        let folder = arguments.config_dir.trim_end_matches('/');
-        let mut chosen = vec![
-            format!("--groups={groups}"),
-            format!("--data-dir={}", arguments.data_dir),
-            format!("--http-address={}", host.listens_at(arguments.http_port)),
-            String::from("--repair=auto"),
-        ];
-        let listen = Some(host.listens_at(arguments.port)).filter(|listen| *listen != host.at(arguments.port));
-        chosen.extend(listen.map(|listen| format!("--listen={listen}")));
-        chosen.extend(pinned(host.cores, shards).map(|cpus| format!("--cpus={cpus}")));
-        let mut fixed = vec![
-            format!("--id={id}"),
-            format!("--cluster-id={cluster_id}"),
-            format!("--peers={}", peers.join(",")),
-            format!("--shards={shards}"),
-        ];
-        if arguments.open {
-            fixed.extend(["--tls=off", "--open-network=on"].map(String::from));
-        } else {
-            fixed.extend([
-                String::from("--tls=require"),
-                format!("--tls-certificate={folder}/node-{id}.pem"),
-                format!("--tls-key={folder}/node-{id}.key"),
-                format!("--tls-authorities={folder}/authority.pem"),
-            ]);
+    let old = arguments.authority.as_deref().map(Authority::open).transpose()?;
+    let mut old_groups = None;
+    for path in &arguments.restore {
+        let (head, _) = verify(path)?;
+        if old.as_ref().is_some_and(|old| old.cluster_ids().all(|id| id != head.cluster_id)) {
+            let (path, id) = (path.display(), &head.cluster_id);
+            return Err(
+                Usage::of(format_args!("{path} is of cluster {id}, for which --authority has never signed")).into()
+            );
         }
-        let (config, text) = settings(&[&chosen[..], &arguments.node_arguments, &fixed].concat())?;
-        let name = |flag: &str| flag.split('=').next().map(str::to_owned);
-        match arguments.node_arguments.iter().find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
-            Some(given) => Err(format!("{given} cannot stand behind `--`: this command chooses it; see --help")),
-            None => host.check(&config).map(|()| PreparedNode { host, config, text }),
-        }
+        old_groups = Some(head.groups);
+    }
+    let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
+    let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
+    let steps = steps(dir, &plan, &nodes);
+    let write = || {
+        let signer = write_common(dir, &plan, old.as_ref(), &nodes[0])?;
+        nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
+        authority::write(&dir.join("operator/steps.txt"), &steps, false)
     };
-    hosts.into_iter().zip(1..).map(node).collect()
+    write().with_context(|| format!("the files in {} are not whole", dir.display()))?;
+    Ok(steps)
 }
 
-/// The configuration that flags of `ringraft node` give, and its file. A later flag wins, and the environment of this
-/// machine is not asked.
-fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String), String> {
-    let text = |error: &dyn std::fmt::Display| error.to_string().trim_start_matches("error: ").to_owned();
-    let command = NodeArgs::augment_args(clap::Command::new("node")).no_binary_name(true).args_override_self(true);
-    let matches = command.mut_args(|flag| flag.env(None)).try_get_matches_from(flags).map_err(|error| text(&error))?;
-    let given = NodeArgs::from_arg_matches(&matches).map_err(|error| text(&error))?;
-    let resolved = given.resolve_file().map_err(|error| text(&error))?;
-    let paths =
-        [Some(&resolved.config.data_dir), resolved.config.wal_dir.as_ref(), resolved.config.audit_file.as_ref()];
-    for path in paths.into_iter().flatten().map(|path| path.to_string_lossy()) {
-        on_a_machine(&path).map_err(|problem| format!("{path}: {problem}"))?;
+/// Writes the files of further nodes. Returns what remains to do.
+fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
+    let (dir, path) = (&arguments.dir, arguments.dir.join(PLAN));
+    let read = text::read(&path, text::FILE_BYTES_MAX).with_context(|| {
+        format!(
+            "cannot read {}: give the folder of the first `cluster prepare`, or use `ringraft join`",
+            path.display()
+        )
+    })?;
+    let mut plan: Plan = serde_json::from_str(&read).with_context(|| format!("{} is damaged", path.display()))?;
+    plan.node_arguments.extend_from_slice(&arguments.node_arguments);
+    let first_id = highest_id(dir)?.max(plan.endpoints.len() as u64) + 1;
+    let nodes = plan.nodes(hosts, first_id).map_err(Usage::of)?;
+    let signer = (!plan.open).then(|| Authority::open(&dir.join("operator"))).transpose()?;
+    nodes.iter().try_for_each(|node| write_node(dir, &plan, signer.as_ref(), node))?;
+    Ok(steps(dir, &plan, &nodes))
+}
+
+/// The highest id of which there is a folder, a certificate or a note of the playbook.
+fn highest_id(dir: &Path) -> io::Result<u64> {
+    let entries = fs::read_dir(dir)?.chain(fs::read_dir(dir.join("operator"))?).flatten();
+    let id = |entry: fs::DirEntry| entry.path().file_stem()?.to_str()?.strip_prefix("node-")?.parse::<u32>().ok();
+    Ok(entries.filter_map(id).max().unwrap_or(0).into())
+}
+
+/// Writes what belongs to no node. Returns the authority, unless the cluster is open.
+fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, first: &PreparedNode) -> Result<Option<Authority>> {
+    let [operator, prometheus] = ["operator", "prometheus"].map(|name| dir.join(name));
+    for folder in [&operator, &prometheus] {
+        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     }
-    resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", resolved.config.id));
-    let file = complete_file(&resolved).map_err(|error| text(&error))?;
-    Ok((resolved.validate().map_err(|error| text(&error))?, file))
+    let with_tls = files::scrapes_with_tls(plan, first);
+    authority::write(&dir.join(PLAN), &serde_json::to_string_pretty(plan)?, false)?;
+    authority::write(&dir.join(INVENTORY), &files::inventory_head(plan), false)?;
+    authority::write(&dir.join(SCRAPE), &files::scrape_head(with_tls), false)?;
+    authority::write(&prometheus.join("alerts.yml"), files::ALERTS, false)?;
+    let signer = match old {
+        _ if plan.open => return Ok(None),
+        Some(old) => old.succeeded_by(&operator, &plan.cluster_id)?,
+        None => Authority::create(&operator, &plan.cluster_id)?,
+    };
+    signer.user(ADMIN, USER_DAYS)?;
+    if with_tls {
+        signer.user(SCRAPER, NODE_DAYS)?;
+        copy_certificate(dir, SCRAPER)?;
+    }
+    Ok(Some(signer))
 }
 
-fn write(dir: &Path, cluster_id: &str, nodes: &[PreparedNode], steps: &str) -> Result<()> {
-    let operator = dir.join("operator");
-    fs::create_dir_all(&operator).with_context(|| format!("cannot make {}", operator.display()))?;
-    let is_secured = nodes[0].config.tls == Mode::Require;
-    let signer = is_secured.then(|| Authority::create(&operator, cluster_id)).transpose()?;
-    for PreparedNode { host, config, text } in nodes {
-        let name = format!("node-{}", config.id);
-        let folder = dir.join(&name);
-        fs::create_dir(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        authority::write(&folder.join("node.toml"), text, false)?;
-        let Some(signer) = &signer else { continue };
-        signer.node(config.id, std::slice::from_ref(&host.name), NODE_DAYS)?;
-        for file in [format!("{name}.pem"), format!("{name}.key"), String::from("authority.pem")] {
-            authority::write(&folder.join(&file), &fs::read_to_string(operator.join(&file))?, false)?;
+fn write_node(dir: &Path, plan: &Plan, signer: Option<&Authority>, node: &PreparedNode) -> Result<()> {
+    let name = format!("node-{}", node.config.id);
+    let folder = dir.join(&name);
+    fs::create_dir(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    authority::write(&folder.join("node.toml"), &node.text, false)?;
+    if let Some(signer) = signer {
+        signer.node(node.config.id, std::slice::from_ref(&node.host.name), NODE_DAYS)?;
+        copy_certificate(dir, &name)?;
+    }
+    append(&dir.join(INVENTORY), &files::inventory_line(plan, node))?;
+    append(&dir.join(SCRAPE), &files::scrape_line(node))
+}
+
+/// Copies a certificate, its key and the authority's certificate into the folder of their owner.
+fn copy_certificate(dir: &Path, owner: &str) -> Result<()> {
+    [format!("{owner}.pem"), format!("{owner}.key"), String::from("authority.pem")].iter().try_for_each(|file| {
+        let text = text::read(&dir.join("operator").join(file), text::FILE_BYTES_MAX)?;
+        authority::write(&dir.join(owner).join(file), &text, false)
+    })
+}
+
+/// Appends a line to a file that an editor may have saved without a last line break. The operator may have moved it away.
+fn append(path: &Path, line: &str) -> Result<()> {
+    let append = || {
+        let gap = if fs::read(path)?.ends_with(b"\n") { "" } else { "\n" };
+        let mut file = File::options().append(true).open(path)?;
+        write!(file, "{gap}{line}").and_then(|()| file.sync_all())
+    };
+    match append() {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            eprintln!("ringraft: warning: {} is gone: add `{}` where you keep it", path.display(), line.trim());
+            Ok(())
         }
+        appended => appended.with_context(|| format!("cannot append to {}", path.display())),
     }
-    signer.map(|signer| signer.user(ADMIN, USER_DAYS)).transpose()?;
-    authority::write(&operator.join("steps.txt"), steps, false)
 }
 
 #[cfg(test)]
 mod tests {
+    use clap::FromArgMatches;
+    use ringraft_engine::config::{NodeArgs, NodeConfig};
+    use ringraft_net::tls::Mode;
+
     use super::*;
 
-    const ID: &str = "000102030405060708090a0b0c0d0e0f";
+    fn configure(arguments: &Prepare) -> Result<(Plan, Vec<PreparedNode>), String> {
+        let hosts = Host::read_all(&arguments.hosts, arguments.cores)?;
+        let plan = Plan::new(arguments, &hosts, None)?;
+        plan.nodes(hosts, 1).map(|nodes| (plan, nodes))
+    }
 
     fn arguments(line: &str) -> Prepare {
         let command = Prepare::augment_args(clap::Command::new("prepare")).no_binary_name(true);
@@ -273,7 +251,7 @@ mod tests {
     #[test]
     fn the_smallest_machine_decides_the_shards_and_each_has_its_own_cores() {
         let given = arguments("--cores 32 10.0.0.1,FD00:0::2 DB3.example.=8 -- --log-level debug --groups 9");
-        let nodes = configure(&given, ID).unwrap();
+        let (plan, nodes) = configure(&given).unwrap();
         let of = |place: usize| &nodes[place].config;
         assert!(nodes.iter().all(|node| node.config.cluster_digest() == of(0).cluster_digest()));
         assert_eq!((of(0).shards, of(0).groups, of(0).tls), (7, 9, Mode::Require));
@@ -283,11 +261,38 @@ mod tests {
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
         );
         assert_eq!(of(2).services().http, "db3.example:8080");
-        let steps = steps(&given, &nodes);
+        let steps = steps(&given.dir, &plan, &nodes);
         assert!(
             steps.contains("TCP 7100-7106") && steps.contains("8080") && steps.contains("'[fd00::2]:ringraft-node'"),
             "{steps}"
         );
+    }
+
+    #[test]
+    fn an_added_node_gets_an_unused_id_and_the_settings_of_the_first_ones() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path();
+        let prepare = |line: &str| {
+            let given = Prepare { dir: dir.to_owned(), ..arguments(line) };
+            let hosts = Host::read_all(&given.hosts, given.cores).unwrap();
+            if given.add { add(&given, hosts) } else { found(&given, hosts) }
+        };
+        assert!(prepare("--add c=8").unwrap_err().to_string().contains("plan.json"));
+        prepare("--port 7200 a=8 b=8 -- --wal-dir /wal/{{x}}").unwrap();
+        Authority::open(&dir.join("operator")).unwrap().node(3, &[], 1).unwrap();
+        fs::write(dir.join(SCRAPE), fs::read_to_string(dir.join(SCRAPE)).unwrap().trim_end()).unwrap();
+        assert!(prepare("--add c=4").unwrap_err().to_string().contains("7 shards"));
+        assert!(prepare("--add c=16").unwrap().contains("join --config /etc/ringraft/node.toml --seed a:7200,b:7200"));
+        let [first, added] = ["node-1/node.toml", "node-4/node.toml"].map(|file| {
+            NodeArgs { config: Some(dir.join(file)), ..NodeArgs::default() }.resolve_file().unwrap().config
+        });
+        assert_eq!((added.id, added.peers.0.len(), added.cpus.0[0]), (4, 1, 9));
+        let common = |node: NodeConfig| (node.cluster_id, node.groups, node.shards, node.repair, node.wal_dir);
+        assert_eq!(common(added), common(first));
+        let read = |file| fs::read_to_string(dir.join(file)).unwrap();
+        assert!(read(SCRAPE).ends_with("- \"b:8080\"\n          - \"c:8080\"\n"), "{}", read(SCRAPE));
+        let line = read(INVENTORY).lines().last().unwrap().to_owned();
+        assert!(line.contains("creation: join") && line.contains("[!unsafe \"/wal/{{x}}\"]"), "{line}");
     }
 
     #[test]
@@ -300,7 +305,7 @@ mod tests {
             ("a;reboot=4", "names no machine"),
             (",", "no machine is named"),
             ("a=4 b=4 A=4", "named twice"),
-            ("--shards 5 a=8 b=4", "smallest machine"),
+            ("--shards 5 a=8 b=4", "b has only 4 core(s)"),
             ("--port 8078 a=8", "used by a shard"),
             ("--port 65535 a=8", "leaves no room"),
             ("localhost=4 b=4", "cannot reach localhost"),
@@ -310,7 +315,7 @@ mod tests {
             ("a=4 -- --id 3", "this command chooses it"),
             ("a=4 -- --no-such-flag", "--no-such-flag"),
         ] {
-            let problem = configure(&arguments(line), ID).err().unwrap_or_default();
+            let problem = configure(&arguments(line)).err().unwrap_or_default();
             assert!(problem.contains(cause), "{line}: {problem}");
         }
     }
@@ -324,7 +329,7 @@ mod tests {
         for _ in 0..2_000 {
             let text: String =
                 (0..random.random_range(1..5)).map(|_| pieces[random.random_range(0..pieces.len())]).collect();
-            let Ok(nodes) = configure(&Prepare { hosts: vec![text.clone()], ..arguments("--cores 4 a") }, ID) else {
+            let Ok((_, nodes)) = configure(&Prepare { hosts: vec![text.clone()], ..arguments("--cores 4 a") }) else {
                 continue;
             };
             let mut read = NodeConfig::default();

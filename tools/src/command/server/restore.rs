@@ -93,8 +93,9 @@ fn tell_of(users: &RestoredUsers) {
         RestoredUsers::Dropped => eprintln!("ringraft: {DROPPED}"),
         RestoredUsers::Kept(text) => match Document::decode(text) {
             Ok(Document { users, roles, enforced, .. }) => eprintln!(
-                "ringraft: {} user(s) and {} role(s) are restored, and rights are {}. Tokens count as before. Certificates \
-                 must be for the new cluster: `ringraft tls user NAME` makes one",
+                "ringraft: {} user(s) and {} role(s) are restored, and rights are {}. Their certificates and token files \
+                 work if this node's files are from `ringraft cluster prepare --restore BACKUP --authority OLD`; otherwise \
+                 they need new ones",
                 users.len(),
                 roles.len(),
                 if enforced { "on" } else { "off" }

@@ -4,7 +4,8 @@
 //! part of the node starts. SIGTERM and SIGINT end it, even for PID 1 in a container, where the kernel's default action
 //! does not apply.
 
-use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
+use std::io;
+use std::net::{SocketAddr, TcpListener, ToSocketAddrs, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -62,13 +63,18 @@ pub(crate) fn wait(config: &ValidNodeConfig) {
     is_waiting.store(false, Ordering::Relaxed);
 }
 
+/// Binds as a shard does. Any other way fails for a minute after a node has stopped there.
+pub(crate) fn listen_as_shard(address: &str) -> io::Result<TcpListener> {
+    ringraft_net::internal::listener(address.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?)
+}
+
 /// Checks that `host:port` resolves to an address of this machine. Ignores whether the port is in use.
 pub(crate) fn check(address: &str) -> Result<(), String> {
     let mut found = address.to_socket_addrs().map_err(|error| format!("it cannot be resolved: {error}"))?;
     let mut found: SocketAddr = found.next().ok_or("it resolves to no address")?;
     found.set_port(0);
     match UdpSocket::bind(found) {
-        Err(error) if error.kind() == std::io::ErrorKind::AddrNotAvailable => {
+        Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => {
             Err(format!("{} is not an address of this machine", found.ip()))
         }
         _ => Ok(()), // the node's start reports other errors better

@@ -68,13 +68,14 @@ pub(crate) fn run(arguments: &Dashboard) -> Result<CommandOutcome> {
 
 fn once(arguments: &Dashboard, addresses: &[String]) -> Result<CommandOutcome> {
     let started = Instant::now();
-    let sample = || StatusSample { at: started.elapsed(), status: status::cluster(addresses) };
+    let sample = || StatusSample { at: started.elapsed(), status: status::cluster(addresses), members: Vec::new() };
     if arguments.target.json {
         return super::status::print(&sample().status, true);
     }
+    let nodes = arguments.target.topology().map(|topology| topology.nodes).unwrap_or_default();
     let before = sample();
     thread::sleep(Duration::from_millis(arguments.interval_ms));
-    let now = sample();
+    let now = StatusSample { members: nodes.iter().map(|node| node.node).collect(), ..sample() };
     print!("{}", text(&Model::new(Some(&before), &now))?);
     Ok(CommandOutcome::of(super::status::is_whole(&now.status)))
 }
@@ -93,13 +94,14 @@ fn text(model: &Model) -> Result<String> {
 fn look(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duration) -> Receiver<StatusSample> {
     let (sender, samples) = mpsc::sync_channel(1);
     thread::spawn(move || {
-        let started = Instant::now();
+        let (started, mut members) = (Instant::now(), Vec::new());
         loop {
             if let Ok(topology) = admin::welcome(&endpoints) {
+                members = topology.nodes.iter().map(|node| node.node).collect();
                 addresses = topology.nodes.into_iter().flat_map(|node| node.addresses).collect();
             }
             let status = status::cluster(&addresses);
-            if sender.send(StatusSample { at: started.elapsed(), status }).is_err() {
+            if sender.send(StatusSample { at: started.elapsed(), status, members: members.clone() }).is_err() {
                 return;
             }
             thread::sleep(interval);

@@ -15,6 +15,8 @@ pub(super) struct StatusSample {
     pub(super) at: Duration,
     /// The status of every shard.
     pub(super) status: ClusterStatus,
+    /// The nodes of the cluster, whether they answer or not.
+    pub(super) members: Vec<u64>,
 }
 
 /// How long something takes.
@@ -30,6 +32,7 @@ pub(super) struct LatencyFigures {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct NodeRow {
     pub(super) node: u64,
+    /// The shards that answer.
     pub(super) shards: usize,
     /// Replicas, and groups it leads.
     pub(super) replicas: usize,
@@ -59,8 +62,8 @@ pub(super) struct GroupRow {
     pub(super) keys: u64,
     /// Role of each replica, by node.
     pub(super) roles: Vec<(u64, char)>,
-    /// The lag of each follower, in entries, by node.
-    pub(super) lags: Vec<(u64, u64)>,
+    /// The lag of each follower, in entries, by node; `None` if the leader knows of no entry there yet.
+    pub(super) lags: Vec<(u64, Option<u64>)>,
     pub(super) change: String,
 }
 
@@ -79,7 +82,7 @@ impl Model {
     /// The newest sample, with rates since the one before.
     pub(super) fn new(before: Option<&StatusSample>, now: &StatusSample) -> Self {
         let status = &now.status;
-        let mut shards: BTreeMap<u64, Vec<&ShardStatus>> = BTreeMap::new();
+        let mut shards: BTreeMap<u64, Vec<&ShardStatus>> = now.members.iter().map(|node| (*node, Vec::new())).collect();
         for shard in &status.shards {
             shards.entry(shard.node).or_default().push(shard);
         }
@@ -106,7 +109,7 @@ impl Model {
 
 fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&StatusSample>, at: Duration) -> NodeRow {
     let difference = |path: &[&str]| {
-        let before = before?;
+        let before = before.filter(|_| !shards.is_empty())?;
         let mut difference = 0_u64;
         for shard in shards {
             let same = before.status.shards.iter().find(|old| (old.node, old.shard) == (shard.node, shard.shard))?;
@@ -126,7 +129,9 @@ fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&St
         LatencyFigures { mean_us, max_us: shards.iter().filter_map(|shard| number(shard, &part("max_us"))).max() }
     };
     let flag = |path: &[&str]| shards.iter().any(|shard| at_path(shard, path).and_then(Value::as_bool) == Some(true));
-    let disk = if flag(&["disk_stalled"]) {
+    let disk = if shards.is_empty() {
+        "-"
+    } else if flag(&["disk_stalled"]) {
         "stalled"
     } else if flag(&["wal", "full"]) {
         "full"
@@ -175,7 +180,8 @@ fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, 
     let followers = leading.and_then(|(_, leader)| leader.rest.get("followers")?.as_array());
     let last = of_newest(|replica| replica.last_index);
     let lag = |follower: &Value| {
-        Some((follower.get("node")?.as_u64()?, last.saturating_sub(follower.get("match_index")?.as_u64()?)))
+        let matched = follower.get("match_index")?.as_u64()?;
+        Some((follower.get("node")?.as_u64()?, (matched > 0).then(|| last.saturating_sub(matched))))
     };
     let change = leading.and_then(|(_, leader)| leader.rest.get("change")?.as_str()).unwrap_or_default();
     GroupRow {
@@ -190,7 +196,7 @@ fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, 
     }
 }
 
-/// A sample for tests: three nodes, two groups, node 3 behind by 12, `writes` so far.
+/// A sample for tests: four nodes, one group, node 3 behind by 12, node 4 silent, `writes` so far.
 #[cfg(test)]
 pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
     use serde_json::json;
@@ -224,7 +230,11 @@ pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
     let unreachable =
         vec![ringraft_tools::status::Unreachable { address: "10.0.0.4:7100".to_owned(), error: "refused".to_owned() }];
     let shards = shards.into_iter().map(|shard| serde_json::from_value(shard).expect("a status")).collect();
-    StatusSample { at: Duration::from_secs(seconds), status: ClusterStatus { shards, unreachable } }
+    StatusSample {
+        at: Duration::from_secs(seconds),
+        status: ClusterStatus { shards, unreachable },
+        members: vec![1, 2, 3, 4],
+    }
 }
 
 #[cfg(test)]
@@ -257,8 +267,15 @@ mod tests {
         let group = &model.groups[0];
         assert_eq!((group.leader, group.committed, group.applied, group.keys), (Some((1, 4)), 100, 100, 42));
         assert_eq!(group.roles, [(1, 'L'), (2, 'F'), (3, 'F')]);
-        assert_eq!(group.lags, [(2, 0), (3, 12)]);
+        assert_eq!(group.lags, [(2, Some(0)), (3, Some(12))]);
         assert_eq!((group.change.as_str(), model.silent.as_slice()), ("", &["10.0.0.4:7100".to_owned()][..]));
+    }
+
+    #[test]
+    fn a_follower_that_has_not_answered_its_leader_has_no_known_lag() {
+        let mut now = sample(1, 1);
+        now.status.shards[0].groups[0].rest.get_mut("followers").unwrap()[1]["match_index"] = 0.into();
+        assert_eq!(Model::new(None, &now).groups[0].lags, [(2, Some(0)), (3, None)]);
     }
 
     #[test]

@@ -48,8 +48,10 @@ pub(super) fn draw(frame: &mut Frame<'_>, model: &Model, choice: ViewSelection) 
 
 fn title_line(model: &Model) -> Line<'static> {
     let unled = model.groups.iter().filter(|group| group.leader.is_none()).count();
+    let answering = model.nodes.iter().filter(|node| node.shards > 0).count();
+    let part = if answering < model.nodes.len() { format!("{answering} of ") } else { String::new() };
     let mut text = format!(
-        "ringraft: {} node(s), {} group(s), {} writes/s, {} reads/s",
+        "ringraft: {part}{} node(s), {} group(s), {} writes/s, {} reads/s",
         model.nodes.len(),
         model.groups.len(),
         rate(model.writes),
@@ -80,12 +82,12 @@ const fn column<R>(title: &'static str, width: u16, rank: u8, cell: fn(&R) -> St
 
 const NODE_COLUMNS: [Column<NodeRow>; 14] = [
     column("node", 5, 99, |node| node.node.to_string()),
-    column("shards", 6, 1, |node| node.shards.to_string()),
-    column("replicas", 8, 2, |node| node.replicas.to_string()),
-    column("leads", 5, 8, |node| node.leads.to_string()),
-    column("clients", 7, 4, |node| node.clients.to_string()),
-    column("waiting", 7, 6, |node| node.waiting.to_string()),
-    column("writes/s", 8, 10, |node| rate(node.writes)),
+    column("shards", 6, 1, |node| known(node, &node.shards)),
+    column("replicas", 8, 2, |node| known(node, &node.replicas)),
+    column("leads", 5, 8, |node| known(node, &node.leads)),
+    column("clients", 7, 4, |node| known(node, &node.clients)),
+    column("waiting", 7, 6, |node| known(node, &node.waiting)),
+    column("writes/s", 8, 10, |node| if node.shards == 0 { "SILENT".to_owned() } else { rate(node.writes) }),
     column("reads/s", 8, 9, |node| rate(node.reads)),
     column("flushes/s", 9, 5, |node| rate(node.flushes)),
     column("to disk", 11, 3, |node| bytes(node.bytes)),
@@ -104,8 +106,10 @@ const GROUP_COLUMNS: [Column<GroupRow>; 9] = [
     column("committed", 12, 7, |group| group.committed.to_string()),
     column("applied", 12, 4, |group| group.applied.to_string()),
     column("keys", 10, 3, |group| group.keys.to_string()),
-    column("roles", 18, 6, |group| pairs(group.roles.iter())),
-    column("behind its leader", 22, 8, |group| pairs(group.lags.iter())),
+    column("roles", 18, 6, |group| pairs(&group.roles, char::to_string)),
+    column("behind its leader", 22, 8, |group| {
+        pairs(&group.lags, |lag| lag.map_or_else(|| "?".to_owned(), |lag| lag.to_string()))
+    }),
     column("change", 12, 2, |group| group.change.clone()),
 ];
 
@@ -144,9 +148,14 @@ fn table<R>(all: &[R], columns: &[&Column<R>], is_good: fn(&R) -> bool, title: &
         .block(Block::new().borders(Borders::ALL).title(title))
 }
 
+/// A count of a node that answers.
+fn known(node: &NodeRow, count: &dyn ToString) -> String {
+    if node.shards == 0 { "-".to_owned() } else { count.to_string() }
+}
+
 /// `1:L 2:F`.
-fn pairs<'a, T: std::fmt::Display + 'a>(pairs: impl Iterator<Item = &'a (u64, T)>) -> String {
-    pairs.map(|(node, what)| format!("{node}:{what}")).collect::<Vec<_>>().join(" ")
+fn pairs<T>(pairs: &[(u64, T)], text: fn(&T) -> String) -> String {
+    pairs.iter().map(|(node, what)| format!("{node}:{}", text(what))).collect::<Vec<_>>().join(" ")
 }
 
 fn rate(rate: Option<f64>) -> String {
@@ -185,11 +194,15 @@ mod tests {
         let text = super::super::text(&model).unwrap();
         let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
         let lines: Vec<String> = text.lines().map(words).collect();
-        assert_eq!(lines[0], "ringraft: 3 node(s), 1 group(s), 1500 writes/s, 30 reads/s, no answer: 10.0.0.4:7100");
+        assert_eq!(
+            lines[0],
+            "ringraft: 3 of 4 node(s), 1 group(s), 1500 writes/s, 30 reads/s, no answer: 10.0.0.4:7100"
+        );
         for row in [
             "│1 1 1 1 3 1 1500 10 100 1.0 MiB/s 0.40, 12 ms 1.50, 9.00 ms 30/320 ok │",
             "│2 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 ok │",
             "│3 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 stalled │",
+            "│4 - - - - - SILENT - - - - - - - │",
             "│0 1 4 100 100 42 1:L 2:F 3:F 2:0 3:12 │",
         ] {
             assert!(lines.iter().any(|line| line == row), "{row} is not in\n{text}");

@@ -3,7 +3,6 @@
 //! Invariant: it leaves no file behind when it succeeds.
 
 use std::io::ErrorKind;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread;
@@ -14,6 +13,8 @@ use glommio::io::DmaFile;
 use ringraft_engine::config::NodeConfig;
 use ringraft_engine::host::{raise_limit, try_executors};
 use rustix::process::Resource;
+
+use crate::command::shared::own_addresses;
 
 const BLOCK_BYTES: usize = 4096;
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -43,7 +44,7 @@ pub(super) fn probe(node: &NodeConfig, folders: &[PathBuf]) -> Result<()> {
 fn is_running(node: &NodeConfig) -> bool {
     let address = node.listen.as_ref().or(node.peers.0.get(&node.id));
     address.is_some_and(|address| {
-        TcpListener::bind(address.of_shard(0)).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+        own_addresses::listen_as_shard(&address.of_shard(0)).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
     })
 }
 

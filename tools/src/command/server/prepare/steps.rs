@@ -5,54 +5,119 @@ use std::path::{Path, PathBuf};
 
 use ringraft_engine::host::locked_bytes;
 
-use super::{ADMIN, CONFIG_DIR, Prepare, PreparedNode};
+use super::files::{SCRAPER, scrapes_with_tls};
+use super::plan::{Creation, Plan, PreparedNode};
+use super::{ADMIN, CONFIG_DIR, INVENTORY, SCRAPE};
 
 /// The usual limit of locked memory.
 const LOGIN_LOCKED_BYTES: u64 = 8 << 20;
+/// Where a backup waits on the machine that restores it.
+const BACKUPS: &str = "/var/lib/ringraft/restore";
+
+fn quoted(word: &str) -> String {
+    shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
+}
+
+/// A prepared file. Without the dot, scp would take a folder with a colon for a host.
+fn here(dir: &Path, file: &str) -> String {
+    quoted(&Path::new(".").join(dir).join(file).components().collect::<PathBuf>().to_string_lossy())
+}
 
 /// Commands are indented, and nothing else is.
-pub(super) fn steps(arguments: &Prepare, nodes: &[PreparedNode]) -> String {
-    let quoted = |word: &str| shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from);
-    // Without the dot, scp would take a folder with a colon for a host.
-    let here = |file: &str| {
-        quoted(&Path::new(".").join(&arguments.dir).join(file).components().collect::<PathBuf>().to_string_lossy())
-    };
+pub(super) fn steps(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
     let first = &nodes[0].config;
     let (count, shards, groups) = (nodes.len(), first.shards, first.groups);
-    let mut text = format!("{count} node(s) with {shards} shard(s) each, and {groups} groups.\n");
-    if count < 3 {
-        text.push_str("With fewer than three nodes, the cluster stops when one of them does.\n");
-    }
-    let last = first.peers.0[&1].port + (shards - 1);
-    let native = if shards == 1 { last.to_string() } else { format!("{}-{last}", arguments.port) };
+    let mut text = if nodes[0].creation == Creation::Join {
+        let ids: Vec<String> =
+            nodes.iter().map(|node| format!("{} is node {}", node.host.name, node.config.id)).collect();
+        format!("{}.\n", ids.join(", "))
+    } else if count < 3 {
+        format!(
+            "{count} node(s) with {shards} shard(s) each, and {groups} groups.\n\
+             With fewer than three nodes, the cluster stops when one of them does.\n"
+        )
+    } else {
+        format!("{count} node(s) with {shards} shard(s) each, and {groups} groups.\n")
+    };
+    let last = plan.port + (shards - 1);
+    let native = if shards == 1 { last.to_string() } else { format!("{}-{last}", plan.port) };
     let _ = write!(text, "\n1. In the firewalls, open TCP {native} to the other nodes and to native and Redis clients");
     let services =
         [("HTTP and gRPC", &first.http_address), ("gRPC", &first.grpc_address), ("metrics", &first.metrics_address)];
     for (what, port) in services.iter().filter_map(|(what, address)| Some((what, address.as_ref()?.port))) {
         let _ = write!(text, ", and {port} for {what}");
     }
-    text.push_str(".\n\n2. Copy its folder to each machine:\n");
-    for PreparedNode { host, config, .. } in nodes {
+    let _ = write!(
+        text,
+        ".\n\n2. Let Ansible install and start the nodes. The package has the playbooks in /usr/share/ringraft/ansible too:\n  \
+         ansible-playbook -i {} tools/deploy/ansible/deploy.yml -e ringraft_package=FILE.deb\n\n{}",
+        here(dir, INVENTORY),
+        by_hand(dir, plan, nodes)
+    );
+    let endpoints = quoted(&plan.endpoints.join(","));
+    let _ = write!(text, "\n3. Here, once all nodes run:\n  export RINGRAFT_ENDPOINTS={endpoints}\n");
+    if !plan.open {
+        let _ = writeln!(text, "  export RINGRAFT_CREDENTIALS={}", here(dir, &format!("operator/{ADMIN}.json")));
+    }
+    let _ = write!(
+        text,
+        "  ringraft wait --healthy\n\n4. Watch the cluster:\n  prometheus --config.file={}\n",
+        here(dir, SCRAPE)
+    );
+    if scrapes_with_tls(plan, &nodes[0]) {
         let _ = writeln!(
             text,
-            "  scp -r {} {}",
-            here(&format!("node-{}", config.id)),
-            quoted(&format!("{}:ringraft-node", host.bracketed()))
+            "It is the user {SCRAPER}, who needs the right `--cluster status` once you switch rights on."
         );
+    }
+    text.push_str(if plan.open {
+        "\nThe cluster is open: whoever can connect to one of these ports can read and change all data.\n"
+    } else {
+        "\nKeep the folder operator secret and away from the nodes: whoever has authority.key can make certificates.\n"
+    });
+    text
+}
+
+/// What the playbook would do.
+fn by_hand(dir: &Path, plan: &Plan, nodes: &[PreparedNode]) -> String {
+    let first = &nodes[0].config;
+    let mut text = String::from("Or by hand: copy its folder to each machine,\n");
+    let at = |node: &PreparedNode, path: &str| quoted(&format!("{}:{path}", node.host.bracketed()));
+    for node in nodes {
+        let folder = here(dir, &format!("node-{}", node.config.id));
+        let _ = writeln!(text, "  scp -r {folder} {}", at(node, "ringraft-node"));
+    }
+    for (number, backup) in (1..).zip(&plan.backups) {
+        let target = at(&nodes[0], &format!("ringraft-{number}.backup"));
+        let _ = writeln!(text, "  scp {} {target}", quoted(&backup.to_string_lossy()));
     }
     // The service has no limit of locked memory, but `runuser` has that of a login.
     let as_service = match locked_bytes(first) > LOGIN_LOCKED_BYTES {
         true => "prlimit --memlock=unlimited setpriv --reuid ringraft --regid ringraft --init-groups",
         false => "runuser -u ringraft --",
     };
-    let folder = quoted(arguments.config_dir.trim_end_matches('/'));
+    let folder = quoted(&plan.config_dir);
+    let config = format!("--config {folder}/node.toml");
+    let format = format!("  runuser -u ringraft -- ringraft format {config}\n");
+    let join =
+        format!("  runuser -u ringraft -- ringraft join {config} --seed {}\n", quoted(&plan.endpoints.join(",")));
+    let start = "  systemctl enable --now ringraft\n";
+    let creation = match nodes[0].creation {
+        Creation::Format => format + start,
+        Creation::Join => join + start,
+        Creation::Restore => format!(
+            "then on {}:\n  \
+             install -d -o ringraft -g ringraft {BACKUPS} && mv ringraft-*.backup {BACKUPS} && chown ringraft {BACKUPS}/*\n  \
+             runuser -u ringraft -- ringraft restore {config} {BACKUPS}/* && rm -r {BACKUPS}\n{start}\
+             and then on each other machine:\n{join}{start}",
+            nodes[0].host.name
+        ),
+    };
     let _ = write!(
         text,
-        "\n3. On each machine, install the package of ringraft, and run as root where ringraft-node is:\n  \
+        "install the package of ringraft there, and run as root where ringraft-node is:\n  \
          install -b -D -o ringraft -g ringraft -m 600 -t {folder}/ ringraft-node/* && rm -r ringraft-node\n  \
-         {as_service} ringraft doctor --config {folder}/node.toml\n  \
-         runuser -u ringraft -- ringraft format --config {folder}/node.toml\n  \
-         systemctl enable --now ringraft\n"
+         {as_service} ringraft doctor {config}\n{creation}"
     );
     let is_foreign = |path: &Path| !path.starts_with("/var/lib/ringraft");
     if folder != CONFIG_DIR
@@ -64,17 +129,5 @@ pub(super) fn steps(arguments: &Prepare, nodes: &[PreparedNode]) -> String {
              user ringraft, and name them in the unit (systemctl edit --full ringraft).\n",
         );
     }
-    let endpoints: Vec<String> = nodes.iter().map(|node| node.host.at(arguments.port)).collect();
-    let _ =
-        write!(text, "\n4. Here, once all nodes run:\n  export RINGRAFT_ENDPOINTS={}\n", quoted(&endpoints.join(",")));
-    if !arguments.open {
-        let _ = writeln!(text, "  export RINGRAFT_CREDENTIALS={}", here(&format!("operator/{ADMIN}.json")));
-    }
-    text.push_str("  ringraft wait --healthy\n\n");
-    text.push_str(if arguments.open {
-        "The cluster is open: whoever can connect to one of these ports can read and change all data.\n"
-    } else {
-        "Keep the folder operator secret and away from the nodes: whoever has authority.key can make certificates.\n"
-    });
     text
 }

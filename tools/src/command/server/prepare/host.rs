@@ -1,0 +1,87 @@
+//! A machine, as the command line of `cluster prepare` names it.
+
+use std::net::IpAddr;
+
+use ringraft_engine::config::ValidNodeConfig;
+use ringraft_net::tls;
+
+use crate::command::shared::own_addresses;
+
+/// One machine of the list.
+pub(super) struct Host {
+    /// A name in lower case, or an address without brackets.
+    pub(super) name: String,
+    pub(super) cores: u16,
+}
+
+impl Host {
+    /// Reads the machines of the command line.
+    pub(super) fn read_all(texts: &[String], cores: Option<u16>) -> Result<Vec<Self>, String> {
+        let listed = texts.iter().filter(|text| !text.trim().is_empty());
+        let hosts: Vec<Self> = listed.map(|text| Self::read(text, cores)).collect::<Result<_, _>>()?;
+        if let Some(twice) = hosts.iter().find(|host| hosts.iter().filter(|other| other.name == host.name).count() > 1)
+        {
+            let remedy = "`ringraft cluster start` runs several nodes on one machine";
+            return Err(format!("{} is named twice, but a machine gets one node; {remedy}", twice.name));
+        }
+        if let Some(local) =
+            hosts.iter().find(|host| host.is_loopback()).filter(|_| !hosts.iter().all(Host::is_loopback))
+        {
+            return Err(format!(
+                "the other machines cannot reach {}: name that machine by its address in the network",
+                local.name
+            ));
+        }
+        if hosts.is_empty() { Err(String::from("no machine is named")) } else { Ok(hosts) }
+    }
+
+    fn read(text: &str, cores: Option<u16>) -> Result<Self, String> {
+        let (name, cores) = match text.split_once('=') {
+            Some((name, cores)) => (name, cores.trim().parse().ok().filter(|cores| (1..=1_024).contains(cores))),
+            None => (text, cores),
+        };
+        let name = name.trim().trim_start_matches('[').trim_end_matches([']', '.']).to_ascii_lowercase();
+        let address = name.parse::<IpAddr>().ok();
+        if !tls::is_host(&name) || address.is_some_and(|address| address.is_unspecified()) {
+            return Err(format!("{text:?} names no machine: write HOST or HOST=CORES, and a port as --port"));
+        }
+        let cores = cores.ok_or_else(|| {
+            format!("{text:?}: how many cores has it (1 to 1024)? Run `nproc` there, and give --cores or HOST=CORES")
+        })?;
+        Ok(Self { name: address.map_or(name, |address| address.to_string()), cores })
+    }
+
+    pub(super) fn at(&self, port: u16) -> String {
+        format!("{}:{port}", self.bracketed())
+    }
+
+    fn is_loopback(&self) -> bool {
+        self.name == "localhost" || self.name.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+    }
+
+    /// Settings behind `--` go to every machine, so they must not name what only one of them has.
+    pub(super) fn check(&self, config: &ValidNodeConfig) -> Result<(), String> {
+        if let Some(core) = config.cpus.0.iter().find(|core| **core >= self.cores) {
+            return Err(format!("cpus names core {core}, but {} has the cores 0 to {}", self.name, self.cores - 1));
+        }
+        let everywhere = [&self.bracketed(), "0.0.0.0", "[::]", "127.0.0.1", "[::1]", "localhost"];
+        let is_there = |address: &str| address.rsplit_once(':').is_some_and(|(host, _)| everywhere.contains(&host));
+        match own_addresses::of(config).into_iter().find(|(_, address)| !is_there(address)) {
+            Some((setting, address)) => Err(format!(
+                "{setting} = {address} would go to every machine, also to {}: use 0.0.0.0, or edit each node.toml",
+                self.name
+            )),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn bracketed(&self) -> String {
+        if self.name.contains(':') { format!("[{}]", self.name) } else { self.name.clone() }
+    }
+
+    /// Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses.
+    pub(super) fn listens_at(&self, port: u16) -> String {
+        let is_address = self.name == "localhost" || self.name.parse::<IpAddr>().is_ok();
+        if is_address { self.at(port) } else { format!("0.0.0.0:{port}") }
+    }
+}

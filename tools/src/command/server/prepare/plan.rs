@@ -1,0 +1,143 @@
+//! What all nodes of a prepared cluster have in common, and the configuration that follows for each machine.
+
+use std::path::PathBuf;
+
+use clap::{Args, FromArgMatches};
+use ringraft_engine::config::{NodeArgs, NodeConfig, ValidNodeConfig, complete_file};
+use serde::{Deserialize, Serialize};
+
+use super::host::Host;
+use super::{Prepare, on_a_machine};
+use crate::command::machine::cores::{pinned, shards_for};
+
+/// The choices of the first `cluster prepare`. They are kept, so that `--add` makes nodes like the first ones.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Plan {
+    pub(super) cluster_id: String,
+    /// The first shard of each of the first machines.
+    pub(super) endpoints: Vec<String>,
+    shards: u16,
+    groups: u32,
+    pub(super) port: u16,
+    http_port: u16,
+    data_dir: String,
+    /// Without a slash at its end.
+    pub(super) config_dir: String,
+    pub(super) open: bool,
+    pub(super) node_arguments: Vec<String>,
+    /// The backups from which the first node is made.
+    #[serde(skip)]
+    pub(super) backups: Vec<PathBuf>,
+}
+
+/// The command that creates the data directory of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Creation {
+    Format,
+    Restore,
+    Join,
+}
+
+/// A machine, with its checked configuration and the text of that.
+pub(super) struct PreparedNode {
+    pub(super) host: Host,
+    pub(super) creation: Creation,
+    pub(super) config: ValidNodeConfig,
+    pub(super) text: String,
+}
+
+impl Plan {
+    /// Plans a new cluster. `old_groups` are those of the backup that it is restored from.
+    pub(super) fn new(arguments: &Prepare, hosts: &[Host], old_groups: Option<u32>) -> Result<Self, String> {
+        let cores = hosts.iter().map(|host| host.cores).min().unwrap_or(1);
+        let shards = arguments.shards.unwrap_or_else(|| shards_for(cores.into()));
+        // Every shard of every node can then lead a group.
+        let usual_groups = u32::from(shards) * NodeConfig::default().groups.max(hosts.len() as u32);
+        Ok(Self {
+            cluster_id: format!("{:032x}", rand::random::<u128>()),
+            endpoints: hosts.iter().map(|host| host.at(arguments.port)).collect(),
+            shards,
+            groups: old_groups.map_or(usual_groups, |groups| groups.max(shards.into())),
+            port: arguments.port,
+            http_port: arguments.http_port,
+            data_dir: arguments.data_dir.clone(),
+            config_dir: arguments.config_dir.trim_end_matches('/').to_owned(),
+            open: arguments.open,
+            node_arguments: arguments.node_arguments.clone(),
+            backups: arguments
+                .restore
+                .iter()
+                .map(std::path::absolute)
+                .collect::<Result<_, _>>()
+                .map_err(|error| format!("--restore: {error}"))?,
+        })
+    }
+
+    /// Configures a node for each machine. Those with ids above the first machines' join the cluster.
+    pub(super) fn nodes(&self, hosts: Vec<Host>, first_id: u64) -> Result<Vec<PreparedNode>, String> {
+        hosts.into_iter().zip(first_id..).map(|(host, id)| self.node(host, id)).collect()
+    }
+
+    fn node(&self, host: Host, id: u64) -> Result<PreparedNode, String> {
+        let Self { cluster_id, shards, groups, config_dir, .. } = self;
+        if *shards > host.cores {
+            return Err(format!("every node has {shards} shards, but {} has only {} core(s)", host.name, host.cores));
+        }
+        let own = || format!("{id}={}", host.at(self.port));
+        let founders = || self.endpoints.iter().zip(1..).map(|(at, id)| format!("{id}={at}")).collect::<Vec<_>>();
+        let (creation, peers) = match self.backups.is_empty() {
+            true if id <= self.endpoints.len() as u64 => (Creation::Format, founders().join(",")),
+            false if id == 1 => (Creation::Restore, own()),
+            _ => (Creation::Join, own()),
+        };
+        let mut chosen = vec![
+            format!("--groups={groups}"),
+            format!("--data-dir={}", self.data_dir),
+            format!("--http-address={}", host.listens_at(self.http_port)),
+            String::from("--repair=auto"),
+        ];
+        let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
+        chosen.extend(listen.map(|listen| format!("--listen={listen}")));
+        chosen.extend(pinned(host.cores, *shards).map(|cpus| format!("--cpus={cpus}")));
+        let mut fixed = vec![
+            format!("--id={id}"),
+            format!("--cluster-id={cluster_id}"),
+            format!("--peers={peers}"),
+            format!("--shards={shards}"),
+        ];
+        if self.open {
+            fixed.extend(["--tls=off", "--open-network=on"].map(String::from));
+        } else {
+            fixed.extend([
+                String::from("--tls=require"),
+                format!("--tls-certificate={config_dir}/node-{id}.pem"),
+                format!("--tls-key={config_dir}/node-{id}.key"),
+                format!("--tls-authorities={config_dir}/authority.pem"),
+            ]);
+        }
+        let (config, text) = settings(&[&chosen[..], &self.node_arguments, &fixed].concat())?;
+        let name = |flag: &str| flag.split('=').next().map(str::to_owned);
+        match self.node_arguments.iter().find(|given| fixed.iter().any(|flag| name(flag) == name(given))) {
+            Some(given) => Err(format!("{given} cannot stand behind `--`: this command chooses it; see --help")),
+            None => host.check(&config).map(|()| PreparedNode { host, creation, config, text }),
+        }
+    }
+}
+
+/// The configuration that flags of `ringraft node` give, and its file. A later flag wins, and the environment of this
+/// machine is not asked.
+fn settings(flags: &[String]) -> Result<(ValidNodeConfig, String), String> {
+    let text = |error: &dyn std::fmt::Display| error.to_string().trim_start_matches("error: ").to_owned();
+    let command = NodeArgs::augment_args(clap::Command::new("node")).no_binary_name(true).args_override_self(true);
+    let matches = command.mut_args(|flag| flag.env(None)).try_get_matches_from(flags).map_err(|error| text(&error))?;
+    let given = NodeArgs::from_arg_matches(&matches).map_err(|error| text(&error))?;
+    let resolved = given.resolve_file().map_err(|error| text(&error))?;
+    let paths =
+        [Some(&resolved.config.data_dir), resolved.config.wal_dir.as_ref(), resolved.config.audit_file.as_ref()];
+    for path in paths.into_iter().flatten().map(|path| path.to_string_lossy()) {
+        on_a_machine(&path).map_err(|problem| format!("{path}: {problem}"))?;
+    }
+    resolved.warnings.iter().for_each(|warning| eprintln!("ringraft: warning: node {}: {warning}", resolved.config.id));
+    let file = complete_file(&resolved).map_err(|error| text(&error))?;
+    Ok((resolved.validate().map_err(|error| text(&error))?, file))
+}

@@ -1,14 +1,19 @@
-# The binary on a plain Debian; see docker-compose.yml for what io_uring needs of the container.
+# The binary on a plain Debian. "Containers" in tools/docs/deploy.md says what io_uring needs of the container.
 # The slim image has all that the build needs: Rust and a C compiler.
-FROM rust:1-slim-bookworm AS build
+FROM rust:1.95.0-slim-bookworm AS build
 WORKDIR /ringraft
 COPY . .
 # Profiles need frame pointers, which .cargo/config.toml turns on (RUSTFLAGS would override it), and symbols: do not strip.
 RUN cargo build --release --locked
 
-FROM debian:bookworm-slim
-COPY --from=build /ringraft/target/release/ringraft /usr/local/bin/ringraft
+FROM debian:12.11-slim
+# A new volume gets the owner of /data.
+RUN groupadd --gid 7100 ringraft && useradd --uid 7100 --gid 7100 --home-dir /data --shell /usr/sbin/nologin ringraft \
+    && install -d -o ringraft -g ringraft -m 700 /data
+COPY --from=build /ringraft/target/release/ringraft /ringraft/tools/deploy/health.sh /usr/local/bin/
+USER 7100:7100
 VOLUME /data
 EXPOSE 7100 8080
+HEALTHCHECK --interval=5s --timeout=4s --start-period=5m CMD ["bash", "/usr/local/bin/health.sh"]
 ENTRYPOINT ["ringraft"]
 CMD ["node"]

@@ -21,10 +21,11 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} do not catch up after the start of the node. Do not stop another node."
       - alert: RingraftFrequentElections
-        expr: sum by (instance) (increase(raft_leader_elections_total{group=""}[5m])) > 5
+        # It counts minutes, because one crash is an election in each group that the node led.
+        expr: count_over_time((sum by (job) (ringraft_unplanned_elections_total > bool ringraft_unplanned_elections_total offset 1m) > 0)[10m:1m]) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} started {{ $value }} elections in five minutes. The network or a disk may be too slow for the election timeout."
+          summary: "Leaders were lost in {{ $value }} of the last ten minutes. The network or a disk may be too slow for the election timeout."
       - alert: RingraftReplicationLag
         expr: ringraft_follower_lag_max_entries > 10000
         for: 1m
@@ -96,3 +97,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in less than 30 days. Renew it with `ringraft tls node --renew`, as tools/docs/security.md says."
+  # It reads a week of samples, so that it outlasts the restart of the node that sent the last backup.
+  - name: ringraft-backups
+    interval: 2m
+    rules:
+      - alert: RingraftBackupsStopped
+        expr: time() - max by (job) (max_over_time(ringraft_backup_time_seconds[7d]) > 0) > 30 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup was {{ $value | humanizeDuration }} ago. Read `journalctl -u ringraft-backup` where it runs."

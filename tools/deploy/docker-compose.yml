@@ -1,23 +1,23 @@
 # Five nodes with HTTP and gRPC at ports 8081 to 8085, Prometheus at 9090, Grafana at 3000 (admin / admin), for this machine alone:
-#   docker compose -f tools/deploy/docker-compose.yml up --build
-#   RINGRAFT_TRACING_ENABLED=on docker compose -f tools/deploy/docker-compose.yml --profile tracing up --build
-#                                                                                       with Jaeger at 16686 besides
+#   cd tools/deploy
+#   docker compose up --build
+#   RINGRAFT_TRACING_ENABLED=on docker compose --profile tracing up --build      with Jaeger at 16686 besides
 #
 # `--init` is given whenever a volume has no node yet. If a volume is lost, the other nodes refuse the empty node that takes
 # its place, and it ends with exit code 66: see "Replace a node" in tools/docs/operate.md.
 #
-# io_uring: Docker's default seccomp profile refuses its system calls, hence `seccomp=unconfined`. To keep the profile, copy
-# the default one, allow io_uring_setup, io_uring_enter and io_uring_register in it, and name that file instead.
+# io_uring: Docker's default seccomp profile refuses its system calls, hence seccomp.json.
 # Its buffers count as locked memory, and since Linux 6.14 its rings too, for all containers of a user together: hence `memlock`.
 
 x-node: &node
-  build:
-    context: ../..
-    dockerfile: tools/deploy/Dockerfile
   image: ringraft
+  pull_policy: never
   restart: unless-stopped
   security_opt:
-    - seccomp=unconfined
+    - seccomp=./seccomp.json
+    - no-new-privileges
+  cap_drop: [ALL]
+  stop_grace_period: 60s
   ulimits:
     memlock: -1
     nofile: 65536
@@ -41,6 +41,8 @@ x-environment: &environment
 services:
   node1:
     <<: *node
+    # For all nodes: several services that build one tag collide.
+    build: { context: ../.., dockerfile: tools/deploy/Dockerfile }
     environment: { <<: *environment, RINGRAFT_ID: "1" }
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["node1:/data"]
@@ -66,7 +68,7 @@ services:
     volumes: ["node5:/data"]
 
   prometheus:
-    image: prom/prometheus
+    image: prom/prometheus:v3.5.0
     command: ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]
     ports: ["127.0.0.1:9090:9090"]
     volumes:
@@ -74,7 +76,7 @@ services:
       - ./alerts.yml:/etc/prometheus/alerts.yml:ro
 
   grafana:
-    image: grafana/grafana
+    image: grafana/grafana:12.1.0
     ports: ["127.0.0.1:3000:3000"]
     environment:
       GF_SECURITY_ADMIN_USER: admin
@@ -84,7 +86,7 @@ services:
       - ./grafana/dashboards:/var/lib/grafana/dashboards:ro
 
   jaeger:
-    image: jaegertracing/jaeger
+    image: jaegertracing/jaeger:2.8.0
     profiles: ["tracing"]
     ports: ["127.0.0.1:16686:16686"]
 

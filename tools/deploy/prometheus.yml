@@ -1,5 +1,4 @@
-# Prometheus for a ringraft cluster. Say where the nodes' http_address or metrics_address are, then:
-#   prometheus --config.file=prometheus.yml
+# Prometheus for the nodes of docker-compose.yml. `ringraft cluster prepare` writes such a file for your cluster.
 # The dashboards select the job by this name. An interval of a few seconds suits them: metrics change once a second.
 global:
   scrape_interval: 5s

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the Debian package and prints its path: tools/scripts/package.sh
 # It packs the binary that RINGRAFT names, else the release build of this tree. Needs dpkg-dev.
+# DEBFULLNAME and DEBEMAIL name its maintainer.
 set -euo pipefail
 # shellcheck source=tools/scripts/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
@@ -22,7 +23,22 @@ install -D -m 644 -t etc/ringraft "$tools/deploy/node.toml"
 install -D -m 644 -t usr/lib/systemd/system "$tools"/deploy/*.{service,timer}
 install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,svg}
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
-printf 'Copyright: The ringraft authors\n\n' | cat - "$tools/../LICENSE" >usr/share/doc/ringraft/copyright
+install -D -m 644 -t usr/share/ringraft "$tools"/deploy/{alerts.yml,seccomp.json}
+install -D -m 644 -t usr/share/ringraft/dashboards "$tools"/deploy/grafana/dashboards/*
+install -D -m 644 -t usr/share/ringraft/ansible "$tools"/deploy/ansible/*.yml
+install -D -m 644 -t usr/share/ringraft/ansible/tasks "$tools"/deploy/ansible/tasks/*
+for api in kv admin; do
+    install -D -m 644 -t "usr/share/ringraft/proto/$api/v1" "$tools/../engine/gateway/proto/$api/v1/$api.proto"
+done
+cat >usr/share/doc/ringraft/copyright <<'END'
+Copyright: The ringraft authors
+
+Licensed under the Apache License, Version 2.0. Its text is in /usr/share/common-licenses/Apache-2.0.
+END
+install -D -m 644 /dev/stdin usr/share/lintian/overrides/ringraft <<'END'
+# Profiles of a running node need the symbols.
+ringraft: unstripped-binary-or-object [usr/bin/ringraft]
+END
 
 mkdir -p usr/share/{man,bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
 "$binary" completions bash >usr/share/bash-completion/completions/ringraft
@@ -33,6 +49,14 @@ sed -i 's/^\.SH EXTRA$/.SH NOTES\n.ad l/' usr/share/man/man1/* # do not justify 
 gzip --best --no-name usr/share/man/man1/*
 
 version=$("$binary" --version | awk 'NR == 1 { gsub("-", "~", $2); print $2 "-1" }')
+maintainer="${DEBFULLNAME:-The ringraft maintainers} <${DEBEMAIL:-nobody@ringraft.invalid}>"
+gzip --best --no-name >usr/share/doc/ringraft/changelog.Debian.gz <<END
+ringraft ($version) unstable; urgency=medium
+
+  * /usr/share/doc/ringraft/upgrade.md says what differs between releases.
+
+ -- $maintainer  $(date --utc --rfc-email --date "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
+END
 architecture=$(dpkg --print-architecture)
 touch ../debian/control # dpkg-shlibdeps does not start without it
 libraries=$(cd .. && dpkg-shlibdeps -O root/usr/bin/ringraft)
@@ -42,7 +66,7 @@ cat >DEBIAN/control <<END
 Package: ringraft
 Version: $version
 Architecture: $architecture
-Maintainer: The ringraft maintainers
+Maintainer: $maintainer
 Section: database
 Priority: optional
 Installed-Size: $(du -sk --apparent-size . | cut -f1)

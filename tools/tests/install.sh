@@ -99,6 +99,7 @@ test_cargo() {
 test_package() { # test_package [FILE]
     local root=$work/package package
     package=${1:-$(tools/scripts/package.sh)}
+    lintian --allow-root --fail-on error "$package" || fail 'lintian reports errors'
     make_system "$root"
     copy_programs sh getent groupadd useradd grep sed chown chmod mkdir
     printf '#!/bin/sh\necho "$*" >>/systemctl.log\n' >"$root/usr/bin/systemctl"
@@ -115,7 +116,8 @@ test_package() { # test_package [FILE]
     for file in usr/lib/systemd/system/{ringraft.service,ringraft-backup.service,ringraft-backup.timer} \
         usr/share/man/man1/{ringraft,ringraft-join}.1.gz usr/share/bash-completion/completions/ringraft \
         usr/share/zsh/vendor-completions/_ringraft usr/share/fish/vendor_completions.d/ringraft.fish \
-        usr/share/doc/ringraft/{copyright,operate.md,latency.svg,examples/profiling.conf}; do
+        usr/share/doc/ringraft/{copyright,operate.md,latency.svg,examples/profiling.conf} \
+        usr/share/ringraft/{alerts.yml,dashboards/raft-node.json,proto/kv/v1/kv.proto,ansible/tasks/install.yml}; do
         expect_file "$root" "$file" '644 0 0'
     done
     grep -q 'Apache' "$root/usr/share/doc/ringraft/copyright" || fail 'the copyright file does not name the licence'

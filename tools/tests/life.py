@@ -359,14 +359,13 @@ def join(life, number, node, changes):
     machine.plug(life.operator, f"10.0.0.{number}")
     life.install(machine)
     life.operator.run(documented(NODES, "ringraft tls node", {"--id 4": f"--id {node}", "10.0.0.4": f"10.0.0.{number}"}))
-    for name in (f"node-{node}.pem", f"node-{node}.key", "authority.pem", "admin.json", "admin.pem", "admin.key"):
+    for name in (f"node-{node}.pem", f"node-{node}.key", f"node-{node}.json", "authority.pem"):
         shutil.copy2(life.operator.work / "prod/operator" / name, machine.work / name)
     own = {"node-4": f"node-{node}"}
     machine.run(documented(NODES, "install", own))
     machine.run(documented(NODES, "rm /etc/ringraft/node.toml"))
     command = documented(NODES, "runuser -u ringraft -- ringraft join", {**own, "--id 4": f"--id {node}", **changes})
     machine.run(f"{command} --segment-bytes 32MiB --segment-pool 1")
-    machine.run(documented(NODES, "rm /etc/ringraft/admin.*"))
     machine.run(documented(NODES, "systemctl enable"))
     wait_until_healthy(life, "10.0.0.1:7100")
 

@@ -84,9 +84,13 @@ pub(crate) fn as_grafana_asks(query: &str) -> String {
     query
 }
 
-/// Checks the Prometheus configuration and the alerting rules with promtool.
+/// Checks the Prometheus configuration, and tests the alerting rules, with promtool.
 pub(crate) fn check_files(deploy: &Path) {
-    for arguments in [["check", "config", "prometheus.yml"], ["check", "rules", "alerts.yml"]] {
+    for arguments in [
+        ["check", "config", "prometheus.yml"],
+        ["check", "rules", "alerts.yml"],
+        ["test", "rules", "../tests/dashboards/alerts_test.yml"],
+    ] {
         let output = Command::new("promtool").args(arguments).current_dir(deploy).output().expect("promtool runs");
         let said = [output.stdout, output.stderr].concat();
         assert!(output.status.success(), "promtool {arguments:?}: {}", String::from_utf8_lossy(&said));

@@ -1,0 +1,142 @@
+# Brings every node of the inventory to run: a new cluster, a restored one, or a further node. It restarts none.
+#   ansible-playbook -i prod/inventory.yml deploy.yml -e ringraft_package=FILE.deb
+- name: Check and install
+  hosts: ringraft
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars.yml]
+  tasks:
+    - name: Look for the node's data, and for signs that it has run
+      ansible.builtin.stat:
+        path: "{{ item }}"
+        get_checksum: false
+      loop:
+        - "{{ ringraft_data_dir }}/identity.json"
+        - "{{ ringraft_data_dir }}/RESTORING"
+        - /etc/systemd/system/multi-user.target.wants/ringraft.service
+      register: ringraft_signs
+
+    - name: Conclude
+      ansible.builtin.set_fact:
+        ringraft_has_data: "{{ ringraft_signs.results[0].stat.exists and not ringraft_signs.results[1].stat.exists }}"
+        ringraft_has_run: "{{ ringraft_signs.results[0].stat.exists and ringraft_signs.results[2].stat.exists }}"
+        ringraft_is_noted: "{{ ringraft_note is exists }}"
+
+    # Founders are all created before the first node starts. The cluster itself refuses a node that joins a second time.
+    - name: Never create a node again that has lost its data
+      vars:
+        cluster_has_run: "{{ ansible_play_hosts | map('extract', hostvars, 'ringraft_has_run') | select | list | length > 0 }}"
+        sees_all: "{{ groups['ringraft'] | difference(ansible_play_hosts) | length == 0 }}"
+      ansible.builtin.assert:
+        that: ringraft_has_data or not ringraft_is_noted and (ringraft_creation == 'join' or sees_all and not cluster_has_run)
+        fail_msg: >-
+          Node {{ ringraft_id }} has no data in {{ ringraft_data_dir }}, and may have had some. Mount its disk, or let a new node
+          take its place ("Replace a node" in operate.md). The first nodes of a cluster are created together, without --limit.
+        quiet: true
+
+    - name: Install
+      ansible.builtin.import_tasks: tasks/install.yml
+
+    - name: Check the machine
+      ansible.builtin.command:
+        # The service has no limit of locked memory, but a login has one.
+        cmd: >-
+          sh -c 'ulimit -l unlimited 2>/dev/null; ulimit -n "$(ulimit -Hn)"; exec "$@"' sh
+          {{ ringraft_as_service | join(' ') }} ringraft doctor --config {{ ringraft_config | quote }}
+      changed_when: false
+      when: not ringraft_has_run
+
+    - name: Let a running node read changed files # noqa: no-handler
+      ansible.builtin.systemd:
+        name: ringraft
+        state: reloaded
+      when: ringraft_files is changed and ringraft_has_run
+
+- name: Create and start the first nodes
+  hosts: ringraft
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  vars_files: [vars.yml]
+  tasks:
+    - name: Format
+      ansible.builtin.command:
+        argv: "{{ ringraft_as_service + ['ringraft', 'format', '--config', ringraft_config] }}"
+      changed_when: true
+      when: ringraft_creation == 'format' and not ringraft_has_data
+
+    - name: Restore
+      when: ringraft_creation == 'restore' and not ringraft_has_data
+      vars:
+        copies: "{{ range(ringraft_backups | length) | map('string') | map('regex_replace', '^', '/var/lib/ringraft/restore-') | list }}"
+      block:
+        - name: Copy the backups
+          ansible.builtin.copy:
+            src: "{{ item.0 }}"
+            dest: "{{ item.1 }}"
+            owner: ringraft
+            mode: "600"
+          diff: false
+          loop: "{{ ringraft_backups | zip(copies) | list }}"
+
+        - name: Create the node from them
+          ansible.builtin.command:
+            argv: "{{ ringraft_as_service + ['ringraft', 'restore', '--config', ringraft_config] + copies }}"
+          changed_when: true
+
+        - name: Remove the copies
+          ansible.builtin.file:
+            path: "{{ item }}"
+            state: absent
+          loop: "{{ copies }}"
+
+    - name: Note
+      ansible.builtin.import_tasks: tasks/note.yml
+      when: ringraft_creation != 'join'
+
+    - name: Start
+      ansible.builtin.import_tasks: tasks/start.yml
+      when: ringraft_creation != 'join' or ringraft_has_run
+
+- name: Let the others join, one after the other
+  hosts: ringraft
+  become: true
+  gather_facts: false
+  serial: 1
+  any_errors_fatal: true
+  vars_files: [vars.yml]
+  tasks:
+    - name: Add a node
+      when: ringraft_creation == 'join'
+      block:
+        - name: Join
+          ansible.builtin.command:
+            argv: >-
+              {{ ringraft_as_service + ['ringraft', 'join', '--config', ringraft_config, '--seed', ringraft_endpoints]
+                 + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else []) }}
+          changed_when: true
+          when: not ringraft_has_run and not ringraft_is_noted
+
+        - name: Note
+          ansible.builtin.import_tasks: tasks/note.yml
+
+        - name: Start
+          ansible.builtin.import_tasks: tasks/start.yml
+
+        - name: Wait until it has its data
+          ansible.builtin.command:
+            argv: "{{ ringraft_wait }}"
+          changed_when: false
+          when: not ringraft_has_run
+
+- name: Wait until the cluster is healthy
+  hosts: ringraft
+  become: true
+  gather_facts: false
+  vars_files: [vars.yml]
+  tasks:
+    - name: Ask from each node
+      ansible.builtin.command:
+        argv: "{{ ringraft_wait }}"
+      changed_when: false

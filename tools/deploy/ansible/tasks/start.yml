@@ -1,0 +1,5 @@
+- name: Start the node
+  ansible.builtin.systemd:
+    name: ringraft
+    enabled: true
+    state: started

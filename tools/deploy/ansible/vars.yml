@@ -1,0 +1,11 @@
+# What the playbooks derive from the inventory of `ringraft cluster prepare`.
+ringraft_config: "{{ ringraft_config_dir }}/node.toml"
+ringraft_folders: "{{ [ringraft_data_dir] + ringraft_other_dirs }}"
+ringraft_endpoints: "{{ groups['ringraft'] | map('extract', hostvars, 'ringraft_address') | unique | join(',') }}"
+ringraft_as_service: [setpriv, --reuid, ringraft, --regid, ringraft, --init-groups]
+# A node asks the cluster with its own certificate, so no other key comes onto it.
+ringraft_wait: >-
+  {{ ['ringraft', 'wait', '--healthy', '--endpoints', ringraft_endpoints, '--timeout-ms', ringraft_wait_ms | default(600000) | string]
+     + (['--credentials', ringraft_config] if ringraft_secured else []) }}
+# This file on the control machine says that the node was created. It outlives the node's disk.
+ringraft_note: "{{ inventory_dir }}/operator/node-{{ ringraft_id }}.created"

@@ -1,0 +1,66 @@
+# Series in, alerts out: promtool test rules alerts_test.yml
+rule_files: [../../deploy/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: clean restarts and a single crash are not frequent elections
+    interval: 1m
+    input_series:
+      - series: raft_leader_elections_total{job="ringraft", instance="a"}
+        values: 6 12 18 24 30 36 42 48 48 48 48
+      - series: ringraft_unplanned_elections_total{job="ringraft", instance="a"}
+        values: 6 6 0 0 0 0 192 192 192 192 192
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 10m, exp_samples: [] }
+
+  - name: leaders that are lost again and again are, wherever the elections begin
+    interval: 1m
+    input_series:
+      - series: ringraft_unplanned_elections_total{job="ringraft", instance="a"}
+        values: 0 1 1 1 1 2x20
+      - series: ringraft_unplanned_elections_total{job="ringraft", instance="b"}
+        values: 0 0 0 1 1 1 1 2x20
+    alert_rule_test:
+      - { alertname: RingraftFrequentElections, eval_time: 6m }
+      - alertname: RingraftFrequentElections
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { job: ringraft, severity: warning }
+            exp_annotations:
+              summary: Leaders were lost in 4 of the last ten minutes. The network or a disk may be too slow for the election timeout.
+      - { alertname: RingraftFrequentElections, eval_time: 20m }
+
+  - name: a night without a backup is told, also if the node that sent the last one has restarted
+    interval: 1h
+    input_series:
+      - series: ringraft_backup_time_seconds{job="ringraft", instance="a"}
+        values: 0 3600x5 0x50
+      - series: ringraft_backup_time_seconds{job="ringraft", instance="b"}
+        values: 0x33 122400x20
+    alert_rule_test:
+      - { alertname: RingraftBackupsStopped, eval_time: 30h }
+      - alertname: RingraftBackupsStopped
+        eval_time: 32h
+        exp_alerts:
+          - exp_labels: { job: ringraft, severity: warning }
+            exp_annotations:
+              summary: The last backup was 1d 7h 0m 0s ago. Read `journalctl -u ringraft-backup` where it runs.
+      - { alertname: RingraftBackupsStopped, eval_time: 35h }
+
+  - name: a cluster that never had a backup is left alone
+    interval: 1h
+    input_series:
+      - { series: 'ringraft_backup_time_seconds{job="ringraft", instance="a"}', values: 0x40 }
+    alert_rule_test:
+      - { alertname: RingraftBackupsStopped, eval_time: 40h }
+
+  - name: only a node that stays away is down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ringraft", instance="a"}', values: 1 0 1 0 0 }
+    alert_rule_test:
+      - { alertname: RingraftNodeDown, eval_time: 1m }
+      - alertname: RingraftNodeDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { job: ringraft, instance: a, severity: warning }
+            exp_annotations: { summary: Node a does not answer. }

@@ -19,8 +19,7 @@ x-node: &node
   cap_drop: [ALL]
   stop_grace_period: 60s
   ulimits:
-    memlock: -1
-    nofile: 65536
+    memlock: 8388608 # enough for 20 shards; not every Docker may grant more
   entrypoint: ["/bin/sh", "-c"]
   command:
     - exec ringraft node $$([ -e /data/identity.json ] || echo --init)

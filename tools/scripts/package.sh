@@ -25,8 +25,7 @@ install -D -m 644 -t usr/share/doc/ringraft "$tools"/docs/*.{md,svg}
 install -D -m 644 -t usr/share/doc/ringraft/examples "$tools/deploy/profiling.conf"
 install -D -m 644 -t usr/share/ringraft "$tools"/deploy/{alerts.yml,seccomp.json}
 install -D -m 644 -t usr/share/ringraft/dashboards "$tools"/deploy/grafana/dashboards/*
-install -D -m 644 -t usr/share/ringraft/ansible "$tools"/deploy/ansible/*.yml
-install -D -m 644 -t usr/share/ringraft/ansible/tasks "$tools"/deploy/ansible/tasks/*
+cp -r --no-preserve=mode "$tools/deploy/ansible" usr/share/ringraft
 for api in kv admin; do
     install -D -m 644 -t "usr/share/ringraft/proto/$api/v1" "$tools/../engine/gateway/proto/$api/v1/$api.proto"
 done

@@ -58,7 +58,7 @@ boot() { # boot NUMBER
 
 play() { # play FOLDER PLAYBOOK ARGUMENT...
     echo "$SECONDS s: ansible-playbook $*"
-    ansible-playbook -i "$1/inventory.yml" "unpacked/usr/share/ringraft/ansible/$2" "${@:3}" >play.log 2>&1 </dev/null
+    ansible-playbook -u root -i "$1/inventory.yml" "unpacked/usr/share/ringraft/ansible/$2" "${@:3}" >play.log 2>&1 </dev/null
 }
 
 refused() { # refused REASON FOLDER PLAYBOOK ARGUMENT...
@@ -113,11 +113,13 @@ kill $!
 
 sed -i 's/^shards = 1/shards = 2/' prod/node-1/node.toml
 refused 'would not start' prod restart.yml
+on 1 'grep -qx "shards = 1" /etc/ringraft/node.toml' || fail 'the refused configuration was installed'
 sed -i 's/^shards = 2/shards = 1/' prod/node-1/node.toml
 
 on 2 'systemctl stop ringraft && rm -r /var/lib/ringraft-disk/data'
-refused 'Node 2 has no data' prod deploy.yml
 rm prod/operator/node-2.created
+refused 'Node 2 has no data' prod deploy.yml
+on 2 'systemctl disable --quiet ringraft'
 refused 'Node 2 has no data' prod deploy.yml
 on 1 'journalctl -u ringraft -p warning | grep -q WARN' || fail 'the journal has no warning of the lost node'
 sed -i '/^    node-2:/d' prod/inventory.yml

@@ -42,7 +42,7 @@ is_missing() { ! docker image inspect "$1" >/dev/null 2>&1; }
 # An image of the files in $work/NAME on top of Debian.
 stand_in() { # stand_in IMAGE NAME INSTRUCTION
     printf 'FROM %s\nCOPY . /\n%s\n' "$debian" "$3" >"$work/$2/Dockerfile"
-    docker build --quiet --tag "$1" "$work/$2" >/dev/null
+    docker build --quiet --tag "$1" "$work/$2" >"$work/log" 2>&1 || fail "$(cat "$work/log")"
     made=("$1" "${made[@]}")
 }
 

@@ -7,7 +7,7 @@ root=$(realpath -m "${CARGO_TARGET_DIR:-target}/debian-root")
 if [ ! -d "$root" ]; then
     rm -rf "$root.part"
     mkdir -p "$root.part"
-    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,openssh-server,python3,python3-apt \
+    debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,openssh-server,python3 \
         bookworm "$root.part" >"$root.log" || { tail "$root.log" >&2; exit 1; }
     rm -rf "$root.part"/var/cache/apt/archives/*.deb "$root.part"/var/lib/apt/lists/*_*
     mv "$root.part" "$root"

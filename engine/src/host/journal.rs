@@ -16,9 +16,9 @@ pub(super) fn with_priority(message: &[u8]) -> Vec<u8> {
     let mut words = message.split(|byte| *byte == b' ').filter(|word| !word.is_empty());
     let priority: &[u8] = match (words.next().unwrap_or_default(), words.next().unwrap_or_default()) {
         (b"ringraft:", b"warning:") | (_, b"WARN") => b"<4>",
-        (b"ringraft:", _) | (_, b"ERROR") => b"<3>",
+        (_, b"INFO") => b"<6>",
         (_, b"DEBUG" | b"TRACE") => b"<7>",
-        _ => b"<6>",
+        _ => b"<3>", // also what has no level: a panic, or the reason for an exit
     };
     message.split_inclusive(|byte| *byte == b'\n').flat_map(|line| [priority, line]).flatten().copied().collect()
 }
@@ -34,6 +34,7 @@ mod tests {
             ("12:00Z ERROR a\nb\n", "<3>12:00Z ERROR a\n<3>b\n"),
             ("12:00Z  INFO key ERROR\n<0>x\n", "<6>12:00Z  INFO key ERROR\n<6><0>x\n"),
             ("12:00Z DEBUG a\n", "<7>12:00Z DEBUG a\n"),
+            ("thread 'a' panicked\n", "<3>thread 'a' panicked\n"),
             ("ringraft: warning: a\n", "<4>ringraft: warning: a\n"),
             ("ringraft: the log is damaged\n", "<3>ringraft: the log is damaged\n"),
         ] {

@@ -16,8 +16,11 @@ use tracing::{info, warn};
 use super::{HostError, NodeContext};
 use crate::config::{SETTINGS, ValidNodeConfig};
 use crate::identity::NodeIdentity;
-use crate::internal::RELOAD_WARNING;
 use crate::shard::board::Reloaded;
+
+/// The key of a warning among the changed settings of a reload, whose reply has no field for it.
+#[doc(hidden)]
+pub const RELOAD_WARNING: &str = "warning";
 
 /// The process's callbacks for reloading the configuration.
 pub struct Reload {

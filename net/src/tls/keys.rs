@@ -454,7 +454,7 @@ impl ClientCertVerifier for GracePeriodVerifier<dyn ClientCertVerifier, Admitted
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         check_length(between)?;
-        if self.admitted.lineage.is_former_node(&Proven::of(certificate)) {
+        if self.admitted.lineage.is_foreign_node(&Proven::of(certificate)) {
             return Err(CertificateError::NotValidForName.into());
         }
         let verify = |at| self.strict.verify_client_cert(certificate, between, at);

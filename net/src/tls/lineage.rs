@@ -1,7 +1,7 @@
 //! The clusters that a restored cluster has succeeded, as the certificate of one of its nodes names them.
 //!
 //! ```text
-//!   former-OLD.NEW.ringraft.internal    the users of OLD are users of NEW, and the nodes of OLD are refused
+//!   former-OLD.NEW.ringraft.internal    the users of OLD are users of NEW, and each refuses the other's nodes
 //!   OLD.ringraft.internal               the name that a client with credentials of OLD verifies
 //! ```
 //! Invariant: without a name of the first kind, no certificate means anything else than it says.
@@ -17,6 +17,12 @@ pub fn successor_names(cluster: [u8; 16], former: [u8; 16]) -> [String; 2] {
     [format!("{FORMER}{}.{}", crate::hex(&former), name(cluster, None)), name(former, None)]
 }
 
+/// The former cluster and its successor, if this name tells of them.
+fn succession(name: &str) -> Option<(String, &str)> {
+    let (former, successor) = name.strip_prefix(FORMER)?.split_once('.')?;
+    Some((format!("{former}{DOMAIN}"), successor))
+}
+
 /// A cluster and its predecessors, each by the name that all its nodes have.
 #[derive(Debug)]
 pub(super) struct Lineage {
@@ -28,16 +34,17 @@ impl Lineage {
     /// Reads the names in the own certificate.
     pub(super) fn of(cluster: [u8; 16], certificate: &Proven) -> Self {
         let own = name(cluster, None);
-        let former = certificate.names().iter().filter_map(|name| {
-            let (id, rest) = name.strip_prefix(FORMER)?.split_once('.')?;
-            (rest == own).then(|| format!("{id}{DOMAIN}"))
-        });
+        let successions = certificate.names().iter().filter_map(|name| succession(name));
+        let former = successions.filter(|(_, successor)| *successor == own).map(|(former, _)| former);
         Self { former: former.collect(), own }
     }
 
-    /// Whether this is a node of a former cluster.
-    pub(super) fn is_former_node(&self, other: &Proven) -> bool {
-        !other.names().contains(&self.own) && other.names().iter().any(|name| self.former.contains(name))
+    /// Whether this is a node of a former cluster, or of a successor, which has this cluster's name only for its clients.
+    pub(super) fn is_foreign_node(&self, other: &Proven) -> bool {
+        let names = other.names();
+        let is_own = |former: String| former == self.own;
+        let is_successor = names.iter().filter_map(|name| succession(name)).any(|(former, _)| is_own(former));
+        is_successor || !names.contains(&self.own) && names.iter().any(|name| self.former.contains(name))
     }
 
     /// Makes a user of a former cluster the user of the same name in this one.
@@ -71,15 +78,19 @@ mod tests {
     fn the_users_of_a_former_cluster_are_adopted_and_its_nodes_are_not() {
         let successor = node(NEW, &successor_names(NEW, OLD));
         let lineage = Lineage::of(NEW, &successor);
+        assert!(Lineage::of(OLD, &node(OLD, &[])).is_foreign_node(&successor));
         assert_eq!([OLD, NEW, OTHER].map(|cluster| lineage.adopt(&ada(cluster))), [NEW, NEW, OTHER].map(ada));
         assert_eq!(lineage.adopt(&node(OLD, &[])), node(OLD, &[]));
-        assert_eq!([node(OLD, &[]), successor, ada(OLD)].map(|one| lineage.is_former_node(&one)), [true, false, false]);
+        assert_eq!(
+            [node(OLD, &[]), successor, ada(OLD)].map(|one| lineage.is_foreign_node(&one)),
+            [true, false, false]
+        );
     }
 
     #[test]
     fn a_certificate_that_serves_two_clusters_joins_nothing() {
         let lineage = Lineage::of(NEW, &node(NEW, &successor_names(OTHER, OLD)));
         assert_eq!(lineage.adopt(&ada(OLD)), ada(OLD));
-        assert!(!lineage.is_former_node(&node(OLD, &[])));
+        assert!(!lineage.is_foreign_node(&node(OLD, &[])));
     }
 }

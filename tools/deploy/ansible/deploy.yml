@@ -1,4 +1,4 @@
-# Brings every node of the inventory to run: a new cluster, a restored one, or a further node. It restarts none.
+# Brings every node of the inventory to run: a new cluster, a restored one, or a further node. It restarts and upgrades none.
 #   ansible-playbook -i prod/inventory.yml deploy.yml -e ringraft_package=FILE.deb
 - name: Check and install
   hosts: ringraft
@@ -7,6 +7,12 @@
   any_errors_fatal: true
   vars_files: [vars.yml]
   tasks:
+    - name: Require one node for each address
+      ansible.builtin.assert:
+        that: ringraft_endpoints.split(',') | select('eq', ringraft_address) | list | length == 1
+        fail_msg: The inventory has several nodes at {{ ringraft_address }}. Delete the line of the one that has left.
+        quiet: true
+
     - name: Look for the node's data, and for signs that it has run
       ansible.builtin.stat:
         path: "{{ item }}"
@@ -17,10 +23,20 @@
         - /etc/systemd/system/multi-user.target.wants/ringraft.service
       register: ringraft_signs
 
+    - name: Read which node the machine has had
+      ansible.builtin.slurp:
+        src: "{{ ringraft_config }}"
+      register: ringraft_present
+      failed_when: false
+
     - name: Conclude
+      vars:
+        ids: '(?m)^(?:id|cluster_id)\W+(\w+)'
+        wanted: "{{ lookup('ansible.builtin.file', ringraft_source ~ '/node.toml') | regex_findall(ids) }}"
+        present: "{{ ringraft_present.content | default('') | b64decode | regex_findall(ids) }}"
       ansible.builtin.set_fact:
         ringraft_has_data: "{{ ringraft_signs.results[0].stat.exists and not ringraft_signs.results[1].stat.exists }}"
-        ringraft_has_run: "{{ ringraft_signs.results[0].stat.exists and ringraft_signs.results[2].stat.exists }}"
+        ringraft_has_run: "{{ ringraft_signs.results[2].stat.exists and present | sort == wanted | sort }}"
         ringraft_is_noted: "{{ ringraft_note is exists }}"
 
     # Founders are all created before the first node starts. The cluster itself refuses a node that joins a second time.
@@ -29,14 +45,25 @@
         cluster_has_run: "{{ ansible_play_hosts | map('extract', hostvars, 'ringraft_has_run') | select | list | length > 0 }}"
         sees_all: "{{ groups['ringraft'] | difference(ansible_play_hosts) | length == 0 }}"
       ansible.builtin.assert:
-        that: ringraft_has_data or not ringraft_is_noted and (ringraft_creation == 'join' or sees_all and not cluster_has_run)
+        that: >-
+          ringraft_has_data
+          or not ringraft_is_noted and not ringraft_has_run and (ringraft_creation == 'join' or sees_all and not cluster_has_run)
         fail_msg: >-
           Node {{ ringraft_id }} has no data in {{ ringraft_data_dir }}, and may have had some. Mount its disk, or let a new node
           take its place ("Replace a node" in operate.md). The first nodes of a cluster are created together, without --limit.
         quiet: true
 
+    - name: Retire the service of a former node, which would pass for a sign of the new one
+      ansible.builtin.systemd:
+        name: ringraft
+        enabled: false
+        state: stopped
+      when: ringraft_signs.results[2].stat.exists and not ringraft_has_data
+
     - name: Install
       ansible.builtin.import_tasks: tasks/install.yml
+      vars:
+        ringraft_may_upgrade: "{{ not ringraft_has_data }}"
 
     - name: Check the machine
       ansible.builtin.command:
@@ -47,11 +74,9 @@
       changed_when: false
       when: not ringraft_has_run
 
-    - name: Let a running node read changed files # noqa: no-handler
-      ansible.builtin.systemd:
-        name: ringraft
-        state: reloaded
-      when: ringraft_files is changed and ringraft_has_run
+    - name: Let a running node read its files # noqa: command-instead-of-module
+      ansible.builtin.command: systemctl try-reload-or-restart ringraft
+      changed_when: false
 
 - name: Create and start the first nodes
   hosts: ringraft

@@ -17,6 +17,9 @@
 
     - name: Install
       ansible.builtin.import_tasks: tasks/install.yml
+      vars:
+        ringraft_has_data: true
+        ringraft_may_upgrade: true
 
     - name: Wait until the cluster can do without the node
       ansible.builtin.command:

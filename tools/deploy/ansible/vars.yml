@@ -1,7 +1,8 @@
 # What the playbooks derive from the inventory of `ringraft cluster prepare`.
 ringraft_config: "{{ ringraft_config_dir }}/node.toml"
+ringraft_source: "{{ inventory_dir }}/node-{{ ringraft_id }}"
 ringraft_folders: "{{ [ringraft_data_dir] + ringraft_other_dirs }}"
-ringraft_endpoints: "{{ groups['ringraft'] | map('extract', hostvars, 'ringraft_address') | unique | join(',') }}"
+ringraft_endpoints: "{{ groups['ringraft'] | map('extract', hostvars, 'ringraft_address') | join(',') }}"
 ringraft_as_service: [setpriv, --reuid, ringraft, --regid, ringraft, --init-groups]
 # A node asks the cluster with its own certificate, so no other key comes onto it.
 ringraft_wait: >-

@@ -179,7 +179,13 @@ impl Released {
         for exchange in self.reported["exchanges"].as_array().unwrap().iter().filter(|exchange| is_sent(exchange)) {
             let expected = wire::view_reply(&bytes(exchange, "reply")).unwrap().to_owned_reply();
             let reply = ask(file, None, &bytes(exchange, "request"));
-            assert_eq!(reply.outcome, expected.outcome, "{}", exchange["what"]);
+            if exchange["what"].as_str().is_some_and(|what| what.contains("EXPIRETIME")) {
+                // After a stop of all nodes, a report of a clock that is slow to arrive lengthens a time to live.
+                let later = integer(&reply) - integer(&expected);
+                assert!((0..START_PATIENCE.as_millis() as i64).contains(&later), "{}: {later}", exchange["what"]);
+            } else {
+                assert_eq!(reply.outcome, expected.outcome, "{}", exchange["what"]);
+            }
             assert!(exchange["is_write"] == false || reply.position == expected.position, "{}", exchange["what"]);
         }
     }
@@ -192,6 +198,12 @@ impl Released {
         self.has_the_keys_and_users(&directory);
         self.gives_the_replies(&ClusterFile::read(&directory).unwrap(), |exchange| exchange["is_write"] == false);
     }
+}
+
+/// The number that a Redis command has returned.
+fn integer(reply: &Reply) -> i64 {
+    let Ok([OperationResult::Reply(bytes)]) = done(reply) else { panic!("{reply:?}") };
+    String::from_utf8_lossy(bytes).trim_start_matches(':').trim_end().parse().unwrap()
 }
 
 fn json_of(path: impl AsRef<Path>) -> Value {

@@ -12,7 +12,7 @@
     quiet: true
 
 - name: Install the package
-  when: ringraft_package is defined
+  when: ringraft_package is defined and (ringraft_may_upgrade or not ringraft_program.stat.exists)
   block:
     - name: Copy the package
       ansible.builtin.copy:
@@ -21,10 +21,24 @@
         dest: /var/cache/ringraft.deb
         mode: "644"
 
-    - name: Install it
-      ansible.builtin.apt:
-        deb: /var/cache/ringraft.deb
-        allow_downgrade: true
+    # The module apt would skip another build of the same version.
+    - name: Install it, unless it is installed
+      ansible.builtin.shell:
+        executable: /bin/bash
+        cmd: |
+          set -o pipefail
+          package=/var/cache/ringraft.deb
+          [ "$(dpkg-query -Wf '${db:Status-Status} ${Version}' ringraft)" = "installed $(dpkg-deb --field $package Version)" ] &&
+              dpkg-deb --info $package md5sums | grep ' usr/bin/ringraft$' | (cd / && md5sum --check --status) ||
+              dpkg --force-confold --install $package
+      register: ringraft_installed
+      changed_when: ringraft_installed.stdout != ''
+
+- name: Keep needrestart from restarting nodes all at once
+  ansible.builtin.copy:
+    dest: /etc/needrestart/conf.d/
+    src: needrestart-ringraft.conf
+    mode: "644"
 
 - name: Look for the folders
   ansible.builtin.stat:
@@ -39,15 +53,48 @@
   loop: "{{ ringraft_found.results | rejectattr('stat.exists') | map(attribute='item') | list }}"
   changed_when: true
 
+- name: Try the configuration before it replaces one that works
+  vars:
+    trial: "{{ ringraft_config_dir }}/trial.toml"
+  block:
+    - name: Copy it
+      ansible.builtin.copy:
+        src: "{{ ringraft_source }}/node.toml"
+        dest: "{{ trial }}"
+        owner: ringraft
+        mode: "600"
+      changed_when: false
+
+    - name: Let the program read it
+      ansible.builtin.command:
+        argv: "{{ ringraft_as_service + ['ringraft', 'config', 'show', '--json', '--config', trial] }}"
+      register: ringraft_shown
+      changed_when: false
+
+    - name: Require that it fits the data directory
+      vars:
+        shown: "{{ ringraft_shown.stdout | from_json }}"
+        misfits: "{{ shown.warnings | select('search', 'would not start') | list if ringraft_has_data else [] }}"
+        data_dir: "{{ (shown.settings | selectattr('key', 'eq', 'data_dir') | first).value }}"
+      ansible.builtin.assert:
+        that: misfits == [] and data_dir == ringraft_data_dir
+        fail_msg: "{{ misfits | first | default('data_dir is ' ~ data_dir ~ ', but the inventory says ' ~ ringraft_data_dir) }}"
+        quiet: true
+  always:
+    - name: Remove the copy
+      ansible.builtin.file:
+        path: "{{ trial }}"
+        state: absent
+      changed_when: false
+
 - name: Copy the configuration and the certificates
   ansible.builtin.copy:
-    src: "{{ inventory_dir }}/node-{{ ringraft_id }}/"
+    src: "{{ ringraft_source }}/"
     dest: "{{ ringraft_config_dir }}/"
     owner: ringraft
     group: ringraft
     mode: "600"
   diff: false
-  register: ringraft_files
 
 - name: Create the folder for settings of the service
   ansible.builtin.file:
@@ -66,16 +113,15 @@
       ReadWritePaths={{ ringraft_folders | map('to_json', ensure_ascii=false) | join(' ') | replace('%', '%%') }}
       ExecStart=
       ExecStart=/usr/bin/ringraft node --config {{ ringraft_config | to_json(ensure_ascii=false) | replace('%', '%%') }}
-  register: ringraft_paths
 
-- name: Let systemd read them # noqa: no-handler
+- name: Let systemd read them
   ansible.builtin.systemd:
     daemon_reload: true
-  when: ringraft_paths is changed
 
-- name: Check that the node would start with them
+- name: Check the certificates too
   ansible.builtin.command:
     argv: "{{ ringraft_as_service + ['ringraft', 'config', 'check', ringraft_config] }}"
   register: ringraft_checked
   changed_when: false
   failed_when: ringraft_checked.rc | default(0) != 0 or 'would not start' in ringraft_checked.stderr | default('')
+  when: ringraft_has_data

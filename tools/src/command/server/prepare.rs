@@ -175,6 +175,7 @@ fn write_common(dir: &Path, plan: &Plan, old: Option<&Authority>, first: &Prepar
         fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     }
     let with_tls = files::scrapes_with_tls(plan, first);
+    authority::write(&dir.join(".gitignore"), "# This folder holds secret keys.\n*\n", false)?;
     authority::write(&dir.join(PLAN), &serde_json::to_string_pretty(plan)?, false)?;
     authority::write(&dir.join(INVENTORY), &files::inventory_head(plan), false)?;
     authority::write(&dir.join(SCRAPE), &files::scrape_head(with_tls), false)?;
@@ -282,7 +283,9 @@ mod tests {
         Authority::open(&dir.join("operator")).unwrap().node(3, &[], 1).unwrap();
         fs::write(dir.join(SCRAPE), fs::read_to_string(dir.join(SCRAPE)).unwrap().trim_end()).unwrap();
         assert!(prepare("--add c=4").unwrap_err().to_string().contains("7 shards"));
-        assert!(prepare("--add c=16").unwrap().contains("join --config /etc/ringraft/node.toml --seed a:7200,b:7200"));
+        assert!(
+            prepare("--add c=16").unwrap().contains("join --config /etc/ringraft/node.toml --seed 'a:7200,b:7200'")
+        );
         let [first, added] = ["node-1/node.toml", "node-4/node.toml"].map(|file| {
             NodeArgs { config: Some(dir.join(file)), ..NodeArgs::default() }.resolve_file().unwrap().config
         });
